@@ -224,7 +224,8 @@ impl<'p> DecodedMessage<'p> {
         if forward { (node + 1..count).find(is_fault) } else { (0..count.min(node)).rfind(is_fault) }
     }
 
-    /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't count.
+    /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't
+    /// count.
     pub(super) fn next_problem(&self, node: u32, forward: bool) -> Option<u32> {
         let count = self.tree.nodes().len() as u32;
         let known = self.error_code(node);

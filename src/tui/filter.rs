@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::mpsc::channel;
 use std::time::Duration;
 
 use super::messages::MessageList;
@@ -80,12 +79,9 @@ pub(super) fn filter<'p>(
 
 /// Returns the messages of a complete index that match a filter.
 pub(crate) fn matching<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, conditions: Filter) -> Vec<u64> {
-    let (sender, replies) = channel();
-    filter(index, decoding, conditions, &JobContext::new(&sender, index.notifier()));
-    drop(sender);
     let mut messages = MessageList { total: index.len(), subset: Some(Vec::new()), order: None };
-    for (_, reply) in replies {
-        messages.update(&reply.map(|reply: FilterReply| reply.changes).unwrap_or_default());
+    for reply in JobContext::run(index.notifier(), |context| filter(index, decoding, conditions, context)) {
+        messages.update(&reply.changes);
     }
     messages.subset.unwrap_or_default()
 }

@@ -94,8 +94,8 @@ impl Panes {
         self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
     }
 
-    /// Gives the list the rows that a message doesn't need. They are taken slowly, so that the border hardly moves while
-    /// the user goes from message to message.
+    /// Gives the list the rows that a message doesn't need. They are taken slowly, so that the border hardly moves
+    /// while the user goes from message to message.
     pub(super) fn fit(&mut self, message: Option<(u64, u16)>) {
         const STEP: u16 = 4;
         let Some((number, rows)) = message else { return };

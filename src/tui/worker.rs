@@ -1,9 +1,9 @@
 //! Background threads, so that the UI responds to keys during long operations.
 
 use std::cell::Cell;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
@@ -12,18 +12,32 @@ use crate::index::Notifier;
 /// A thread that works on one job at a time. A new job cancels the previous one.
 #[derive(Debug)]
 pub(super) struct Worker<J, R> {
-    jobs: Sender<(J, Arc<AtomicBool>)>,
-    /// Replies with the job that they belong to; `None` when it's done.
-    replies: Receiver<(Arc<AtomicBool>, Option<R>)>,
-    /// Cancels the current job when set.
-    current: Option<Arc<AtomicBool>>,
+    /// The job that the thread takes when it is woken.
+    next: Arc<Mutex<Option<(J, Link<R>)>>>,
+    wake: Sender<()>,
+    current: Option<Link<R>>,
+}
+
+/// What a job shares with the UI: the flag that cancels it, and its replies.
+type Link<R> = (Arc<AtomicBool>, Arc<Mutex<Outbox<R>>>);
+
+#[derive(Debug)]
+struct Outbox<R> {
+    replies: Vec<R>,
+    is_done: bool,
+}
+
+impl<R> Default for Outbox<R> {
+    fn default() -> Self {
+        Self { replies: Vec::new(), is_done: false }
+    }
 }
 
 /// A running job's connection to the UI.
 pub(super) struct JobContext<'a, R> {
     /// Set when the result is no longer needed.
     pub(super) cancelled: Arc<AtomicBool>,
-    replies: &'a Sender<(Arc<AtomicBool>, Option<R>)>,
+    outbox: Arc<Mutex<Outbox<R>>>,
     notifier: &'a Notifier,
     reported: Cell<Instant>,
 }
@@ -48,35 +62,39 @@ impl<'scope, 'env> Threads<'scope, 'env> {
         &mut self,
         mut run: impl FnMut(J, &JobContext<'_, R>) + Send + 'scope,
     ) -> Worker<J, R> {
-        let (jobs, next_job) = channel::<(J, Arc<AtomicBool>)>();
-        let (sender, replies) = channel();
-        let notifier = self.notifier;
-        self.handles.push(self.scope.spawn(move || {
-            for (job, cancelled) in next_job {
-                let context = JobContext { cancelled, replies: &sender, notifier, reported: Cell::new(Instant::now()) };
-                if !context.is_cancelled() {
-                    run(job, &context);
-                }
-                context.send(None);
+        let next = Arc::new(Mutex::new(None));
+        let (jobs, notifier) = (Arc::clone(&next), self.notifier);
+        let wake = self.spawn_loop(Box::new(move || {
+            let Some((job, link)) = lock(&jobs).take() else { return };
+            let context = JobContext::new(link, notifier);
+            if !context.is_cancelled() {
+                run(job, &context);
             }
+            lock(&context.outbox).is_done = true;
+            notifier.notify();
         }));
-        Worker { jobs, replies, current: None }
+        Worker { next, wake, current: None }
     }
-}
 
-impl<J: Send, R: Send> Worker<J, R> {
-    pub(super) fn start(&mut self, job: J) {
-        self.cancel();
-        let cancelled = Arc::new(AtomicBool::new(false));
-        self.current = Some(Arc::clone(&cancelled));
-        // Fails only if the thread panicked, which ends the program anyway.
-        let _ = self.jobs.send((job, cancelled));
+    /// Starts a thread that calls a function whenever it is woken. Not generic: threads and channels are slow to
+    /// compile.
+    fn spawn_loop(&mut self, mut on_wake: Box<dyn FnMut() + Send + 'scope>) -> Sender<()> {
+        let (wake, wakeups) = channel();
+        self.handles.push(self.scope.spawn(move || wakeups.iter().for_each(|()| on_wake())));
+        wake
     }
 }
 
 impl<J, R> Worker<J, R> {
+    pub(super) fn start(&mut self, job: J) {
+        self.cancel();
+        *lock(&self.next) = Some((job, self.current.get_or_insert_default().clone()));
+        // Fails only if the thread panicked, which ends the program anyway.
+        let _ = self.wake.send(());
+    }
+
     pub(super) fn cancel(&mut self) {
-        if let Some(cancelled) = self.current.take() {
+        if let Some((cancelled, _)) = self.current.take() {
             cancelled.store(true, Ordering::Relaxed);
         }
     }
@@ -87,14 +105,10 @@ impl<J, R> Worker<J, R> {
 
     /// Takes the replies of the current job that have arrived.
     pub(super) fn replies(&mut self) -> Vec<R> {
-        let mut replies = Vec::new();
-        for (job, reply) in self.replies.try_iter() {
-            let is_current = self.current.as_ref().is_some_and(|current| Arc::ptr_eq(current, &job));
-            match reply {
-                Some(reply) if is_current => replies.push(reply),
-                None if is_current => self.current = None,
-                _ => {}
-            }
+        let Some((_, outbox)) = &self.current else { return Vec::new() };
+        let Outbox { replies, is_done } = std::mem::take(&mut *lock(outbox));
+        if is_done {
+            self.current = None;
         }
         replies
     }
@@ -107,9 +121,15 @@ impl<J, R> Drop for Worker<J, R> {
 }
 
 impl<'a, R> JobContext<'a, R> {
-    /// The context of a job that runs on the current thread.
-    pub(super) fn new(replies: &'a Sender<(Arc<AtomicBool>, Option<R>)>, notifier: &'a Notifier) -> Self {
-        Self { cancelled: Arc::default(), replies, notifier, reported: Cell::new(Instant::now()) }
+    fn new((cancelled, outbox): Link<R>, notifier: &'a Notifier) -> Self {
+        Self { cancelled, outbox, notifier, reported: Cell::new(Instant::now()) }
+    }
+
+    /// Runs a job on the current thread and returns its replies.
+    pub(super) fn run(notifier: &'a Notifier, job: impl FnOnce(&Self)) -> Vec<R> {
+        let context = Self::new(Link::default(), notifier);
+        job(&context);
+        std::mem::take(&mut lock(&context.outbox).replies)
     }
 
     pub(super) fn is_cancelled(&self) -> bool {
@@ -117,7 +137,8 @@ impl<'a, R> JobContext<'a, R> {
     }
 
     pub(super) fn reply(&self, reply: R) {
-        self.send(Some(reply));
+        lock(&self.outbox).replies.push(reply);
+        self.notifier.notify();
     }
 
     /// Replies unless the last progress report is recent.
@@ -127,12 +148,10 @@ impl<'a, R> JobContext<'a, R> {
             self.reply(reply());
         }
     }
+}
 
-    fn send(&self, reply: Option<R>) {
-        // Fails if the UI has ended.
-        let _ = self.replies.send((Arc::clone(&self.cancelled), reply));
-        self.notifier.notify();
-    }
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

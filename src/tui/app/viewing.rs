@@ -87,9 +87,6 @@ impl App<'_, '_> {
         if self.views.shown != ViewKind::Exchanges {
             return;
         }
-        let is_filtering = self.is_filtering();
-        let (filter, subset) = (self.filter.text.as_deref(), self.list.messages.subset.as_deref());
-        self.views.exchanges.update(filter, subset, is_filtering);
         for exchanges::Reply { from, exchanges } in self.views.exchanges.worker.replies() {
             let selected = self.list.selected();
             let known = self.list.exchanges.get_or_insert_default();
@@ -99,6 +96,10 @@ impl App<'_, '_> {
                 self.scroll_to(selected);
             }
         }
+        // After the replies: a worker that has just finished may have paired only some of the filter's matches.
+        let is_filtering = self.is_filtering();
+        let (filter, subset) = (self.filter.text.as_deref(), self.list.messages.subset.as_deref());
+        self.views.exchanges.update(filter, subset, is_filtering);
     }
 
     /// Whether a page hides the messages.

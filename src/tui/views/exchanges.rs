@@ -45,7 +45,8 @@ impl Pairing {
         self.basis = None;
     }
 
-    /// Starts the worker if it is necessary. While a filter still looks for messages, it isn't started for each of them.
+    /// Starts the worker if it is necessary. While a filter still looks for messages, it isn't started for each of
+    /// them.
     pub(in crate::tui) fn update(&mut self, filter: Option<&str>, subset: Option<&[u64]>, is_filtering: bool) {
         let len = subset.map_or(0, <[u64]>::len);
         let is_current = self.basis.as_ref().is_some_and(|(text, known, started)| {
