@@ -57,8 +57,8 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
             |catalog, found| {
                 let name = &api(catalog, found, 1)?.name;
                 Some(format!(
-                    "The broker does not list {name} in its ApiVersions response: it is older than the client, the API is \
-                 disabled, or it belongs to another kind of listener (broker or controller)."
+                    "The broker does not list {name} in its ApiVersions response: it is older than the client, the API \
+                 is disabled, or it belongs to another kind of listener (broker or controller)."
                 ))
             },
         ),
@@ -351,8 +351,9 @@ fn underflow(place: &str, api: &str, detail: &str) -> String {
     let place = if place.is_empty() { String::new() } else { format!(" ({place})") };
     format!(
         "The message ended before all of its fields were read{place}.{detail} It is truncated, or the reader expects \
-         another version. Common causes are a broker or proxy that uses the wrong version, or a response header with or without \
-         the tagged-field byte. To find the place, decode the bytes: kafkascope explain --response-of {api} HEX"
+         another version. Common causes are a broker or proxy that uses the wrong version, or a response header with \
+         or without the tagged-field byte. To find the place, decode the bytes: kafkascope explain --response-of {api} \
+         HEX"
     )
 }
 

@@ -220,6 +220,7 @@ impl Pcap {
     }
 
     /// Whether a record can follow `last`.
+    #[inline]
     fn follows(&self, record: &Record, last: Option<&Record>) -> bool {
         self.is_possible(record) && last.is_none_or(|last| record.is_near(last) && self.is_like(record, last))
     }

@@ -1,14 +1,11 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
-use std::ffi::OsString;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use clap::error::ErrorKind;
-use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
 use crate::capture::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
@@ -21,12 +18,12 @@ use crate::output::tables::{Table, TableFormat};
 use crate::output::zone::Zone;
 use crate::output::{exchanges, list};
 use crate::pipeline::Numbers;
-use crate::protocol::schema_files;
 use crate::query::filter::parse_duration;
 use crate::query::findings::Severity;
 use crate::slice::Level;
-use crate::suggest::did_you_mean;
-use crate::tui::Config;
+
+/// Maximum width of the help, in columns.
+pub(super) const HELP_WIDTH: usize = 100;
 
 // Headings in the help.
 const DECODING: &str = "Decoding";
@@ -41,7 +38,7 @@ const INTERFACE: &str = "Interface";
     name = "kafkascope",
     version,
     about = "Packet dissector and protocol analyzer for Apache Kafka",
-    max_term_width = 100,
+    max_term_width = HELP_WIDTH,
     arg_required_else_help = true,
     subcommand_negates_reqs = true,
     override_usage = "kafkascope [OPTIONS] <FILE>...\n       kafkascope <COMMAND> [OPTIONS] ...",
@@ -49,11 +46,11 @@ const INTERFACE: &str = "Interface";
 )]
 pub(super) struct Arguments {
     #[command(subcommand)]
-    command: Option<Command>,
+    pub(super) command: Option<Command>,
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     #[command(flatten)]
-    common: Common,
+    pub(super) common: Common,
 }
 
 const EXAMPLES: &str = "Without a command, the options of `open` and `list` apply.
@@ -298,14 +295,14 @@ pub(crate) struct Files {
     ///
     /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time.
     #[arg(value_name = "FILE", required_unless_present = "read")]
-    files: Vec<PathBuf>,
+    pub(super) files: Vec<PathBuf>,
 }
 
 /// Arguments of `list`.
 #[derive(Debug, Args)]
 pub(crate) struct ListArgs {
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     /// Print one line per request and response
     #[arg(long)]
     pub(crate) exchanges: bool,
@@ -424,7 +421,7 @@ fn with_unit(text: &str, units: &[(char, u64)]) -> Option<u64> {
 #[derive(Debug, Args)]
 pub(crate) struct ShowArgs {
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     #[command(flatten)]
     pub(crate) selection: SelectionArgs,
 }
@@ -443,7 +440,7 @@ pub(crate) struct SelectionArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ExportArgs {
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     #[command(flatten)]
     pub(crate) selection: SelectionArgs,
     /// Output format: ndjson, tree, csv or parquet
@@ -502,7 +499,7 @@ fn find_format(name: &str) -> Option<&'static Format> {
 #[derive(Debug, Args)]
 pub(crate) struct StatsArgs {
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     /// Print one table: api, client, topic, group, error, connection or broker
     #[arg(long, value_name = "TABLE", hide_possible_values = true, conflicts_with = "interval")]
     pub(crate) by: Option<StatsTable>,
@@ -528,7 +525,7 @@ pub(crate) struct CheckArgs {
     ///
     /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time.
     #[arg(value_name = "FILE", required_unless_present_any = ["read", "list", "explain"])]
-    files: Vec<PathBuf>,
+    pub(super) files: Vec<PathBuf>,
     /// Print all findings, not just what fits on a screen
     #[arg(short, long)]
     pub(crate) all: bool,
@@ -575,7 +572,7 @@ fn threshold(text: &str) -> Result<(String, i64), &'static str> {
 #[command(after_help = SLICE_EXAMPLES)]
 pub(crate) struct SliceArgs {
     #[command(flatten)]
-    files: Files,
+    pub(super) files: Files,
     /// Include all messages of the connections that have a match
     #[arg(long)]
     pub(crate) connections: bool,
@@ -714,128 +711,3 @@ const DIFF_EXAMPLES: &str = "Examples:
   kafkascope schema diff revision-9.json revision-10.json      two drafts
   kafkascope schema diff kafka/clients/src/main/resources/common/message
                                                                the latest known and a newer release";
-
-/// Parses the command line. `default_command` is for `kafkascope FILE...`.
-pub(crate) fn parse(
-    arguments: impl Iterator<Item = OsString>,
-    default_command: fn(Files) -> Command,
-) -> Result<(Command, Common), clap::Error> {
-    // Freeing the parser would take longer than parsing.
-    let parser = Box::leak(Box::new(parser()));
-    let mut matches = parser.try_get_matches_from_mut(arguments)?;
-    if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
-        let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
-        // `explain` defines its own `--read`.
-        let misplaced = capture_options().into_iter().find(|id| id != "read" && is_given(id));
-        if let Some(id) = misplaced {
-            let text = format!("'--{}' is not an option of '{name}'", id.replace('_', "-"));
-            return Err(parser.error(ErrorKind::UnknownArgument, text));
-        }
-    }
-    let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
-    let Arguments { command, files, mut common } = parsed;
-    if command.is_none()
-        && let Some((word, name)) = files.files.first().and_then(|word| Some((word, mistyped(parser, word)?)))
-    {
-        let text = format!("no file or command '{}'; did you mean '{name}'?", word.display());
-        return Err(parser.error(ErrorKind::InvalidSubcommand, text));
-    }
-    let mut command = command.unwrap_or_else(|| default_command(files));
-    if let Command::Open(files)
-    | Command::List(ListArgs { files, .. })
-    | Command::Show(ShowArgs { files, .. })
-    | Command::Export(ExportArgs { files, .. })
-    | Command::Stats(StatsArgs { files, .. })
-    | Command::Slice(SliceArgs { files, .. }) = &mut command
-    {
-        common.capture.files.append(&mut files.files);
-    }
-    if let Command::Check(check) = &mut command {
-        common.capture.files.append(&mut check.files);
-    }
-    common.inputs = inputs(&command, &common);
-    Ok((command, common))
-}
-
-/// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
-/// those that have an effect.
-fn parser() -> clap::Command {
-    let root = Arguments::command();
-    let root = root.mut_args(|arg| if arg.is_positional() { arg } else { arg.global(true).hide(true) });
-    // Only the command that is used gets here.
-    root.mut_subcommands(|command| command.defer(show_options))
-}
-
-/// Shows the options that a command has in common with others and that have an effect on it, after its own.
-fn show_options(command: clap::Command) -> clap::Command {
-    const AFTER_OWN: usize = 100;
-    let (unused, reads_captures) = (unused_options(command.get_name()), reads_captures(command.get_name()));
-    let mut order = AFTER_OWN..;
-    command.mut_args(|option| {
-        if !option.is_global_set() {
-            return option;
-        }
-        let is_unused = unused.iter().any(|id| option.get_id() == id);
-        let option = option.hide(is_unused).display_order(order.next());
-        // Few options need no headings.
-        if reads_captures { option } else { option.help_heading(None) }
-    })
-}
-
-/// The ids of options in [`Common`] without an effect on a command.
-pub(super) fn unused_options(command: &str) -> Vec<String> {
-    let unused: &[&str] = match command {
-        "open" => &["count", "jobs", "output", "summary", "verbose"],
-        "live" => &["read", "follow", "verbose"],
-        "list" => &["decode", "max_inflate", "verbose", "config"],
-        "stats" => &["decode", "time", "verbose", "config"],
-        "check" => &["decode", "time", "time_zone", "verbose"],
-        "slice" => &["color", "config", "decode", "follow", "names", "show_secrets", "time", "verbose"],
-        "show" | "explain" => &["color", "config", "time"],
-        "export" => &["color", "config", "time", "verbose"],
-        "layout" => &["show_secrets", "max_inflate", "config", "quiet"],
-        "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose"],
-        "completions" | "man" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "schemas", "color"],
-        _ => &[],
-    };
-    let capture_options = if reads_captures(command) { Vec::new() } else { capture_options() };
-    unused.iter().map(|id| (*id).to_owned()).chain(capture_options).collect()
-}
-
-fn reads_captures(command: &str) -> bool {
-    !matches!(command, "explain" | "layout" | "schema" | "completions" | "man")
-}
-
-/// The ids of all [`CaptureOptions`].
-fn capture_options() -> Vec<String> {
-    let options = CaptureOptions::augment_args(clap::Command::new(""));
-    options.get_arguments().map(|option| option.get_id().to_string()).collect()
-}
-
-/// Returns the command that was probably meant by a word that isn't a file.
-fn mistyped(parser: &clap::Command, word: &Path) -> Option<String> {
-    let text = word.to_str().filter(|text| !text.contains(['.', '/', '\\']) && *text != "-" && !word.exists())?;
-    let mut names = parser.get_subcommands().map(clap::Command::get_name);
-    names.find(|name| !did_you_mean(text, [*name]).is_empty()).map(str::to_owned)
-}
-
-/// Files that the command may read, or that another run would miss.
-fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
-    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
-    let mut schemas = common.schemas.clone();
-    let mut inputs = Vec::from_iter(Config::path(common.config.as_deref(), variable));
-    inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
-    inputs.extend(common.capture.files.iter().chain(&common.capture.keylog).cloned());
-    match command {
-        Command::Explain(explain) => inputs.extend(explain.read.clone()),
-        Command::Check(check) => inputs.extend(check.baseline.clone()),
-        Command::Schema(SchemaCommand::Diff { what, .. }) => {
-            // Files can be given with a version: `draft.json:3`.
-            let names = what.iter().filter_map(|word| word.rsplit_once(':')).map(|(name, _)| name);
-            schemas.extend(names.chain(what.iter().map(String::as_str)).map(PathBuf::from));
-        }
-        _ => {}
-    }
-    inputs.extend(schemas.iter().flat_map(|path| schema_files(path).unwrap_or_default()));
-    inputs
-}

@@ -8,8 +8,9 @@ use clap::{Arg, Command, CommandFactory};
 use clap_complete::{Shell, generate};
 use clap_mangen::Man;
 
-use super::args::{Arguments, Common, ManArgs, unused_options};
+use super::args::{Arguments, Common, ManArgs};
 use super::common::{self, End};
+use super::parser::unused_options;
 
 pub(super) fn completions(shell: Shell, common: &Common) -> anyhow::Result<End> {
     let mut script = Vec::new();

@@ -14,6 +14,7 @@ mod layout;
 mod live;
 mod manual;
 mod open;
+mod parser;
 mod requests;
 mod schema;
 mod slice;
@@ -34,7 +35,7 @@ use common::End;
 /// Runs the command that the process was started with. Returns its exit code: 0 to 3.
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
-    ExitCode::from(match args::parse(std::env::args_os(), default_command) {
+    ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
         Ok((command, common)) => common::exit(run(&command, &common)),
         Err(error) => usage(error),
     })

@@ -33,8 +33,8 @@ pub const TLS: &str = "TLS";
 pub enum ConnectionEventKind {
     /// A Kafka connection was closed.
     Closed {
-        /// The side that sent the first FIN or RST: [`Side::Request`] is the client. `None` if neither was captured, but
-        /// the client's port was used again.
+        /// The side that sent the first FIN or RST: [`Side::Request`] is the client. `None` if neither was captured,
+        /// but the client's port was used again.
         by: Option<Side>,
         /// The connection was closed with a RST instead of a FIN.
         is_reset: bool,

@@ -26,7 +26,7 @@ fn was_data_available(message: &Message<'_, '_>, wait: Wait, latency: i64) -> bo
     let requested = (message.time.nanoseconds() - latency).div_euclid(Time::MILLISECOND);
     let mut available = AvailableData { requested, bytes: 0 };
     if wait.min_bytes > 0 && message.size() > u64::from(wait.min_bytes) {
-        dissect(&message.layout, message.frame, &mut available);
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut available);
     }
     wait.min_bytes > 0 && available.bytes >= u64::from(wait.min_bytes)
 }

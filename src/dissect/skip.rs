@@ -1,7 +1,7 @@
 //! Passes over scopes whose contents the visitor doesn't need.
 
 use super::Interest;
-use crate::protocol::{Element, LengthType, Plan, Skip, Struct};
+use crate::protocol::{Element, LengthType, Nullable, Plan, Skip, Struct};
 use crate::wire::{self, Bytes};
 
 /// Passes over values by reading only their lengths.
@@ -14,73 +14,71 @@ pub(super) struct Skipper<'p> {
     pub(super) interest: Interest,
 }
 
+// Plain slices are passed in registers, which `Bytes` and the results of parsers are too large for.
 impl Skipper<'_> {
-    pub(super) fn structure<'b>(self, mut input: Bytes<'b>, structure: &Struct) -> Option<Bytes<'b>> {
-        for step in &structure.skips {
-            input = self.step(input, *step)?;
+    pub(super) fn structure<'b>(self, input: &'b [u8], structure: &Struct) -> Option<&'b [u8]> {
+        self.repeat(input, &structure.skips, 1)
+    }
+
+    pub(super) fn elements<'b>(self, input: &'b [u8], element: &Element, count: u32) -> Option<&'b [u8]> {
+        let rest = forward(input, count, element.min_size)?;
+        match &element.skip {
+            Skip::Bytes(_) => Some(rest),
+            _ if element.min_size == 0 => None,
+            Skip::Struct(id) => self.repeat(input, &self.plan.structure(*id).skips, count),
+            step => self.repeat(input, std::slice::from_ref(step), count),
+        }
+    }
+
+    /// Runs the steps `count` times.
+    fn repeat<'b>(self, mut input: &'b [u8], steps: &[Skip], count: u32) -> Option<&'b [u8]> {
+        if let [Skip::Bytes(size)] = steps {
+            return forward(input, count, *size);
+        }
+        for _ in 0..count {
+            for step in steps {
+                input = match *step {
+                    Skip::Bytes(size) => input.get(size as usize..)?,
+                    Skip::ErrorCode => match input.split_first_chunk()? {
+                        (code, rest) if *code == [0, 0] || self.interest == Interest::None => rest,
+                        _ => return None,
+                    },
+                    Skip::Sized(size, length, nullable) => {
+                        let (rest, count) = read_count(input, length, nullable)?;
+                        forward(rest, count, size)?
+                    }
+                    Skip::Array(id, length, nullable) => {
+                        let (rest, count) = read_count(input, length, nullable)?;
+                        self.elements(rest, self.plan.element(id), count)?
+                    }
+                    Skip::Struct(id) => self.structure(input, self.plan.structure(id))?,
+                    Skip::TaggedFields => input.strip_prefix(&[0])?,
+                    Skip::Decode => return None,
+                };
+            }
         }
         Some(input)
     }
-
-    pub(super) fn elements<'b>(self, mut input: Bytes<'b>, element: &Element, count: u32) -> Option<Bytes<'b>> {
-        if let Some(size) = element.fixed_size() {
-            return forward(input, u64::from(count) * u64::from(size));
-        }
-        if element.min_size == 0 || u64::from(count) * u64::from(element.min_size) > input.len() as u64 {
-            return None;
-        }
-        if let Skip::Struct(id) = element.skip {
-            let structure = self.plan.structure(id);
-            for _ in 0..count {
-                input = self.structure(input, structure)?;
-            }
-        } else {
-            for _ in 0..count {
-                input = self.step(input, element.skip)?;
-            }
-        }
-        Some(input)
-    }
-
-    #[inline]
-    fn step(self, input: Bytes<'_>, step: Skip) -> Option<Bytes<'_>> {
-        match step {
-            Skip::Bytes(count) => forward(input, count.into()),
-            Skip::ErrorCode => {
-                let (rest, code) = wire::int16(input).ok()?;
-                (code == 0 || self.interest == Interest::None).then_some(rest)
-            }
-            Skip::Varint => wire::uvarint(input).ok().map(|(rest, _)| rest),
-            Skip::Varlong => wire::uvarlong(input).ok().map(|(rest, _)| rest),
-            Skip::Sized(length, nullable) => match read_length(input, length)? {
-                (rest, Some(length)) => forward(rest, length.into()),
-                (rest, None) => nullable.0.then_some(rest),
-            },
-            Skip::Array(id, length, nullable) => match read_length(input, length)? {
-                (rest, Some(count)) => self.elements(rest, self.plan.element(id), count),
-                (rest, None) => nullable.0.then_some(rest),
-            },
-            Skip::Struct(id) => self.structure(input, self.plan.structure(id)),
-            Skip::TaggedFields => match wire::uvarint(input).ok()? {
-                (rest, 0) => Some(rest),
-                _ => None,
-            },
-            Skip::Decode => None,
-        }
-    }
 }
 
-#[inline]
-fn read_length(input: Bytes<'_>, length: LengthType) -> Option<(Bytes<'_>, Option<u32>)> {
-    match length {
-        LengthType::Int16 => wire::length16(input),
-        LengthType::Int32 => wire::length32(input),
-        LengthType::Compact => wire::length_compact(input),
+/// Reads a length or count. A permitted null counts as 0.
+#[allow(clippy::inline_always, reason = "a call would take longer than the common case")]
+#[inline(always)]
+fn read_count(input: &[u8], length: LengthType, nullable: Nullable) -> Option<(&[u8], u32)> {
+    if let (LengthType::Compact, [plus_one @ 1..0x80, rest @ ..]) = (length, input) {
+        return Some((rest, u32::from(*plus_one) - 1));
     }
-    .ok()
+    let input = Bytes::new(input);
+    let (rest, count) = match length {
+        LengthType::Int16 => wire::length16(input).ok()?,
+        LengthType::Int32 => wire::length32(input).ok()?,
+        LengthType::Compact => wire::length_compact(input).ok()?,
+    };
+    Some((rest.as_slice(), count.or(nullable.0.then_some(0))?))
 }
 
+/// Skips `count` values of `size` bytes each.
 #[inline]
-fn forward(input: Bytes<'_>, count: u64) -> Option<Bytes<'_>> {
-    (count <= input.len() as u64).then(|| input.split(count as usize).1)
+fn forward(input: &[u8], count: u32, size: u32) -> Option<&[u8]> {
+    input.get((count as usize).checked_mul(size as usize)?..)
 }

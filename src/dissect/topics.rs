@@ -54,9 +54,11 @@ impl TopicNames {
 
     /// Adds a name if Kafka would allow it. Topic ids are never reused, so the first name of an id stays.
     pub(crate) fn insert(&mut self, id: TopicId, name: &[u8]) {
-        let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA) else { return };
         let mut table = self.table.write().unwrap_or_else(PoisonError::into_inner);
-        if table.len() < MAX_TOPICS && !table.contains_key(&id) {
+        if table.len() < MAX_TOPICS
+            && !table.contains_key(&id)
+            && let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA)
+        {
             self.version += 1;
             table.insert(id, Entry { since: self.version, name: name.into() });
         }

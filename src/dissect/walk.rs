@@ -421,15 +421,15 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         &self,
         input: &mut Bytes<'b>,
         plan: &'p Plan,
-        pass: impl FnOnce(Skipper<'p>, Bytes<'b>) -> Option<Bytes<'b>>,
+        pass: impl FnOnce(Skipper<'p>, &'b [u8]) -> Option<&'b [u8]>,
     ) -> bool {
         let interest = self.visitor.interest();
         if interest == Interest::All {
             return false;
         }
-        let rest = pass(Skipper { plan, interest }, *input);
-        *input = rest.unwrap_or(*input);
-        rest.is_some()
+        let Some(rest) = pass(Skipper { plan, interest }, input.as_slice()) else { return false };
+        *input = input.split(input.len() - rest.len()).1;
+        true
     }
 
     /// Checks whether the input can contain `count` elements. Elements without any bytes are limited as well, since a

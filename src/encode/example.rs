@@ -1,4 +1,5 @@
-//! Example instances: typical values from `schemas/examples.json`, one element in most arrays. Tagged fields are absent.
+//! Example instances: typical values from `schemas/examples.json`, one element in most arrays. Tagged fields are
+//! absent.
 
 use std::sync::LazyLock;
 

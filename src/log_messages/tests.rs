@@ -75,8 +75,8 @@ fn explains_correlation_ids() {
 #[test]
 fn explains_underflows() {
     check(
-        "Protocol read buffer underflow for OffsetCommit v8 at 1/4 (rd_kafka_handle_OffsetCommit:1): expected 4 bytes > \
-         3 remaining bytes",
+        "Protocol read buffer underflow for OffsetCommit v8 at 1/4 (rd_kafka_handle_OffsetCommit:1): expected 4 bytes \
+         > 3 remaining bytes",
         &["(OffsetCommit v8, byte 1 of 4)", "--response-of OffsetCommit:8"],
     );
     check("SchemaException: Error reading field 'topics': java.nio.BufferUnderflowException", &["(field topics)"]);

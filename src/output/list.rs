@@ -7,7 +7,6 @@ pub(crate) mod time;
 use std::io::{self, Write};
 
 use arrayvec::ArrayString;
-use itoa::Buffer;
 
 use self::layout::{Canvas, Column, Ink, Layout, Widths, start, width};
 use self::row::{Cell, Row, RowBuilder};
@@ -134,20 +133,23 @@ impl Table {
 
     /// Makes room for a row.
     pub(super) fn fit(&mut self, row: &Row, time: &str) {
-        let before = self.widths;
-        self.widths.grow_to(row, if self.options.width.is_some() { MAX_ENDPOINT } else { usize::MAX });
-        self.widths.grow(Column::Number, Buffer::new().format(row.index).len());
-        self.widths.grow(Column::Time, time.len());
-        if self.widths != before {
+        let max = if self.options.width.is_some() { MAX_ENDPOINT } else { usize::MAX };
+        let digits = row.index.checked_ilog10().unwrap_or(0) as usize + 1;
+        let widths = &mut self.widths;
+        if widths.grow_to(row, max) | widths.grow(Column::Number, digits) | widths.grow(Column::Time, time.len()) {
             self.layout = Layout::new(self.options.width, &self.widths, self.is_shown);
         }
     }
 
     fn row(&self, out: &mut Vec<u8>, row: &Row, time: &str) {
         let mark = if row.get(Cell::Notes).is_empty() { " " } else { "!" };
-        let mut line = Line::new(out, &self.options);
-        self.layout.draw(&mut line, row, time, mark);
-        line.end();
+        if self.options.width.is_none() && !self.options.color {
+            self.layout.write_plain(out, row, time, mark);
+        } else {
+            let mut line = Line::new(out, &self.options);
+            self.layout.draw(&mut line, row, time, mark);
+            line.end();
+        }
     }
 
     pub(super) fn header(&self, out: &mut Vec<u8>) {

@@ -126,8 +126,8 @@ impl<'c> ReferencePage<'c> {
 }
 
 /// Follows the introduction.
-const API_VERSIONS_HEADER: &str = " Responses have header version 0 in every version, without tagged fields: clients send \
-    this request first, and must be able to read the response before they know which versions the broker supports \
+const API_VERSIONS_HEADER: &str = " Responses have header version 0 in every version, without tagged fields: clients \
+    send this request first, and must be able to read the response before they know which versions the broker supports \
     (KIP-511). If the broker doesn't know the requested version, it answers with version 0 and the error \
     UNSUPPORTED_VERSION.";
 

@@ -145,7 +145,7 @@ pub(crate) fn latency(out: &mut String, nanoseconds: i64) {
     out.push_str(if nanoseconds < 0 && number > 0 { "-" } else { "" });
     out.push_str(Buffer::new().format(number / 10));
     out.push('.');
-    out.push_str(Buffer::new().format(number % 10));
+    out.push(char::from(b'0' + (number % 10) as u8));
     out.push_str(unit);
 }
 
@@ -160,6 +160,7 @@ pub(super) fn exact_milliseconds(nanoseconds: i64) -> ArrayString<24> {
 }
 
 /// Formats the quotient of a number and a power of ten.
+#[inline]
 fn with_decimals(number: i64, divisor: u64) -> ArrayString<24> {
     let digits = number.unsigned_abs();
     let mut text = ArrayString::new();

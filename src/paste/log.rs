@@ -110,8 +110,8 @@ fn may_hold_zeros(line: &str) -> bool {
         })
 }
 
-/// Splits a log into dumps. A new one starts after prose, with a log prefix, a comment or a quote, or when offsets start
-/// again at 0.
+/// Splits a log into dumps. A new one starts after prose, with a log prefix, a comment or a quote, or when offsets
+/// start again at 0.
 fn split(text: &str) -> PastedLog {
     let mut log = PastedLog { parts: Vec::new(), skipped: None };
     let (mut start, mut has_rows, mut has_zeros) = (0, false, false);

@@ -18,8 +18,8 @@ pub struct Schema {
     pub valid: VersionRange,
     /// Versions with compact lengths and tagged fields (KIP-482).
     pub flexible: VersionRange,
-    /// Versions of the header that precedes the message (`headerVersions`, KIP-1313). Empty if not specified: the header
-    /// then depends on whether the version is flexible.
+    /// Versions of the header that precedes the message (`headerVersions`, KIP-1313). Empty if not specified: the
+    /// header then depends on whether the version is flexible.
     pub header_versions: Vec<(VersionRange, i16)>,
     /// Whether the newest version is not final yet.
     pub latest_unstable: bool,

@@ -89,7 +89,7 @@ impl<'p> FactReader<'p> {
     pub(crate) fn read(&mut self, message: &Message<'_, 'p>, receive: impl FnMut(Fact<'_>)) -> FaultSummary {
         let mut consumer = Consumer { catalog: self.catalog, receive, faults: FaultSummary::default() };
         let Some(plan) = message.layout.body else {
-            dissect(&message.layout, message.frame, &mut consumer);
+            dissect::<dyn Visitor>(&message.layout, message.frame, &mut consumer);
             return consumer.faults;
         };
         let selection = self.selections.get_or_insert_with(plan, || select(plan, message.side()));
@@ -179,7 +179,7 @@ fn overview(catalog: &Catalog, records: &[u8]) -> RecordsOverview {
         return overview;
     }
     let mut counter = RecordCounter { catalog, records: 0 };
-    dissect_records(records, &mut counter);
+    dissect_records::<dyn Visitor>(records, &mut counter);
     overview.records = counter.records;
     overview
 }

@@ -171,8 +171,8 @@ pub(crate) enum FieldValue<'v> {
 pub(crate) trait FieldConsumer<'p, T> {
     fn field(&mut self, target: &T, member: Member<'p>, value: FieldValue<'_>, span: Span);
 
-    /// A payload whose contents are decoded with `plan`. It starts at `offset` with its length. By default, it is passed
-    /// on like any other value.
+    /// A payload whose contents are decoded with `plan`. It starts at `offset` with its length. By default, it is
+    /// passed on like any other value.
     fn payload(&mut self, target: &T, member: Member<'p>, value: Value<'_>, (plan, offset): (&'p Plan, u32)) {
         let _ = (plan, offset);
         self.field(target, member, FieldValue::Value(value), Span { buffer: 0, start: 0, len: 0 });

@@ -113,14 +113,14 @@ fn literal_header(length: usize, size: usize, out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// An LZ4 frame, filled with a skippable one. Smaller gaps are filled with a checksum, and by storing the end of the data
-/// without compression.
+/// An LZ4 frame, filled with a skippable one. Smaller gaps are filled with a checksum, and by storing the end of the
+/// data without compression.
 fn lz4(data: &[u8], size: usize) -> Option<Vec<u8>> {
     const BLOCK: usize = 64 << 10;
     const NOT_COMPRESSED: u32 = 1 << 31;
     const SKIPPABLE: [u8; 4] = [0x50, 0x2a, 0x4d, 0x18];
-    /// Magic number, independent blocks of up to 64 KiB, and the checksum of these flags: without and with a checksum of
-    /// the data.
+    /// Magic number, independent blocks of up to 64 KiB, and the checksum of these flags: without and with a checksum
+    /// of the data.
     const HEADERS: [[u8; 7]; 2] =
         [[0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82], [0x04, 0x22, 0x4d, 0x18, 0x64, 0x40, 0xa7]];
     const MAX_LITERALS: usize = 32;

@@ -142,8 +142,8 @@ impl Packets<'_> {
     }
 }
 
-/// Reads a written capture again to check that everything is withheld that should be. Returns the messages for which this
-/// isn't the case. A damaged message can change how the ones after it are read.
+/// Reads a written capture again to check that everything is withheld that should be. Returns the messages for which
+/// this isn't the case. A damaged message can change how the ones after it are read.
 fn verify<'p>(
     file: &mut File,
     redactor: &mut Redactor<'p>,

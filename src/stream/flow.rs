@@ -57,6 +57,7 @@ impl Endpoint {
 
 impl Key {
     /// Returns the key of a segment, and its sender.
+    #[inline]
     pub(super) fn of(segment: &Segment<'_>) -> (Self, Endpoint) {
         let (source, destination) = (segment.source, segment.destination);
         // Comparing ports is faster, and they nearly always differ.

@@ -24,9 +24,9 @@
 //!   is ignored if its sequence number is too old (RFC 5961, section 3.2) or its sender continues.
 //! - **Closed connections** are remembered so that late retransmissions don't reopen them, as are connections with
 //!   only a SYN: the latest 65,536 of both.
-//! - **A SYN without an answer** is reported ([`StreamSink::unreachable`]) when it is refused, or after 2 s: at the next
-//!   SYN of the connection, or when the connection is forgotten. If only one direction was captured, later packets show
-//!   that there was an answer.
+//! - **A SYN without an answer** is reported ([`StreamSink::unreachable`]) when it is refused, or after 2 s: at the
+//!   next SYN of the connection, or when the connection is forgotten. If only one direction was captured, later packets
+//! show   that there was an answer.
 //! - **Connections** are numbered once both sides have sent a SYN, or at the first data, so scans get no numbers.
 //!   The sink learns of them when there is data or a gap ([`StreamSink::open`]).
 //! - **At the limit of connections** ([`Limits::connections`]), an idle one is closed.

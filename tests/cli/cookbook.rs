@@ -29,8 +29,8 @@ fn run(line: &str, folder: &Path) -> String {
     String::from_utf8(command.output().unwrap().stdout).unwrap()
 }
 
-/// The page with the output that its commands print now: all lines between a command and the next one, or the end of its
-/// code block.
+/// The page with the output that its commands print now: all lines between a command and the next one, or the end of
+/// its code block.
 fn updated(page: &str, has_duckdb: bool) -> String {
     let folder = workplace();
     let mut text = String::new();

@@ -166,7 +166,8 @@ impl<'p> MessageSink<'p> for Contents<'p> {
     }
 }
 
-/// Saves a capture with `slice`. Returns the contents of the file, also decompressed, or an error if nothing is written.
+/// Saves a capture with `slice`. Returns the contents of the file, also decompressed, or an error if nothing is
+/// written.
 fn slice(decoding: DecodeOptions<'_>, capture: &[u8], level: &str) -> Result<Vec<u8>, String> {
     let folder = tempfile::tempdir().unwrap();
     let [original, result] = ["original.pcap", "slice.pcapng"].map(|name| folder.path().join(name));

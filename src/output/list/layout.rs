@@ -48,19 +48,6 @@ impl Column {
     fn is_text(self) -> bool {
         matches!(self, Self::Client | Self::Broker | Self::Api)
     }
-
-    fn cell(self) -> Option<Cell> {
-        match self {
-            // The client has two texts, see `Row::client`.
-            Self::Number | Self::Time | Self::Client => None,
-            Self::Broker => Some(Cell::Broker),
-            Self::Api => Some(Cell::Api),
-            Self::Version => Some(Cell::Version),
-            Self::Correlation => Some(Cell::Correlation),
-            Self::Size => Some(Cell::Size),
-            Self::Latency => Some(Cell::Latency),
-        }
-    }
 }
 
 /// The role of a text, which determines its color.
@@ -96,6 +83,46 @@ pub(crate) trait Canvas {
 
     /// Keeps columns at the end of the line free until it is called again.
     fn reserve(&mut self, columns: usize);
+
+    /// Columns that a text of the row takes.
+    fn width(&self, text: &str) -> usize {
+        width(text)
+    }
+}
+
+/// A line for files and pipes, without colors or a limit. It is filled with spaces first, so padding costs nothing.
+struct PlainLine<'o> {
+    bytes: &'o mut [u8],
+    position: usize,
+    /// The row only has ASCII characters.
+    is_ascii: bool,
+}
+
+impl Canvas for PlainLine<'_> {
+    #[inline]
+    fn put(&mut self, text: &str, _: Ink) {
+        let end = self.position + text.len();
+        debug_assert!(end <= self.bytes.len());
+        if let Some(place) = self.bytes.get_mut(self.position..end).filter(|_| !text.is_empty()) {
+            place.copy_from_slice(text.as_bytes());
+        }
+        self.position = end;
+    }
+
+    fn blanks(&mut self, count: usize) {
+        self.position += count;
+    }
+
+    fn room(&self) -> usize {
+        usize::MAX
+    }
+
+    fn reserve(&mut self, _: usize) {}
+
+    #[inline]
+    fn width(&self, text: &str) -> usize {
+        if self.is_ascii { text.len() } else { width(text) }
+    }
 }
 
 /// Widths of the columns: they grow with their content, so that columns don't jump.
@@ -120,27 +147,36 @@ impl Widths {
         self.columns.get_mut(column as usize)
     }
 
-    pub(crate) fn grow(&mut self, column: Column, width: usize) {
-        if let Some(current) = self.get_mut(column) {
-            *current = (*current).max(width);
-        }
+    /// Makes a column at least this wide. Returns whether it has grown.
+    pub(crate) fn grow(&mut self, column: Column, width: usize) -> bool {
+        self.get_mut(column).is_some_and(|current| std::mem::replace(current, width.max(*current)) < width)
     }
 
-    /// Makes room for the texts of a row; host names wider than `max` are truncated.
-    pub(crate) fn grow_to(&mut self, row: &Row, max: usize) {
+    /// Makes room for the texts of a row; host names wider than `max` are truncated. Returns whether any has grown.
+    pub(crate) fn grow_to(&mut self, row: &Row, max: usize) -> bool {
+        const CELLS: [(Column, Cell); 6] = [
+            (Column::Broker, Cell::Broker),
+            (Column::Api, Cell::Api),
+            (Column::Version, Cell::Version),
+            (Column::Correlation, Cell::Correlation),
+            (Column::Size, Cell::Size),
+            (Column::Latency, Cell::Latency),
+        ];
         let (id, address) = row.client();
-        if address.len() > self.address {
-            self.address = self.address.max(width(address).min(max));
+        // A text has at least as many bytes as columns.
+        if address.len() <= self.address
+            && id.len() + address.len() < self.get(Column::Client)
+            && CELLS.iter().all(|(column, cell)| row.range(*cell).len() <= self.get(*column))
+        {
+            return false;
         }
-        if id.len() + 1 + address.len() > self.get(Column::Client) {
-            self.grow(Column::Client, width(id) + 1 + width(address));
+        let before = *self;
+        self.address = self.address.max(width(address).min(max));
+        self.grow(Column::Client, width(id) + 1 + width(address));
+        for (column, cell) in CELLS {
+            self.grow(column, width(row.get(cell)).min(max));
         }
-        for (column, ..) in &Column::ALL {
-            // A text has at least as many bytes as columns.
-            if let Some(cell) = column.cell().filter(|cell| row.range(*cell).len() > self.get(*column)) {
-                self.grow(*column, width(row.get(cell)).min(max));
-            }
-        }
+        *self != before
     }
 }
 
@@ -245,6 +281,20 @@ impl Layout {
         })
     }
 
+    /// Appends a row as a line of plain text. The layout must fit its number and time.
+    pub(super) fn write_plain(&self, out: &mut Vec<u8>, row: &Row, time: &str, mark: &str) {
+        /// Bytes for the arrow, ellipses, and the separators of the summary.
+        const PUNCTUATION: usize = 32;
+        let start = out.len();
+        out.resize(start + self.total() + row.text().len() + PUNCTUATION, b' ');
+        let bytes = out.get_mut(start..).unwrap_or_default();
+        let mut line = PlainLine { bytes, position: 0, is_ascii: row.text().is_ascii() };
+        self.draw(&mut line, row, time, mark);
+        let length = line.bytes.get(..line.position).unwrap_or(line.bytes).trim_ascii_end().len();
+        out.truncate(start + length);
+        out.push(b'\n');
+    }
+
     /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.
     pub(crate) fn draw(&self, canvas: &mut impl Canvas, row: &Row, time: &str, marks: &str) {
         let (arrow, ink) = match row.side {
@@ -326,7 +376,7 @@ impl Layout {
             return;
         }
         let (id, address) = row.client();
-        if id.len() + address.len() < columns && id.is_ascii() && address.is_ascii() {
+        if id.len() + address.len() < columns && canvas.width(id) + canvas.width(address) == id.len() + address.len() {
             canvas.put(id, Ink::Plain);
             canvas.blanks(columns - id.len() - address.len());
             canvas.put(address, Ink::Plain);
@@ -352,7 +402,7 @@ impl Layout {
             return;
         }
         let cut;
-        let (mut text, mut used) = (text, width(text));
+        let (mut text, mut used) = (text, canvas.width(text));
         if used > columns && self.truncates && column != Column::Api {
             cut = if column == Column::Broker { end(text, columns) } else { start(text, columns) };
             (text, used) = (&cut, width(&cut));
@@ -376,7 +426,7 @@ fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     let (errors, summary) = (row.get(Cell::Errors), row.get(Cell::Summary));
     let (notes, comment) = (row.get(Cell::Notes), row.get(Cell::Comment));
     let room = canvas.room();
-    let both = width(errors) + width(summary);
+    let both = canvas.width(errors) + canvas.width(summary);
     let mut left = room;
     if !notes.is_empty() {
         left = room.saturating_sub(width(notes).saturating_add(2 * GAP));

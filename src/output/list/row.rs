@@ -101,6 +101,11 @@ impl Row {
         self.text.get(self.range(cell)).unwrap_or_default()
     }
 
+    /// The texts of all cells.
+    pub(super) fn text(&self) -> &str {
+        &self.text
+    }
+
     /// Id and address of the client, as shown.
     pub(crate) fn client(&self) -> (&str, &str) {
         let address = self.get(Cell::Client).get(usize::from(self.address_start)..);

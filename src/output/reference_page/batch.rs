@@ -22,10 +22,10 @@ const MAGIC: i16 = 2;
 const ABOUT: &str = "A sequence of records with a common header. Produce requests, Fetch responses and log segments \
     contain record batches.";
 const INTRO: &str = "This page encodes one batch with one record, without a surrounding message";
-const MINIMAL: &str = ": the record's key and value and the name and value of its only header are empty, and its offset \
-    and timestamp are those of the batch";
-const ENCODING: &str = ". Lengths and deltas in records are zigzag varints. If the attributes specify a codec, everything after the record \
-    count is compressed as one block.";
+const MINIMAL: &str = ": the record's key and value and the name and value of its only header are empty, and its \
+    offset and timestamp are those of the batch";
+const ENCODING: &str = ". Lengths and deltas in records are zigzag varints. If the attributes specify a codec, \
+    everything after the record count is compressed as one block.";
 
 impl<'c> BatchPage<'c> {
     /// Creates the page. Returns None if the catalog has no record batches.

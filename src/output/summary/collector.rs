@@ -151,7 +151,7 @@ impl<'s> Collector<'s, '_> {
         self.collected.slots.get_mut(frame.base + usize::from(target.slot)).map(|slot| (slot, frame))
     }
 
-    #[inline]
+    #[inline(never)]
     fn fill(&mut self, target: Target, value: &FieldValue<'_>) {
         let names = Names { codes: self.catalog.enumerations(), topics: self.topics };
         let program = self.program;
@@ -163,6 +163,7 @@ impl<'s> Collector<'s, '_> {
         }
     }
 
+    #[inline(never)]
     fn error_field(&mut self, role: Role, field: &Field, value: Value<'_>, span: Span) {
         let Some(labels) = self.collected.labels.last_mut() else { return };
         if labels.add(role, field, value, span)

@@ -1,22 +1,20 @@
 //! Steps for passing over values without decoding them.
 
-use super::{Element, ElementId, Field, Plan, Struct, StructId, Type};
+use super::{ElementId, Field, Plan, Struct, StructId, Type};
 use crate::protocol::FieldRole;
 
 /// A step for passing over a part of a struct, or over an array element.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// A separate tag is faster to match on.
+#[repr(u8)]
 pub enum Skip {
     /// A number of bytes.
     Bytes(u32),
     /// An error code (int16).
     ErrorCode,
-    /// An unsigned varint of up to 5 bytes.
-    Varint,
-    /// A variable-length integer of up to 10 bytes.
-    Varlong,
-    /// A string or byte array.
-    Sized(LengthType, Nullable),
-    /// An array.
+    /// A string, byte array or other array whose elements all have this size.
+    Sized(u32, LengthType, Nullable),
+    /// An array of elements with different sizes.
     Array(ElementId, LengthType, Nullable),
     /// A struct that can't be null.
     Struct(StructId),
@@ -42,7 +40,7 @@ pub struct Nullable(pub bool);
 impl Plan {
     /// Adds the steps for all structs and elements.
     pub(super) fn add_skips(&mut self) {
-        let elements: Vec<Skip> = self.elements.iter().map(|element| Self::skip(element.ty, false)).collect();
+        let elements: Vec<Skip> = self.elements.iter().map(|element| self.skip(element.ty, false)).collect();
         for (element, skip) in self.elements.iter_mut().zip(elements) {
             element.skip = skip;
         }
@@ -90,7 +88,7 @@ impl Plan {
             let step = match field.role {
                 FieldRole::Payload => Skip::Decode,
                 _ if field.is_error_code => Skip::ErrorCode,
-                _ => Self::skip(field.ty, field.nullable),
+                _ => self.skip(field.ty, field.nullable),
             };
             match (steps.last_mut(), step) {
                 (Some(Skip::Bytes(total)), Skip::Bytes(more)) => *total += more,
@@ -103,31 +101,25 @@ impl Plan {
         steps.into()
     }
 
-    fn skip(ty: Type, nullable: bool) -> Skip {
+    fn skip(&self, ty: Type, nullable: bool) -> Skip {
         let null = Nullable(nullable);
+        let array = |id, length| match self.skip(self.element(id).ty, false) {
+            Skip::Bytes(size) => Skip::Sized(size, length, null),
+            _ => Skip::Array(id, length, null),
+        };
         match ty {
             Type::Bool | Type::Int8 => Skip::Bytes(1),
             Type::Int16 | Type::Uint16 => Skip::Bytes(2),
             Type::Int32 | Type::Uint32 => Skip::Bytes(4),
             Type::Int64 | Type::Float64 => Skip::Bytes(8),
             Type::Uuid => Skip::Bytes(16),
-            Type::Varint => Skip::Varint,
-            Type::Varlong => Skip::Varlong,
-            Type::String => Skip::Sized(LengthType::Int16, null),
-            Type::Bytes => Skip::Sized(LengthType::Int32, null),
-            Type::CompactString | Type::CompactBytes => Skip::Sized(LengthType::Compact, null),
+            Type::String => Skip::Sized(1, LengthType::Int16, null),
+            Type::Bytes => Skip::Sized(1, LengthType::Int32, null),
+            Type::CompactString | Type::CompactBytes => Skip::Sized(1, LengthType::Compact, null),
             Type::Struct(id) if !nullable => Skip::Struct(id),
-            Type::Array(id) => Skip::Array(id, LengthType::Int32, null),
-            Type::CompactArray(id) => Skip::Array(id, LengthType::Compact, null),
+            Type::Array(id) => array(id, LengthType::Int32),
+            Type::CompactArray(id) => array(id, LengthType::Compact),
             _ => Skip::Decode,
         }
-    }
-}
-
-impl Element {
-    /// The size of an element, if all elements have the same.
-    #[inline]
-    pub fn fixed_size(&self) -> Option<u32> {
-        if let Skip::Bytes(size) = self.skip { Some(size) } else { None }
     }
 }

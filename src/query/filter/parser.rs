@@ -136,8 +136,8 @@ pub(crate) fn quote(text: &str) -> String {
 /// Maximum length of texts in a filter that the user didn't type.
 const MAX_TEXT: usize = 60;
 
-/// Converts a text from a capture to a value in a filter, without quotes. Characters that can't be typed, and the end of
-/// a long text, are replaced by `*`.
+/// Converts a text from a capture to a value in a filter, without quotes. Characters that can't be typed, and the end
+/// of a long text, are replaced by `*`.
 pub(crate) fn pattern_of(content: &[u8]) -> String {
     let mut text = String::new();
     let start = content.get(..4 * MAX_TEXT).unwrap_or(content);

@@ -421,7 +421,7 @@ impl<'p> ObservationReader<'p> {
                 dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
             }
-            None => drop(dissect(&message.layout, message.frame, &mut collector)),
+            None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut collector)),
         }
         collector.observation
     }

@@ -188,8 +188,8 @@ fn set(body: &mut Instance, plan: &Plan, path: &str, value: Datum) {
     *body.at_mut(plan, path).unwrap_or_else(|| panic!("no field {path}")) = value;
 }
 
-/// The tables in `tests/data/findings/README.md` say what is wrong in each capture. Nothing else may be reported, except
-/// for notes.
+/// The tables in `tests/data/findings/README.md` say what is wrong in each capture. Nothing else may be reported,
+/// except for notes.
 #[test]
 fn captures_have_the_findings_that_their_descriptions_name() {
     let read = |path: &str| std::fs::read(format!("{}/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();

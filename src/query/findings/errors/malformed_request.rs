@@ -148,8 +148,8 @@ mod tests {
     fn describes_missing_fields() {
         // Version 0, one topic, no user data.
         let findings = join(b"\0\0\0\0\0\x01\0\x01t", MEMBER_ID_REQUIRED);
-        let expected = "audit-1 sent 1 malformed JoinGroup request: expected 4 bytes at protocols[0].metadata.userData, found \
-                        the end of the data; the broker accepts this";
+        let expected = "audit-1 sent 1 malformed JoinGroup request: expected 4 bytes at \
+                        protocols[0].metadata.userData, found the end of the data; the broker accepts this";
         assert_eq!(summaries(&findings, "malformed-request"), [expected]);
         assert_eq!(findings[0].severity, Severity::Note);
     }

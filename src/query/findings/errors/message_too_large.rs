@@ -18,8 +18,8 @@ static INFO: Info = Info {
     why: "The broker doesn't write the batch. Producers may divide a batch of several records and send it again, but a \
           single record that is too large is lost.",
     remedy: "Raise max.message.bytes of the topic (message.max.bytes of the brokers, if it isn't set), or lower \
-             max.request.size and batch.size of the producer so that it refuses large records itself. The limit applies \
-             after compression, so compression.type can help.",
+             max.request.size and batch.size of the producer so that it refuses large records itself. The limit \
+             applies after compression, so compression.type can help.",
     source: "https://kafka.apache.org/documentation/#topicconfigs_max.message.bytes",
     thresholds: &[],
 };

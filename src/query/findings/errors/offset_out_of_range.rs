@@ -17,8 +17,8 @@ static INFO: Info = Info {
     title: "A consumer asks for offsets that don't exist",
     why: "The records were deleted before the consumer read them, or the topic was created again. auto.offset.reset \
           decides where the consumer goes on: earliest and latest skip or repeat records, none makes it fail.",
-    remedy: "Raise retention.ms and retention.bytes of the topic, or make the consumer faster. Set auto.offset.reset to \
-             what suits the application: earliest repeats records, latest skips them. Raise \
+    remedy: "Raise retention.ms and retention.bytes of the topic, or make the consumer faster. Set auto.offset.reset \
+             to what suits the application: earliest repeats records, latest skips them. Raise \
              offsets.retention.minutes if consumers stop for longer than that.",
     source: "https://kafka.apache.org/documentation/#consumerconfigs_auto.offset.reset",
     thresholds: &[],
@@ -178,8 +178,8 @@ mod tests {
     #[test]
     fn reports_skipped_offsets() {
         let findings = fetch(&[40, 100, 150], -1);
-        let expected = "billing-1 asked for offset 40 of orders[2], which doesn't exist: the log has offsets 100 to 199; it \
-                        went on at 100 and skipped 60 offsets";
+        let expected = "billing-1 asked for offset 40 of orders[2], which doesn't exist: the log has offsets 100 to \
+                        199; it went on at 100 and skipped 60 offsets";
         assert_eq!(summaries(&findings, "offset-out-of-range"), [expected]);
         assert_eq!(findings[0].severity, Severity::Error);
     }

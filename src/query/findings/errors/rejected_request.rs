@@ -39,8 +39,8 @@ mod tests {
         let mut scenario = Scenario::new();
         let (request, error) = ([("groupId", text("audit"))], [("errorCode", int(INVALID_SESSION_TIMEOUT))]);
         scenario.exchange(Link("audit-1", 1, 1), ApiKey::JOIN_GROUP, 5, &request, &error);
-        let expected = "audit-1 got INVALID_SESSION_TIMEOUT from JoinGroup for group audit: session timeout outside the \
-                        range that the broker allows";
+        let expected = "audit-1 got INVALID_SESSION_TIMEOUT from JoinGroup for group audit: session timeout outside \
+                        the range that the broker allows";
         assert_eq!(summaries(&scenario.findings(), "rejected-request"), [expected]);
     }
 

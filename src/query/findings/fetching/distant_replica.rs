@@ -19,8 +19,8 @@ static INFO: Info = Info {
     severity: Severity::Warning,
     area: Area::Fetching,
     title: "Records from another rack although a replica is near",
-    why: "The consumer has a client.rack, but the brokers don't use it. Records take longer to arrive, and cloud providers \
-          charge for traffic between availability zones.",
+    why: "The consumer has a client.rack, but the brokers don't use it. Records take longer to arrive, and cloud \
+          providers charge for traffic between availability zones.",
     remedy: "Set replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector on all brokers.",
     source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-392%3A+Allow+consumers+to+fetch+from+closest+replica",
     thresholds: &[&COUNT],
@@ -192,8 +192,8 @@ impl<'p> Detector<'p> for DistantReplica {
             let mut bytes = String::new();
             units::bytes(&mut bytes, case.bytes);
             draft.finish(format!(
-                "{client} in rack {rack} fetched {bytes} from broker {} in rack {leader_rack}, although broker {} in its own \
-                 rack has the same records",
+                "{client} in rack {rack} fetched {bytes} from broker {} in rack {leader_rack}, although broker {} in \
+                 its own rack has the same records",
                 case.leader, case.near,
             ));
         }

@@ -16,11 +16,11 @@ static INFO: Info = Info {
     severity: Severity::Warning,
     area: Area::Fetching,
     title: "Fetch sessions that get lost",
-    why: "Without its session, a fetch fails, and the next one has to list all partitions again. This delays records and \
-          costs broker and client time.",
-    remedy: "FETCH_SESSION_ID_NOT_FOUND: raise max.incremental.fetch.session.cache.slots on the brokers above the number \
-             of consumers and replica fetchers. INVALID_FETCH_SESSION_EPOCH: look for a proxy or load balancer that \
-             repeats requests or mixes connections, and update the client library.",
+    why: "Without its session, a fetch fails, and the next one has to list all partitions again. This delays records \
+          and costs broker and client time.",
+    remedy: "FETCH_SESSION_ID_NOT_FOUND: raise max.incremental.fetch.session.cache.slots on the brokers above the \
+             number of consumers and replica fetchers. INVALID_FETCH_SESSION_EPOCH: look for a proxy or load balancer \
+             that repeats requests or mixes connections, and update the client library.",
     source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-227%3A+Introduce+Incremental+FetchRequests+to+\
              Increase+Partition+Scalability",
     thresholds: &[&COUNT, &PERCENT],

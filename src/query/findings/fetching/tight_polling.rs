@@ -13,8 +13,8 @@ static INFO: Info = Info {
     severity: Severity::Warning,
     area: Area::Fetching,
     title: "Hundreds of empty fetches per second",
-    why: "The broker answers at once instead of waiting for records. This loads the network, the broker and the consumer, \
-          and records don't arrive sooner: a waiting fetch returns as soon as there are some.",
+    why: "The broker answers at once instead of waiting for records. This loads the network, the broker and the \
+          consumer, and records don't arrive sooner: a waiting fetch returns as soon as there are some.",
     remedy: "Set fetch.max.wait.ms (librdkafka: fetch.wait.max.ms) back to 500, and fetch.min.bytes to at least 1.",
     source: "https://kafka.apache.org/documentation/#consumerconfigs_fetch.max.wait.ms",
     thresholds: &[&PER_SECOND],

@@ -39,7 +39,8 @@ const MAX_DELAY: i64 = 10 * Time::SECOND;
 
 #[derive(Debug)]
 pub(super) struct OutOfOrderSequence {
-    /// The last batch of each partition that the broker rejected, identified by its `first: 0`, and its number and time.
+    /// The last batch of each partition that the broker rejected, identified by its `first: 0`, and its number and
+    /// time.
     rejected: HashMap<BatchId, (i64, Time)>,
     cases: Table<(Client, Symbol, i64), Cited>,
 }

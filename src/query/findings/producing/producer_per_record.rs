@@ -20,8 +20,8 @@ static INFO: Info = Info {
     title: "A new producer for each record",
     why: "Each new producer connects to several brokers, logs in and asks for metadata before it sends anything. This \
           takes far longer than sending a record, and prevents batching and compression.",
-    remedy: "Create one producer when the application starts, use it from all threads, and close it at the end. Producers \
-             are thread-safe.",
+    remedy: "Create one producer when the application starts, use it from all threads, and close it at the end. \
+             Producers are thread-safe.",
     source: "https://kafka.apache.org/documentation/#producerapi",
     thresholds: &[&COUNT],
 };

@@ -18,8 +18,8 @@ static INFO: Info = Info {
     severity: Severity::Error,
     area: Area::Producing,
     title: "Requests to a broker that isn't the leader",
-    why: "After this error, clients have to fetch new metadata at once and go to the new leader. Until then, nothing is \
-          written to or read from the partition, and producers drop records after delivery.timeout.ms.",
+    why: "After this error, clients have to fetch new metadata at once and go to the new leader. Until then, nothing \
+          is written to or read from the partition, and producers drop records after delivery.timeout.ms.",
     remedy: "Check whether the client sends Metadata requests after the errors. If not, update the client library and \
              lower metadata.max.age.ms. If it does, the broker that answers them has outdated metadata: check its \
              connection to the controller.",

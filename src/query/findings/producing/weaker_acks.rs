@@ -18,8 +18,8 @@ static INFO: Info = Info {
     why: "With acks=1, records are lost if the leader fails before its followers have them; with acks=0, also if they \
           don't reach the broker. The producer isn't told. Others of the topic consider its records too valuable for \
           that.",
-    remedy: "Set acks=all on this producer, and min.insync.replicas=2 on the topic. Some client libraries use acks=1 by \
-             default.",
+    remedy: "Set acks=all on this producer, and min.insync.replicas=2 on the topic. Some client libraries use acks=1 \
+             by default.",
     source: "https://kafka.apache.org/documentation/#producerconfigs_acks",
     thresholds: &[],
 };

@@ -1,0 +1,148 @@
+//! Parses the command line, and decides which options each command's help shows.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Args, CommandFactory, FromArgMatches};
+
+use super::args::{
+    Arguments, CaptureOptions, Command, Common, ExportArgs, Files, HELP_WIDTH, ListArgs, SchemaCommand, ShowArgs,
+    SliceArgs, StatsArgs,
+};
+use crate::protocol::schema_files;
+use crate::suggest::did_you_mean;
+use crate::tui::Config;
+
+/// Parses the command line. `default_command` is for `kafkascope FILE...`.
+pub(crate) fn parse(
+    arguments: impl Iterator<Item = OsString>,
+    default_command: fn(Files) -> Command,
+) -> Result<(Command, Common), clap::Error> {
+    let arguments: Vec<OsString> = arguments.collect();
+    // Freeing the parser would take longer than parsing.
+    let parser = Box::leak(Box::new(parser(arguments.get(1))));
+    let mut matches = parser.try_get_matches_from_mut(arguments)?;
+    if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
+        let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
+        // `explain` defines its own `--read`.
+        let misplaced = capture_options().into_iter().find(|id| id != "read" && is_given(id));
+        if let Some(id) = misplaced {
+            let text = format!("'--{}' is not an option of '{name}'", id.replace('_', "-"));
+            return Err(parser.error(ErrorKind::UnknownArgument, text));
+        }
+    }
+    let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
+    let Arguments { command, files, mut common } = parsed;
+    if command.is_none()
+        && let Some((word, name)) = files.files.first().and_then(|word| Some((word, mistyped(parser, word)?)))
+    {
+        let text = format!("no file or command '{}'; did you mean '{name}'?", word.display());
+        return Err(parser.error(ErrorKind::InvalidSubcommand, text));
+    }
+    let mut command = command.unwrap_or_else(|| default_command(files));
+    if let Command::Open(files)
+    | Command::List(ListArgs { files, .. })
+    | Command::Show(ShowArgs { files, .. })
+    | Command::Export(ExportArgs { files, .. })
+    | Command::Stats(StatsArgs { files, .. })
+    | Command::Slice(SliceArgs { files, .. }) = &mut command
+    {
+        common.capture.files.append(&mut files.files);
+    }
+    if let Command::Check(check) = &mut command {
+        common.capture.files.append(&mut check.files);
+    }
+    common.inputs = inputs(&command, &common);
+    Ok((command, common))
+}
+
+/// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
+/// those that have an effect.
+fn parser(first_argument: Option<&OsString>) -> clap::Command {
+    let mut root = Arguments::command();
+    // Copying the options to all other commands would take a third of the start-up time.
+    if let Some(command) = first_argument.and_then(|name| root.find_subcommand_mut(name)) {
+        let parent = clap::Command::new("kafkascope").max_term_width(HELP_WIDTH).subcommand_negates_reqs(true);
+        let parent = parent.disable_help_subcommand(!command.has_subcommands()).subcommand(std::mem::take(command));
+        root = parent.args(root.get_arguments());
+    }
+    let root = root.mut_args(|arg| if arg.is_positional() { arg } else { arg.global(true).hide(true) });
+    // Only the command that is used gets here.
+    root.mut_subcommands(|command| command.defer(show_options))
+}
+
+/// Shows the options that a command has in common with others and that have an effect on it, after its own.
+fn show_options(command: clap::Command) -> clap::Command {
+    const AFTER_OWN: usize = 100;
+    let (unused, reads_captures) = (unused_options(command.get_name()), reads_captures(command.get_name()));
+    let mut order = AFTER_OWN..;
+    command.mut_args(|option| {
+        if !option.is_global_set() {
+            return option;
+        }
+        let is_unused = unused.iter().any(|id| option.get_id() == id);
+        let option = option.hide(is_unused).display_order(order.next());
+        // Few options need no headings.
+        if reads_captures { option } else { option.help_heading(None) }
+    })
+}
+
+/// The ids of options in [`Common`] without an effect on a command.
+pub(super) fn unused_options(command: &str) -> Vec<String> {
+    let unused: &[&str] = match command {
+        "open" => &["count", "jobs", "output", "summary", "verbose"],
+        "live" => &["read", "follow", "verbose"],
+        "list" => &["decode", "max_inflate", "verbose", "config"],
+        "stats" => &["decode", "time", "verbose", "config"],
+        "check" => &["decode", "time", "time_zone", "verbose"],
+        "slice" => &["color", "config", "decode", "follow", "names", "show_secrets", "time", "verbose"],
+        "show" | "explain" => &["color", "config", "time"],
+        "export" => &["color", "config", "time", "verbose"],
+        "layout" => &["show_secrets", "max_inflate", "config", "quiet"],
+        "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose"],
+        "completions" | "man" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "schemas", "color"],
+        _ => &[],
+    };
+    let capture_options = if reads_captures(command) { Vec::new() } else { capture_options() };
+    unused.iter().map(|id| (*id).to_owned()).chain(capture_options).collect()
+}
+
+fn reads_captures(command: &str) -> bool {
+    !matches!(command, "explain" | "layout" | "schema" | "completions" | "man")
+}
+
+/// The ids of all [`CaptureOptions`].
+fn capture_options() -> Vec<String> {
+    let options = CaptureOptions::augment_args(clap::Command::new(""));
+    options.get_arguments().map(|option| option.get_id().to_string()).collect()
+}
+
+/// Returns the command that was probably meant by a word that isn't a file.
+fn mistyped(parser: &clap::Command, word: &Path) -> Option<String> {
+    let text = word.to_str().filter(|text| !text.contains(['.', '/', '\\']) && *text != "-" && !word.exists())?;
+    let mut names = parser.get_subcommands().map(clap::Command::get_name);
+    names.find(|name| !did_you_mean(text, [*name]).is_empty()).map(str::to_owned)
+}
+
+/// Files that the command may read, or that another run would miss.
+fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
+    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
+    let mut schemas = common.schemas.clone();
+    let mut inputs = Vec::from_iter(Config::path(common.config.as_deref(), variable));
+    inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
+    inputs.extend(common.capture.files.iter().chain(&common.capture.keylog).cloned());
+    match command {
+        Command::Explain(explain) => inputs.extend(explain.read.clone()),
+        Command::Check(check) => inputs.extend(check.baseline.clone()),
+        Command::Schema(SchemaCommand::Diff { what, .. }) => {
+            // Files can be given with a version: `draft.json:3`.
+            let names = what.iter().filter_map(|word| word.rsplit_once(':')).map(|(name, _)| name);
+            schemas.extend(names.chain(what.iter().map(String::as_str)).map(PathBuf::from));
+        }
+        _ => {}
+    }
+    inputs.extend(schemas.iter().flat_map(|path| schema_files(path).unwrap_or_default()));
+    inputs
+}
