@@ -60,6 +60,7 @@ pub fn run(data: &[u8]) {
 fn known(choice: u8) -> DecodeContext {
     let mechanisms = ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER", "GSSAPI"];
     DecodeContext {
+        session_topics: None,
         mechanism: short_name(mechanisms[usize::from(choice) % mechanisms.len()].as_bytes()),
         protocol_type: short_name(b"consumer"),
         protocol_name: short_name(b"range"),

@@ -9,7 +9,7 @@ use self::responses::EarlyResponse;
 use super::context::{ConnectionContext, leading_int};
 use super::detect::{Detection, frame_size};
 use super::in_flight::{Call, InFlightRequest, InFlightRequests, correlation_id};
-use super::message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered};
+use super::message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered, Wait};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::topics::names_metadata_log;
@@ -43,6 +43,8 @@ pub(super) struct KafkaConnection {
     complete_from: u64,
     /// The latest request that was answered.
     last_answered: u64,
+    /// When the last fetch was answered, if it timed out without records.
+    empty_poll: Option<Time>,
     /// Data segments so far, of both directions.
     segments: u64,
     /// Whether it was counted as a connection that exceeded the buffer limit.
@@ -113,6 +115,8 @@ struct Identity<'a, 'p> {
 
 /// Bytes buffered while searching for the next frame.
 const MAX_SEARCHED: usize = 1 << 20;
+/// After a longer pause between two fetches, records may have piled up.
+const MAX_POLL_PAUSE: i64 = 100 * Time::MILLISECOND;
 
 impl KafkaConnection {
     pub(super) fn open<S: ?Sized>(
@@ -144,6 +148,7 @@ impl KafkaConnection {
             first_correlation: None,
             complete_from: 0,
             last_answered: 0,
+            empty_poll: None,
             segments: 0,
             over_limit: false,
         }
@@ -436,6 +441,7 @@ impl KafkaConnection {
         self.flush_partial(shared, Side::Request);
         self.flush_partial(shared, Side::Response);
         self.release_early(shared, None);
+        shared.fetch_sessions.close(self.connection.id);
         let reason = match how {
             _ if self.responses.resynced || self.responses.position == Position::Unknown => Unanswered::NotCaptured,
             Close::Finished | Close::Reset => Unanswered::Closed,
@@ -549,6 +555,13 @@ impl KafkaConnection {
         let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
         let (known, wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
         fit.layout.context = known;
+        if key == ApiKey::FETCH {
+            let Shared { fetch_sessions, topics, .. } = shared;
+            fit.layout.context.session_topics =
+                fetch_sessions.request(self.connection.id, topics, &fit.layout, frame.bytes);
+        }
+        let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
+        let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };

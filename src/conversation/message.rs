@@ -5,7 +5,7 @@ use std::ops::Deref;
 
 use super::Chunk;
 use crate::capture::{Names, Time};
-use crate::dissect::{MessageLayout, TopicNames};
+use crate::dissect::{MessageLayout, TopicList, TopicNames};
 use crate::protocol::{ApiKey, Side};
 use crate::stream::{ConnectionId, Tls};
 
@@ -115,6 +115,8 @@ pub struct Wait {
     pub max_ms: u32,
     /// The broker answers as soon as it has this many bytes; 0 if it waits for other members of a group.
     pub min_bytes: u32,
+    /// The previous fetch has just timed out without records.
+    pub is_caught_up: bool,
 }
 
 impl Wait {
@@ -122,11 +124,11 @@ impl Wait {
     pub(super) fn for_data(max_ms: Option<i64>, min_bytes: Option<i64>) -> Option<Self> {
         let positive =
             |value: Option<i64>| value.and_then(|value| u32::try_from(value).ok()).filter(|value| *value > 0);
-        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)? })
+        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_caught_up: false })
     }
 
     pub(super) fn for_group(max_ms: u32) -> Self {
-        Self { max_ms, min_bytes: 0 }
+        Self { max_ms, min_bytes: 0, is_caught_up: false }
     }
 }
 
@@ -147,6 +149,11 @@ impl<'a> Message<'a, '_> {
     /// Origins of the bytes in [`Message::frame`].
     pub fn frame_chunks(&self) -> &'a [Chunk] {
         chunks_before(self.chunks, self.stream_offset + self.frame.len() as u64)
+    }
+
+    /// The topics of a Fetch request's session, unless the request names them all.
+    pub(crate) fn session_topics(&self) -> Option<TopicList> {
+        self.topics.list(self.layout.context.session_topics?)
     }
 
     /// Request or response.

@@ -30,6 +30,7 @@ mod connection_event;
 mod context;
 mod detect;
 mod endpoint;
+mod fetch_sessions;
 mod in_flight;
 mod message;
 mod pool;

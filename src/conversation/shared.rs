@@ -8,6 +8,7 @@ use foldhash::{HashSet, HashSetExt};
 use super::connection_event::ConnectionEvent;
 use super::detect::Detector;
 use super::endpoint::Endpoint;
+use super::fetch_sessions::FetchSessions;
 use super::in_flight::InFlightRequest;
 use super::message::{Message, Unanswered};
 use super::pool::Pool;
@@ -99,6 +100,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) topics: TopicNames,
     pub(super) names: Names,
     pub(super) topic_learner: TopicLearner,
+    pub(super) fetch_sessions: FetchSessions,
     /// Time of the current packet.
     pub(super) now: Time,
     pub(super) sink: S,
@@ -133,6 +135,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             topics: TopicNames::default(),
             names: Names::default(),
             topic_learner: TopicLearner::default(),
+            fetch_sessions: FetchSessions::default(),
             now: Time::default(),
         }
     }

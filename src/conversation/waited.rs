@@ -2,7 +2,7 @@
 
 use super::message::{Message, Wait};
 use crate::capture::Time;
-use crate::dissect::{BatchInfo, Member, Span, Value, Visitor, dissect};
+use crate::dissect::{BatchInfo, Member, MessageLayout, Span, Value, Visitor, dissect};
 
 /// Responses with a lower latency didn't wait.
 const MIN_WAIT: i64 = 5 * Time::MILLISECOND;
@@ -11,14 +11,24 @@ const MIN_WAIT: i64 = 5 * Time::MILLISECOND;
 /// the client didn't ask it to wait, or the request wasn't captured.
 ///
 /// The broker doesn't wait if it already has enough data for a fetch. The timestamps of the returned batches show that,
-/// so they are read if the response was slow.
+/// so they are read if the response was slow. Producers set them before they send, so they are ignored if the previous
+/// fetch has just found nothing.
 pub fn waited(message: &Message<'_, '_>) -> Option<i64> {
     let request = message.request?;
     let wait = request.wait?;
-    if request.latency < MIN_WAIT || was_data_available(message, wait, request.latency) {
+    if request.latency < MIN_WAIT || !wait.is_caught_up && was_data_available(message, wait, request.latency) {
         return Some(0);
     }
     Some(request.latency.min(i64::from(wait.max_ms) * Time::MILLISECOND))
+}
+
+/// Whether a fetch waited as long as it could, and got no records.
+pub(super) fn is_empty_poll(wait: Wait, latency: i64, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
+    let mut available = AvailableData { requested: i64::MAX, bytes: 0 };
+    wait.min_bytes > 0
+        && latency >= i64::from(wait.max_ms) * Time::MILLISECOND
+        && dissect::<dyn Visitor>(layout, frame, &mut available).is_exact()
+        && available.bytes == 0
 }
 
 fn was_data_available(message: &Message<'_, '_>, wait: Wait, latency: i64) -> bool {

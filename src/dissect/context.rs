@@ -17,6 +17,9 @@ pub struct DecodeContext {
     pub protocol_name: ShortName,
     /// For a response to an Envelope request: API key and version of the enclosed request.
     pub enveloped_request: Option<(ApiKey, i16)>,
+    /// For a Fetch request that doesn't name all topics of its session: the number of their list in
+    /// [`TopicNames`](super::TopicNames).
+    pub session_topics: Option<u16>,
     /// The message may be a misidentified SASL token, so it may hold secrets even if its layout has none or is unknown.
     pub may_hold_secrets: bool,
 }

@@ -46,8 +46,8 @@ pub use records::BatchInfo;
 pub use secrets::is_client_id;
 pub use text::{display_bytes, display_text, is_unsafe, uuid_text};
 pub use token::{jwt_json, sasl_name};
-pub(crate) use topics::TopicId;
 pub use topics::TopicNames;
+pub(crate) use topics::{TopicId, TopicList, topic_name};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use walk::{DecodeOutcome, MessageLayout};
 

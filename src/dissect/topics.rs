@@ -11,6 +11,7 @@ use foldhash::HashMap;
 #[derive(Debug, Clone, Default)]
 pub struct TopicNames {
     table: Arc<RwLock<HashMap<TopicId, Entry>>>,
+    lists: Arc<RwLock<Vec<TopicList>>>,
     /// Number of names learned so far.
     version: u64,
 }
@@ -21,6 +22,9 @@ struct Entry {
     since: u64,
     name: Arc<str>,
 }
+
+/// The topics of a fetch session.
+pub(crate) type TopicList = Arc<[Arc<str>]>;
 
 /// The id of a topic (KIP-516).
 pub(crate) type TopicId = [u8; 16];
@@ -47,6 +51,18 @@ impl TopicNames {
         table.get(&id).filter(|entry| entry.since <= self.version).map(|entry| entry.name.clone())
     }
 
+    /// Stores a list of topics and returns its number. All clones can look it up.
+    pub(crate) fn add_list(&self, list: TopicList) -> Option<u16> {
+        let mut lists = self.lists.write().unwrap_or_else(PoisonError::into_inner);
+        let number = u16::try_from(lists.len()).ok()?;
+        lists.push(list);
+        Some(number)
+    }
+
+    pub(crate) fn list(&self, number: u16) -> Option<TopicList> {
+        self.lists.read().unwrap_or_else(PoisonError::into_inner).get(usize::from(number)).cloned()
+    }
+
     /// Number of names learned; two clones with the same number see the same names.
     pub(crate) fn version(&self) -> u64 {
         self.version
@@ -66,7 +82,7 @@ impl TopicNames {
 }
 
 /// Returns the name if Kafka allows it.
-pub(super) fn topic_name(bytes: &[u8]) -> Option<&str> {
+pub(crate) fn topic_name(bytes: &[u8]) -> Option<&str> {
     let is_legal = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     let fits = (1..=MAX_NAME).contains(&bytes.len()) && bytes.iter().all(is_legal);
     std::str::from_utf8(bytes).ok().filter(|_| fits)

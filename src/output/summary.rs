@@ -120,6 +120,13 @@ impl<'p> Summarizer<'p> {
         selector.size = message.size();
         dissect(&message.layout, message.frame, &mut selector);
         selector.consumer.write(&mut self.text);
+        if let Some(topics) = message.session_topics() {
+            let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
+            self.text.extend([", topics: ", &shown.join(", ")]);
+            if topics.len() > shown.len() {
+                let _ = write!(self.text, ", +{}", topics.len() - shown.len());
+            }
+        }
         if has_token {
             token::write_token(&mut self.text, catalog, &message.layout, message.frame);
         }

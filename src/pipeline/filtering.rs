@@ -21,8 +21,8 @@ impl<'p> Tracker<'p> {
     pub(super) fn new(matcher: Matcher<'p>) -> Self {
         let filter = matcher.filter();
         let is_shared = |field: &Field| {
-            use Field::{Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
-            matches!(field, Api | Broker | Client | ClientId | Connection | CorrelationId | Tls | Version)
+            use Field::{Address, Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
+            matches!(field, Address | Api | Broker | Client | ClientId | Connection | CorrelationId | Tls | Version)
         };
         let connections = ConnectionConditions::new(filter);
         Self {

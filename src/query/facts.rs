@@ -173,7 +173,7 @@ impl<F> Visitor<'_> for Consumer<'_, F> {
 }
 
 /// Statistics of records, with the number of records in compressed legacy messages, whose headers don't state it.
-fn overview(catalog: &Catalog, records: &[u8]) -> RecordsOverview {
+pub(super) fn overview(catalog: &Catalog, records: &[u8]) -> RecordsOverview {
     let mut overview = RecordsOverview::of(records);
     if overview.compressed_messages == 0 {
         return overview;

@@ -66,6 +66,9 @@ fn selects_the_same_messages_as_the_json() {
         ("latency > 2ms", |message| message["latencyMs"].as_f64().is_some_and(|latency| latency > 2.0), false),
         ("size >= 1kB or gap", |message| message["size"].as_u64() >= Some(1000) || message["gap"].is_u64(), false),
         ("error", has_error, false),
+        ("transactionalId = null", |message| has(message, &["transactionalId"], &Value::Null), false),
+        ("maxWaitMs = 0.5s", |message| has(message, &["maxWaitMs"], &500.into()), false),
+        ("tcp.port == 9092", |message| message["broker"].as_str().unwrap().ends_with(":9092"), false),
         ("error = COORDINATOR_LOAD_IN_PROGRESS", |message| has(message, &["errorCode"], &14.into()), false),
         ("not (error or request)", |message| message["type"] == "response" && !has_error(message), false),
         (
@@ -197,4 +200,28 @@ fn undecoded_records_can_not_be_searched() {
     let capture = capture("tour.pcapng");
     assert_ne!(stdout(&["list", "-f", "responses.partitions.records", &capture]), "");
     assert_eq!(stdout(&["list", "-f", "responses.partitions.records matches \".\"", &capture]), "");
+}
+
+fn numbers(filter: &str, name: &str) -> Vec<u64> {
+    messages(&["export", "-f", filter, &capture(name)]).iter().map(number).collect()
+}
+
+#[test]
+fn finds_topics_in_subscriptions_and_assignments() {
+    assert!(numbers("SyncGroup topic=zt partition=2", "28-zk.pcap").contains(&208));
+    assert!(!numbers("JoinGroup request topic=zt", "28-zk.pcap").is_empty());
+    assert!(numbers("SyncGroup partition=3", "28-zk.pcap").is_empty());
+}
+
+#[test]
+fn counts_records_once_for_several_conditions() {
+    let expected = numbers("records=1", "tour.pcapng");
+    assert!(!expected.is_empty());
+    assert_eq!(numbers("records>0 records<2", "tour.pcapng"), expected);
+}
+
+/// The record of #90 has an older timestamp than the request, but was only produced by #88.
+#[test]
+fn caught_up_consumers_wait() {
+    assert!(numbers("Fetch waited>400ms", "28-zk.pcap").contains(&90));
 }

@@ -6,6 +6,7 @@ use crate::conversation::in_flight::{Call, InFlightRequest, correlation_id};
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;
+use crate::conversation::waited::is_empty_poll;
 use crate::dissect::{MessageLayout, fit_response};
 use crate::protocol::{ApiKey, Side};
 
@@ -129,6 +130,10 @@ impl KafkaConnection {
         fit.layout.context = request.known;
         fit.layout.flag_possible_secrets(shared.catalog, Some(key));
         self.context.response(request.index, (key, version), &fit.layout, frame.bytes);
+        if let Some(wait) = request.wait {
+            let is_empty = is_empty_poll(wait, frame.time.since(request.time), &fit.layout, frame.bytes);
+            self.empty_poll = is_empty.then_some(frame.time);
+        }
         // Unsupported versions of ApiVersions are answered with version 0.
         let version = fit.layout.body.filter(|_| fit.assumed_version.is_none()).map_or(version, |plan| plan.version);
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };

@@ -39,7 +39,7 @@ impl Condition {
             _ => false,
         };
         self.accepts(|value| matches!(value, Value::Any(_, Some(expected)) if accepts(*expected)))
-            || self.accepts_text(number.to_string().as_bytes())
+            || self.accepts_text(format!("{number:?}").as_bytes())
     }
 
     pub(super) fn accepts_text(&self, text: &[u8]) -> bool {
@@ -57,6 +57,11 @@ impl Condition {
             }
             _ => self.accepts_text(name.as_bytes()),
         })
+    }
+
+    /// Whether the condition is `= null`.
+    pub(super) fn accepts_null(&self) -> bool {
+        self.values.iter().any(|value| matches!(value, Value::Any(Pattern::Exact(text), _) if **text == *b"null"))
     }
 
     pub(super) fn accepts_time(&self, time: Time, zone: &Zone) -> bool {

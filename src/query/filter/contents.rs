@@ -5,7 +5,7 @@ use arrayvec::ArrayVec;
 use super::evaluation::Evaluation;
 use super::{Condition, Field};
 use crate::dissect::{DecodeOptions, Fault, FaultKind, Member, Scope, Span, Value, Visitor, sasl_name};
-use crate::protocol::{self, Type};
+use crate::protocol::{self, Plan, Type};
 use crate::query::FieldPath;
 
 /// Maximum depth of nested fields; the decoder has the same.
@@ -19,11 +19,21 @@ pub(super) struct Contents<'e, 'm, 'p> {
     /// Headers are not part of any path.
     in_header: bool,
     in_legacy_record: bool,
+    /// The latest payload and array.
+    payload: Option<&'p Plan>,
+    array: Option<&'p protocol::Field>,
 }
 
 impl<'e, 'm, 'p> Contents<'e, 'm, 'p> {
     pub(super) fn new(evaluation: &'e mut Evaluation<'m, 'p>) -> Self {
-        Self { evaluation, keys: ArrayVec::new(), in_header: false, in_legacy_record: false }
+        Self {
+            evaluation,
+            keys: ArrayVec::new(),
+            in_header: false,
+            in_legacy_record: false,
+            payload: None,
+            array: None,
+        }
     }
 
     /// Calls a function for each wanted condition.
@@ -40,9 +50,13 @@ impl<'e, 'm, 'p> Contents<'e, 'm, 'p> {
         if self.in_header {
             return;
         }
+        let place = self.payload.zip(member.field().or(self.array));
         self.each(|evaluation, keys, number, condition| match (&condition.field, value) {
             (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
                 evaluation.note_any(number, member, value);
+            }
+            (Field::Topic | Field::Partition, _) if let Some(place) = place => {
+                evaluation.note_in_payload(number, place, member, value);
             }
             (Field::User, Value::String(Some(name))) if key == Some("username") => {
                 let name = if member.ty() == Type::SaslName { sasl_name(name) } else { name.into() };
@@ -67,6 +81,11 @@ impl<'p> Visitor<'p> for Contents<'_, '_, 'p> {
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         self.in_header |= matches!(scope, Scope::Header(..));
         self.in_legacy_record |= matches!(scope, Scope::LegacyRecord);
+        match scope {
+            Scope::Payload(_, plan) => self.payload = Some(plan),
+            Scope::Array(member, ..) => self.array = member.field(),
+            _ => {}
+        }
         if let Some(key) = key(&scope) {
             // Paths that are too long can't match.
             let _ = self.keys.try_push(key);

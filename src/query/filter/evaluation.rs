@@ -7,7 +7,7 @@ use crate::dissect::{
     DecodeOptions, Interest, Member, RecordsOverview, Span, TopicNames, Value, producer_ids, uuid_text,
 };
 use crate::protocol::{Field, FieldRole, Plan, Struct, TopicField, Type};
-use crate::query::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection, filter};
+use crate::query::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection, facts, filter};
 
 /// The fields of a message version that conditions refer to.
 #[derive(Debug)]
@@ -17,6 +17,7 @@ pub(super) struct Program<'p> {
     pub(super) selected: u64,
     /// Whether the message can contain records or payloads.
     pub(super) has_contents: bool,
+    pub(super) has_payloads: bool,
 }
 
 /// A condition on a selected field.
@@ -53,8 +54,9 @@ enum Role {
 
 impl<'p> Program<'p> {
     pub(super) fn new(plan: &'p Plan, conditions: &[Condition]) -> Self {
-        let has_contents = plan.has_records() || plan.fields().iter().any(|field| field.role == FieldRole::Payload);
-        let mut program = Self { selection: Selection::new(plan), selected: 0, has_contents };
+        let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
+        let has_contents = plan.has_records() || has_payloads;
+        let mut program = Self { selection: Selection::new(plan), selected: 0, has_contents, has_payloads };
         let mut path = FieldPath::default();
         program.select(plan, plan.top(), &mut path, conditions);
         for (number, condition) in (0..).zip(conditions) {
@@ -118,7 +120,9 @@ fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Bo
     match wanted {
         Wanted::Path(path) => is(path.is_end_of(keys.iter().map(|key| &**key)), Role::Any),
         Wanted::Topic if field.topic == Some(TopicField::Id) => Some(Role::TopicId),
-        Wanted::Topic => is(is_text && (entity == Some("topic") || field.topic.is_some()), Role::Text),
+        Wanted::Topic => {
+            is(is_text && (entity == Some("topic") || field.topic.is_some() || key == "topics"), Role::Text)
+        }
         Wanted::Partition => {
             let is_partition = match key {
                 "partition" | "partitionId" | "partitionIndex" | "partitionIndexes" => true,
@@ -165,6 +169,8 @@ pub(super) struct Evaluation<'m, 'p> {
     pub(super) present: u64,
     /// Number of records, if there are any records fields.
     records: Option<u64>,
+    /// The condition that adds them up.
+    counting: Option<u8>,
     /// Name of the client library.
     software: Vec<u8>,
 }
@@ -176,7 +182,17 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         topics: &'m TopicNames,
         wanted: u64,
     ) -> Self {
-        Self { conditions, decoding, topics, wanted, met: 0, present: 0, records: None, software: Vec::new() }
+        Self {
+            conditions,
+            decoding,
+            topics,
+            wanted,
+            met: 0,
+            present: 0,
+            records: None,
+            counting: None,
+            software: Vec::new(),
+        }
     }
 
     /// Evaluates conditions that depend on all values of a field.
@@ -206,7 +222,8 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         let (decoding, topics) = (self.decoding, self.topics);
         let is_null =
             matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct);
-        self.note(number, !is_null, |condition| match value {
+        let wants_null = || self.conditions.get(usize::from(number)).is_some_and(Condition::accepts_null);
+        self.note(number, !is_null || wants_null(), |condition| match value {
             Value::Bool(flag) => {
                 condition.accepts_number(flag.into()) || condition.accepts_name(if flag { "true" } else { "false" })
             }
@@ -226,8 +243,23 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             Value::String(Some(text)) | Value::Bytes(Some(text)) => condition.accepts_text(text),
             // Otherwise, secrets could be guessed with filters. Undecoded records may contain some.
             Value::Withheld(_) | Value::Records(Some(_)) => condition.operator == filter::Operator::Exists,
-            Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => false,
+            Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => true,
         });
+    }
+
+    /// Evaluates a condition on a value in a payload. For an array element, `field` is the array.
+    pub(super) fn note_in_payload(
+        &mut self,
+        number: u8,
+        (plan, field): (&Plan, &Field),
+        member: Member<'p>,
+        value: Value<'_>,
+    ) {
+        let condition = self.conditions.get(usize::from(number));
+        if let Some(role) = condition.and_then(|condition| role(&condition.field, plan, field, member.ty(), &[])) {
+            let span = Span { buffer: 0, start: 0, len: 0 };
+            self.field(&Target { condition: number, role }, member, FieldValue::Value(value), span);
+        }
     }
 
     fn records(&mut self, number: u8, role: Role, records: &[u8]) {
@@ -239,9 +271,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         }
         let overview = RecordsOverview::of(records);
         match (role, overview.offsets) {
-            (Role::RecordCount, _) => {
-                // Compressed messages of legacy formats have at least one record.
-                let count = overview.records.saturating_add(overview.compressed_messages.into());
+            // Several conditions share the sum.
+            (Role::RecordCount, _) if *self.counting.get_or_insert(number) == number => {
+                let count = facts::overview(self.decoding.catalog, records).records;
                 self.records = Some(self.records.unwrap_or(0).saturating_add(count));
             }
             (Role::Offsets, Some((first, last))) => {
@@ -265,6 +297,7 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
         }
         let value = match value {
             FieldValue::Value(value) => value,
+            FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
             FieldValue::Array(count) => {
                 let count = i64::from(count.unwrap_or(0));
                 self.note(number, role == Role::Any && count > 0, |condition| condition.accepts_number(count));

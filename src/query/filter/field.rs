@@ -20,6 +20,8 @@ pub(crate) enum Field {
     CorrelationId,
     Client,
     Broker,
+    /// Client or broker.
+    Address,
     Connection,
     ClientId,
     Software,
@@ -71,6 +73,10 @@ pub(crate) enum FieldType {
     Code(&'static str),
     /// An IP address, network or port.
     Address,
+    /// An integer in a message, which may be a code with a name.
+    Integer,
+    /// An integer in a message that is a time in milliseconds.
+    Milliseconds,
     /// Depends on the message.
     Any,
 }
@@ -117,6 +123,7 @@ pub(crate) static FIELDS: &[FieldInfo] = {
         info("correlation_id", Field::CorrelationId, FieldType::Number, Envelope, "correlation id"),
         info("client", Field::Client, FieldType::Address, Envelope, "client address"),
         info("broker", Field::Broker, FieldType::Address, Envelope, "broker address"),
+        info("address", Field::Address, FieldType::Address, Envelope, "client or broker address"),
         info("connection", Field::Connection, FieldType::Number, Envelope, "connection number"),
         info("client_id", Field::ClientId, FieldType::Text, Envelope, "client id"),
         info("software", Field::Software, FieldType::Text, Connection, "client library and version"),
@@ -199,6 +206,23 @@ fn is_message(schema: &Schema) -> bool {
 pub(crate) fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
     let mut messages = catalog.schemas().filter(|schema| is_message(schema));
     messages.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
+}
+
+/// The type of the fields that a path can stand for.
+pub(super) fn type_of(path: &FieldPath, catalog: &Catalog) -> FieldType {
+    use Primitive::{Int8, Int16, Int32, Int64, Uint16};
+    // Paths can continue in payloads, so only the last key is compared.
+    let Some(key) = path.keys.last() else { return FieldType::Any };
+    let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
+    let is_other =
+        |field: &SchemaField| !matches!(field.ty, TypeName::Primitive(Int8 | Int16 | Int32 | Int64 | Uint16));
+    match &**key {
+        _ if catalog.schemas().any(|schema| has_path(schema, &last, is_other)) => FieldType::Any,
+        "errorCode" => FieldType::Code("ErrorCode"),
+        key if key.ends_with("Ms") => FieldType::Milliseconds,
+        key if key.ends_with("Bytes") => FieldType::Size,
+        _ => FieldType::Integer,
+    }
 }
 
 /// Whether such a field can be in records or payloads.

@@ -105,6 +105,7 @@ impl<'p> Matcher<'p> {
             Field::CorrelationId => number(message.correlation().map(i64::from)),
             Field::Client => condition.accepts_address(message.client),
             Field::Broker => condition.accepts_address(message.broker),
+            Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
             Field::Connection => number(i64::try_from(message.connection.0).ok()),
             Field::ClientId => message.client_id.is_some_and(|id| {
                 let is_shown = self.decoding.show_secrets || is_client_id(id);
@@ -180,6 +181,16 @@ impl<'p> Matcher<'p> {
             }
             if !program.has_contents {
                 contents &= !filter.in_contents;
+            }
+            if program.has_payloads {
+                contents |=
+                    wanted & filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition));
+            }
+        }
+        if let Some(topics) = message.session_topics() {
+            for (number, _) in (0..).zip(&filter.conditions).filter(|(_, condition)| condition.field == Field::Topic) {
+                evaluation
+                    .note(number, true, |condition| topics.iter().any(|name| condition.accepts_text(name.as_bytes())));
             }
         }
         let times = filter.conditions_on(&Field::Waited) | filter.conditions_on(&Field::Delay);

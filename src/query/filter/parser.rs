@@ -10,8 +10,8 @@ use std::ops::Range;
 
 use nom::branch::alt;
 use nom::bytes::complete::{escaped_transform, is_not, tag, take_while1};
-use nom::character::complete::{anychar, char};
-use nom::combinator::{map, opt, value};
+use nom::character::complete::{char, one_of};
+use nom::combinator::{map, opt, success, value};
 use nom::sequence::delimited;
 use nom::{IResult, Parser as _};
 
@@ -49,6 +49,23 @@ enum Comparison {
     Is(Operator),
     IsNot,
     In,
+}
+
+impl Token<'_> {
+    /// The comparison that the token stands for after a field. Elsewhere, Wireshark's `eq` and `lt` are plain words.
+    fn comparison(&self) -> Option<Comparison> {
+        Some(match self {
+            Self::Compare(comparison) => *comparison,
+            Self::Word("eq") => Comparison::Is(Operator::Equal),
+            Self::Word("ne") => Comparison::IsNot,
+            Self::Word("lt") => Comparison::Is(Operator::Less),
+            Self::Word("le") => Comparison::Is(Operator::LessOrEqual),
+            Self::Word("gt") => Comparison::Is(Operator::Greater),
+            Self::Word("ge") => Comparison::Is(Operator::GreaterOrEqual),
+            Self::Word("~") => Comparison::Is(Operator::Matches),
+            _ => return None,
+        })
+    }
 }
 
 pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter, FilterError> {
@@ -108,7 +125,8 @@ fn quoted<'t>(
     quote: char,
     special: &'static str,
 ) -> impl nom::Parser<&'t str, Output = String, Error = nom::error::Error<&'t str>> {
-    let content = opt(escaped_transform(is_not(special), '\\', anychar));
+    // Other backslashes stay, for regular expressions.
+    let content = opt(escaped_transform(is_not(special), '\\', alt((one_of(special), success('\\')))));
     map(delimited(char(quote), content, char(quote)), Option::unwrap_or_default)
 }
 
@@ -226,8 +244,8 @@ impl<'t> Parser<'t> {
             Token::Word("-") if matches!(self.peek(), Some(Token::Quoted(_))) => {
                 Expression::Not(Box::new(self.term()?))
             }
-            Token::Word(word) => match self.peek() {
-                Some(&Token::Compare(comparison)) => {
+            Token::Word(word) => match self.peek().and_then(Token::comparison) {
+                Some(comparison) => {
                     self.next += 1;
                     self.comparison(word, place, comparison)?
                 }
@@ -275,8 +293,11 @@ impl<'t> Parser<'t> {
         } else {
             values = self.value(ty, operator)?;
         }
-        if field == Field::Error && operator == Operator::Equal && matches!(values.first(), Some(Value::Number(0))) {
-            return Err(self.error_at(self.place(self.next - 1), "0 is not an error; use `not error`".to_owned()));
+        let is_zero = |value: &Value| matches!(value, Value::Number(0));
+        if field == Field::Error && operator == Operator::Equal && values.iter().all(is_zero) {
+            // `error != 0` is the same as `error`.
+            values.clear();
+            is_negated = !is_negated;
         }
         let operator = match operator {
             _ if values.is_empty() => Operator::Exists,
@@ -318,7 +339,8 @@ impl<'t> Parser<'t> {
             return Ok((info.field.clone(), info.ty));
         }
         if let Some(path) = self.path(name) {
-            return Ok((Field::Path(path), FieldType::Any));
+            let ty = field::type_of(&path, self.names.catalog);
+            return Ok((Field::Path(path), ty));
         }
         let mut hint = String::new();
         let last = name.rsplit('.').next().unwrap_or(name);
@@ -357,7 +379,10 @@ impl<'t> Parser<'t> {
                 let flags = flags.into_iter().map(|flag| self.condition(flag, place.clone()));
                 return flags.collect::<Result<_, _>>().map(Expression::Or);
             }
-            _ if word.contains('.')
+            // Simple words such as `key` are more likely text.
+            _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())
+                && word.starts_with(|letter: char| !letter.is_uppercase())
+                && field::find(word).is_none()
                 && let Some(path) = self.path(word) =>
             {
                 Condition { field: Field::Path(path), operator: Operator::Exists, values: Vec::new() }
@@ -405,10 +430,20 @@ impl FieldType {
         match operator {
             Operator::Exists | Operator::Equal => true,
             _ if operator.is_ordering() => {
-                matches!(self, Self::Number | Self::Size | Self::Duration | Self::Time | Self::Code(_) | Self::Any)
+                matches!(
+                    self,
+                    Self::Number
+                        | Self::Size
+                        | Self::Duration
+                        | Self::Time
+                        | Self::Code(_)
+                        | Self::Integer
+                        | Self::Milliseconds
+                        | Self::Any
+                )
             }
             _ => {
-                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Any)
+                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Integer | Self::Any)
             }
         }
     }

@@ -98,7 +98,7 @@ impl AddressRange {
     /// Parses `10.0.0.7`, `10.0.0.7:9092`, `:9092`, `10.0.0.0/8`, `::1` or `[::1]:9092`.
     fn parse(text: &str) -> Option<Self> {
         let whole = |ip: IpAddr| (ip.to_canonical(), if ip.to_canonical().is_ipv4() { 32 } else { 128 });
-        if let Some(port) = text.strip_prefix(':').and_then(|port| port.parse().ok()) {
+        if let Ok(port) = text.strip_prefix(':').unwrap_or(text).parse() {
             return Some(Self { network: None, port: Some(port) });
         }
         if let Ok(address) = text.parse::<SocketAddr>() {
@@ -121,6 +121,18 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
         FieldType::Text => Ok(vec![Value::Text(Pattern::parse(text, operator, false)?)]),
         FieldType::Any if operator.is_ordering() && integer(text).is_none() => Err("expected a number".to_owned()),
         FieldType::Any => Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))]),
+        FieldType::Integer => {
+            let pattern = Pattern::parse(text, operator, true)?;
+            let mut codes = names.catalog.enumerations().iter().flat_map(|enumeration| enumeration.codes.iter());
+            if number().is_none() && !codes.any(|code| pattern.matches(code.name.as_bytes())) {
+                return Err("expected a number, or the name of a code".to_owned());
+            }
+            convert(text, FieldType::Any, operator, names)
+        }
+        FieldType::Milliseconds => {
+            let time = parse_duration(text).map(|time| Value::Number(time / Time::MILLISECOND));
+            one(number().or(time), "expected milliseconds, or a duration such as 2s")
+        }
         FieldType::Number => one(number(), "expected a number"),
         FieldType::Size => one(with_unit(text, SIZES, true).map(Value::Number), "expected a size such as 500 or 20kB"),
         FieldType::Duration => {
@@ -212,7 +224,7 @@ const DURATIONS: &[(&str, i64)] = &[
 pub(super) fn is_unit(word: &str, ty: FieldType) -> bool {
     let units = match ty {
         FieldType::Size => SIZES,
-        FieldType::Duration => DURATIONS,
+        FieldType::Duration | FieldType::Milliseconds => DURATIONS,
         _ => &[],
     };
     units.iter().any(|(name, _)| name.eq_ignore_ascii_case(word))

@@ -28,6 +28,8 @@ fn parses_expressions() {
         ("-fetch -\"a b\" !error", "(!0 !1 !2)"),
         ("size != 5kB", "!0"),
         ("gap == false", "!0"),
+        ("topic ne eq latency gt 1s", "(!0 1)"),
+        ("kafka.error != 0 error == 0", "(0 !1)"),
         ("odd", "[0 1 2 3]"),
         ("records.value contains x", "0"),
         ("kafka.api_key == 3 tcp.stream == 1", "(0 1)"),
@@ -48,6 +50,9 @@ fn reports_where_the_error_is() {
         ("topic = \"a", 8..9, "missing closing quote"),
         ("topic =", 7..7, "expected a value"),
         ("error = NOT_LEADER", 8..18, "unknown error; did you mean NOT_LEADER_OR_FOLLOWER"),
+        ("minBytes = abc", 11..14, "expected a size"),
+        ("leaderId = abc", 11..14, "expected a number"),
+        ("errorCode = UNSUPORTED_VERSION", 12..30, "unknown error; did you mean UNSUPPORTED_VERSION"),
         ("topic > a", 6..7, "topic doesn't support this operator"),
         ("client = 10.0.0", 9..15, "expected an address"),
     ] {
@@ -69,6 +74,9 @@ fn accepts_what_people_type() {
     };
     assert_eq!(values("size > 5 KiB"), "Size [Number(5120)]");
     assert_eq!(values("Latency > 20 ms"), "Latency [Number(20000000)]");
+    assert_eq!(values("maxWaitMs = 1.5s"), values("maxWaitMs = 1500"));
+    assert_eq!(values("errorMessage"), values("body.errorMessage"));
+    assert_eq!(values(r#"topic ~ "a\d""#), values(r#"topic matches "a\\d""#));
     assert_eq!(values("clientId = n1"), values("client.id = n1"));
     assert_eq!(parse("topic:orders").unwrap_err().message, "use topic=…, or quote the text");
     assert_eq!(parse("codec = foo").unwrap_err().message, "expected none, gzip, snappy, lz4, zstd");
