@@ -90,6 +90,9 @@ fn baselines_suppress_known_findings() {
     kafkascope(&["check", "-q", "--fail-on", "warning", "--baseline", known, &capture("throttling.pcap")])
         .assert()
         .code(1);
+    // The finding has become more serious.
+    fs::write(known, fs::read_to_string(known).unwrap().replace("\"warning\"", "\"note\"")).unwrap();
+    kafkascope(&["check", "-q", "--fail-on", "warning", "--baseline", known, &file]).assert().code(1);
     fs::write(known, "{}").unwrap();
     kafkascope(&["check", "--baseline", known, &file]).assert().code(2);
 }
@@ -128,4 +131,17 @@ fn writes_reports_for_services() {
     assert_eq!(junit.matches("<testcase ").count(), rules.len());
     let markdown = stdout(&["check", "-q", "--format", "markdown", &file]);
     assert!(markdown.starts_with("- **warning** `metadata-storm`"), "{markdown}");
+}
+
+#[test]
+fn only_areas_with_successful_traffic_are_healthy() {
+    // All writes fail, and nobody reads.
+    let text = stdout(&["check", "-q", &capture("repeated-errors.pcap")]);
+    assert!(text.ends_with("; no problems with connections\n"), "{text}");
+}
+
+#[test]
+fn hidden_heartbeats_are_not_missing() {
+    let text = stdout(&["check", "-q", "-f", "api=JoinGroup", &capture("cooperative-churn.near.pcap")]);
+    assert!(!text.contains("heartbeat-gap"), "{text}");
 }

@@ -66,6 +66,7 @@ pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
             }],
         })
     };
+    let whole_file = json!({ "physicalLocation": { "artifactLocation": { "uri": source } } });
     let results: Vec<Value> = findings
         .iter()
         .map(|finding| {
@@ -73,7 +74,7 @@ pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
                 "message": { "text": finding.summary },
-                "locations": finding.evidence.first().map(location).into_iter().collect::<Vec<_>>(),
+                "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
                 "partialFingerprints": { "filter/v1": finding.filter },
             })
@@ -88,8 +89,8 @@ pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
     format!("{log:#}\n")
 }
 
-/// A test case for each kind of finding. Warnings and errors are failures.
-pub(super) fn junit(findings: &[Finding]) -> String {
+/// A test case for each kind of finding. Warnings and errors are failures. Without messages, cases are skipped.
+pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
     let infos = infos();
     let failures = |name: &str| -> Vec<&Finding> {
         let serious = findings.iter().filter(|finding| finding.severity > Severity::Note);
@@ -97,7 +98,8 @@ pub(super) fn junit(findings: &[Finding]) -> String {
     };
     let failed = infos.iter().filter(|info| !failures(info.name).is_empty()).count();
     let mut text = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"kafkascope\" tests=\"{}\" failures=\"{failed}\">\n",
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+         <testsuite name=\"kafkascope\" tests=\"{}\" failures=\"{failed}\">\n",
         infos.len()
     );
     for info in infos {
@@ -105,7 +107,7 @@ pub(super) fn junit(findings: &[Finding]) -> String {
         let _ = write!(text, "  <testcase classname=\"{}\" name=\"{}\"", info.area.name(), info.name);
         let failures = failures(info.name);
         let Some(first) = failures.first() else {
-            text.push_str("/>\n");
+            text.push_str(if has_messages { "/>\n" } else { "><skipped message=\"no Kafka messages\"/></testcase>\n" });
             continue;
         };
         let details: Vec<String> = failures.iter().map(|finding| details(finding)).collect();
@@ -129,8 +131,8 @@ fn xml(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// A list of findings.
-pub(super) fn markdown(findings: &[Finding]) -> String {
+/// A list of findings, and what was examined.
+pub(super) fn markdown(findings: &[Finding], closing: &[String]) -> String {
     let mut text = String::new();
     for finding in findings {
         let _ = writeln!(
@@ -139,10 +141,10 @@ pub(super) fn markdown(findings: &[Finding]) -> String {
             finding.severity.name(),
             finding.info.name,
             markdown_text(&finding.summary),
-            finding.info.remedy,
+            finding.remedy,
         );
         let numbers: Vec<String> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
         let _ = writeln!(text, "  <br>messages {}, filter `{}`", numbers.join(", "), finding.filter);
     }
-    if text.is_empty() { "No findings.\n".to_owned() } else { text }
+    format!("{text}{}{}.\n", if text.is_empty() { "" } else { "\n" }, closing.join(". "))
 }

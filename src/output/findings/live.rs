@@ -2,16 +2,17 @@
 
 use std::collections::HashMap;
 use std::io::{self, Write};
+use std::time::{Duration, Instant};
 
 use super::text::paragraph;
-use crate::capture::Time;
 use crate::files::Output;
 use crate::output::format::FormatOptions;
 use crate::pipeline::{self, Input, Report, Summary};
 use crate::query::findings::{Checker, Observer, Part, Severity, Thresholds};
 
-/// Time between two looks at the findings, in nanoseconds of the capture.
-const INTERVAL: i64 = 1_000_000_000;
+/// Evaluating findings may take one part in this many of the time, averaged over [`BURST`].
+const TIME_SHARE: u32 = 10;
+const BURST: Duration = Duration::from_secs(1);
 /// Findings are reported again when they concern this many times more messages.
 const GROWTH: u64 = 10;
 
@@ -24,15 +25,15 @@ pub(crate) fn watch<'p>(
 ) -> io::Result<Summary> {
     let decoding = options.decoding;
     let checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, input.is_filtered());
-    let mut report = LiveReport { checker, options, next: None, reported: HashMap::new() };
+    let mut report = LiveReport { checker, options, paid_off: Instant::now(), reported: HashMap::new() };
     pipeline::run(input, &mut report, out)
 }
 
 struct LiveReport<'o, 'p> {
     checker: Checker<'p>,
     options: &'o FormatOptions<'p>,
-    /// When to look again.
-    next: Option<Time>,
+    /// When the time for earlier evaluations is within its share again.
+    paid_off: Instant,
     /// Severity and number of messages by name and filter.
     reported: HashMap<(&'static str, String), (Severity, u64)>,
 }
@@ -62,10 +63,11 @@ impl<'p> Report<'p> for LiveReport<'_, 'p> {
 
     fn merge(&mut self, part: &mut Part<'p>, out: &mut Output) -> io::Result<()> {
         self.checker.merge(part, out)?;
-        let now = self.checker.examined.times.map(|(_, last)| last);
-        if now > self.next {
-            self.next = now.map(|now| now.after(INTERVAL));
+        // Any message may be the last one for a long time, so waiting for a later one is no option.
+        let now = Instant::now();
+        if self.paid_off < now + BURST {
             self.write_changes(out)?;
+            self.paid_off = self.paid_off.max(now) + now.elapsed() * TIME_SHARE;
         }
         Ok(())
     }

@@ -85,8 +85,8 @@ pub(crate) fn write<'p>(
         CheckFormat::Text => text::page(&results, check, options),
         CheckFormat::Json => documents::json(&results.findings),
         CheckFormat::Sarif => documents::sarif(&results.findings, &check.source),
-        CheckFormat::Junit => documents::junit(&results.findings),
-        CheckFormat::Markdown => documents::markdown(&results.findings),
+        CheckFormat::Junit => documents::junit(&results.findings, checker.examined.messages > 0),
+        CheckFormat::Markdown => documents::markdown(&results.findings, &text::closing(&results)),
     };
     out.write_all(text.as_bytes())?;
     Ok(summary)

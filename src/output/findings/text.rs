@@ -14,7 +14,7 @@ const MAX_SAME: usize = 3;
 /// Width of texts in files and pipes.
 const WIDTH: usize = 100;
 /// Lines that are always left for the closing lines.
-const CLOSING: usize = 6;
+const CLOSING: usize = 7;
 
 /// Writes the findings, the most important first, and what was examined.
 pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &FormatOptions<'_>) -> String {
@@ -25,7 +25,8 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
     let is_same = |one: &&Finding, other: &&Finding| std::ptr::eq(one.info, other.info);
     for findings in serious.chunk_by(is_same) {
         for (number, finding) in findings.iter().enumerate() {
-            let text = paragraph(finding, options, number == 0);
+            let previous = number.checked_sub(1).and_then(|previous| findings.get(previous));
+            let text = paragraph(finding, options, previous.is_none_or(|previous| previous.remedy != finding.remedy));
             let fits = number < MAX_SAME && lines.len() + text.len() + CLOSING <= check.height;
             if check.all || fits || lines.is_empty() {
                 lines.extend(text);
@@ -84,16 +85,24 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     // Writing to a string can't fail.
     let _ = write!(text, " of {} in ", subjects.join(", "));
     units::milliseconds(&mut text, last.since(first) / crate::capture::Time::MILLISECOND);
-    let is_healthy = |area: &&Area| {
-        !results.findings.iter().any(|finding| finding.info.area == **area && finding.severity > Severity::Note)
+    let serious = || results.findings.iter().filter(|finding| finding.severity > Severity::Note);
+    let is_healthy = |area: &Area| {
+        let is_cited = |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.area == Some(*area));
+        examined.areas.has(*area) && !serious().any(|finding| finding.info.area == *area || is_cited(finding))
     };
-    let healthy: Vec<&str> = Area::ALL.iter().filter(is_healthy).map(|area| area.name()).collect();
-    if healthy.len() == Area::ALL.len() {
+    let areas = [Area::Groups, Area::Producing, Area::Fetching, Area::Connections];
+    let healthy: Vec<&str> = areas.into_iter().filter(is_healthy).map(Area::name).collect();
+    let is_quiet = serious().next().is_none();
+    if is_quiet {
         text.push_str("; no problems found");
     } else if !healthy.is_empty() {
         text.extend(["; no problems with ", &healthy.join(", ")]);
     }
     let mut lines = vec![text];
+    if is_quiet && results.known == 0 && examined.errors > 0 {
+        let errors = units::counted(examined.errors, "response has an error code", "responses have error codes");
+        lines.push(format!("{errors}, which can be routine (stats --by error)"));
+    }
     if results.known > 0 {
         lines
             .push(format!("{} of the baseline not shown", units::counted(results.known as u64, "finding", "findings")));
@@ -106,8 +115,8 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     lines
 }
 
-/// A finding with its evidence and, for the first of its kind, what to do.
-pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, is_first: bool) -> Vec<String> {
+/// A finding with its evidence and, unless it would be repeated, what to do.
+pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, with_remedy: bool) -> Vec<String> {
     let colors = Colors { enabled: options.color };
     let width = options.width.unwrap_or(WIDTH).max(40);
     let color = match finding.severity {
@@ -128,10 +137,9 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, is_first
         let filter = quoted(&finding.filter);
         lines.push(colors.dim(format!("  {what} {}{more} (list -f {filter})", numbers.join(", "))));
     }
-    if is_first {
+    if with_remedy {
         // `--explain` has the rest.
-        let (first, _) =
-            finding.info.remedy.split_once(". ").unwrap_or((finding.info.remedy.trim_end_matches('.'), ""));
+        let (first, _) = finding.remedy.split_once(". ").unwrap_or((finding.remedy.trim_end_matches('.'), ""));
         lines.extend(wrap(&format!("{first}."), width, 2));
     }
     lines

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use arrayvec::ArrayVec;
 
-use super::info::{Info, Severity, Threshold, Thresholds};
+use super::info::{Area, Info, Severity, Threshold, Thresholds};
 use super::observation::{Client, Fact, Observation};
 use super::symbols::{Symbol, Symbols};
 use crate::capture::Time;
@@ -19,6 +19,8 @@ pub(crate) struct Finding {
     pub(crate) severity: Severity,
     /// One sentence with the figures of this case. Escaped.
     pub(crate) summary: String,
+    /// What to do in this case.
+    pub(crate) remedy: &'static str,
     /// The client that it is about, if it is a single one. Escaped.
     pub(crate) client: Option<String>,
     /// Selects the messages that it is about.
@@ -34,6 +36,8 @@ pub(crate) struct Evidence {
     /// Number of the message.
     pub(crate) message: u64,
     pub(crate) time: Time,
+    /// The area of its API.
+    pub(crate) area: Option<Area>,
     /// The field that matters, if it is a single one.
     pub(crate) field: Option<CitedField>,
 }
@@ -79,7 +83,12 @@ impl Cited {
         self.count += 1;
         self.times = Some((self.times.map_or(message.time, |(first, _)| first), message.time));
         if !self.evidence.is_full() {
-            self.evidence.push(Evidence { message: message.index, time: message.time, field: field() });
+            self.evidence.push(Evidence {
+                message: message.index,
+                time: message.time,
+                area: message.key.and_then(Area::of),
+                field: field(),
+            });
         }
     }
 
@@ -182,6 +191,7 @@ impl<'c> Findings<'c> {
             info,
             severity: info.severity,
             summary: String::new(),
+            remedy: info.remedy,
             client: None,
             filter: String::new(),
             evidence: cited.evidence.to_vec(),
@@ -264,6 +274,11 @@ impl Draft<'_, '_> {
 
     pub(crate) fn client_text(&self, client: Client) -> String {
         self.findings.names.client(client)
+    }
+
+    /// Replaces the general remedy.
+    pub(crate) fn remedy(&mut self, remedy: &'static str) {
+        self.finding.remedy = remedy;
     }
 
     pub(crate) fn severity(&mut self, severity: Severity) {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use clap::ValueEnum;
 
 use super::infos;
+use crate::protocol::ApiKey;
 use crate::suggest::did_you_mean;
 
 /// How serious a finding is.
@@ -39,7 +40,19 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 5] = [Self::Errors, Self::Groups, Self::Producing, Self::Fetching, Self::Connections];
+    /// The area that an API belongs to.
+    pub(super) fn of(api: ApiKey) -> Option<Self> {
+        match api {
+            ApiKey::PRODUCE | ApiKey::INIT_PRODUCER_ID | ApiKey::END_TXN => Some(Self::Producing),
+            ApiKey::FETCH => Some(Self::Fetching),
+            ApiKey::JOIN_GROUP
+            | ApiKey::SYNC_GROUP
+            | ApiKey::HEARTBEAT
+            | ApiKey::OFFSET_COMMIT
+            | ApiKey::CONSUMER_GROUP_HEARTBEAT => Some(Self::Groups),
+            _ => None,
+        }
+    }
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -49,6 +62,20 @@ impl Area {
             Self::Fetching => "fetching",
             Self::Connections => "connections",
         }
+    }
+}
+
+/// A set of areas.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Areas(u8);
+
+impl Areas {
+    pub(super) fn add(&mut self, area: Area) {
+        self.0 |= 1 << area as u8;
+    }
+
+    pub(crate) fn has(self, area: Area) -> bool {
+        self.0 & 1 << area as u8 != 0
     }
 }
 

@@ -25,9 +25,9 @@ use std::{io, mem};
 
 use self::finding::{Activity, Findings};
 pub(crate) use self::finding::{Evidence, Finding};
-use self::info::Info;
 pub(crate) use self::info::{Area, Severity, Thresholds};
-use self::observation::{Field, Observation, ObservationReader};
+use self::info::{Areas, Info};
+use self::observation::{Field, LastVersions, Observation, ObservationReader};
 use self::symbols::{Symbol, Symbols};
 use super::table::{Names, Table};
 use crate::capture::Time;
@@ -130,6 +130,10 @@ pub(crate) struct Checker<'p> {
 #[derive(Debug, Default)]
 pub(crate) struct Examined {
     pub(crate) messages: u64,
+    /// Responses with error codes.
+    pub(crate) errors: u64,
+    /// Areas with any traffic.
+    pub(crate) areas: Areas,
     pub(crate) clients: Table<observation::Client, Activity>,
     pub(crate) topics: Table<Symbol, ()>,
     pub(crate) groups: Table<Symbol, ()>,
@@ -189,14 +193,15 @@ impl<'p> Checker<'p> {
     }
 
     fn message(&mut self, message: Observation<'p>) {
-        self.examined.add(&message);
+        let has_error = message.has(Field::Error);
+        self.examined.add(&message, has_error);
         self.is_limited |= message.is_limited();
         let request = message.answers.and_then(|answers| self.pending.remove(&answers.request));
         self.pending_size -= request.as_ref().map_or(0, Observation::size);
         let key = message.key.and_then(|key| usize::try_from(key.0).ok());
         let known = key.and_then(|key| self.routes.get(key)).filter(|_| key < Some(self.routes.len() - 1));
         let routes = known.or(self.routes.last());
-        let errors = self.error_routes.iter().filter(|_| message.has(Field::Error));
+        let errors = self.error_routes.iter().filter(|_| has_error);
         for number in routes.into_iter().flatten().chain(errors) {
             let Some(detector) = self.detectors.get_mut(*number) else { continue };
             match message.side {
@@ -238,8 +243,10 @@ impl Checker<'_> {
 }
 
 impl Examined {
-    fn add(&mut self, message: &Observation<'_>) {
+    fn add(&mut self, message: &Observation<'_>, has_error: bool) {
         self.messages += 1;
+        self.errors += u64::from(has_error);
+        self.areas.add(message.key.and_then(Area::of).unwrap_or(Area::Connections));
         // Some responses are only passed on when their connection ends.
         let (first, last) = self.times.unwrap_or((message.time, message.time));
         self.times = Some((first.min(message.time), last.max(message.time)));
@@ -280,6 +287,7 @@ impl<'p> Report<'p> for Checker<'p> {
             }
         }
         part.names.clear();
+        part.versions = LastVersions::default();
         part.size = 0;
         Ok(())
     }
@@ -295,6 +303,7 @@ pub(crate) struct Observer<'p> {
 #[derive(Debug, Default)]
 pub(crate) struct Part<'p> {
     names: Names,
+    versions: LastVersions,
     events: Vec<Event<'p>>,
     size: usize,
 }
@@ -322,7 +331,7 @@ impl<'p> Renderer<'p> for Observer<'p> {
         part: &mut Part<'p>,
         _: &mut dyn FnMut(&mut Part<'p>),
     ) -> FaultSummary {
-        let observation = self.reader.read(message, &mut part.names);
+        let observation = self.reader.read(message, &mut part.names, &mut part.versions);
         let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
         part.size += observation.size();
         part.events.push(Event::Message(observation));
@@ -333,6 +342,7 @@ impl<'p> Renderer<'p> for Observer<'p> {
         part.size += mem::size_of::<Event<'_>>();
         part.events.push(Event::Unanswered(request, reason, time));
     }
+
     fn connection(&mut self, event: &ConnectionEvent, part: &mut Part<'p>) {
         part.size += mem::size_of::<Event<'_>>();
         part.events.push(Event::Connection(*event));

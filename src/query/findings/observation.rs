@@ -64,6 +64,8 @@ pub(crate) enum Field {
     ProducerEpoch,
     /// Sequence number of the first record of a batch.
     Sequence,
+    /// Checksum of a batch without a sequence number.
+    Checksum,
     ReplicaId,
     MaxWait,
     MinBytes,
@@ -85,9 +87,8 @@ pub(crate) enum Field {
     NodeId,
     Host,
     Port,
-    /// An API that a broker supports, with its versions.
+    /// An API that a broker supports, with its latest version. May be absent if its previous response was the same.
     ApiKey,
-    MinVersion,
     MaxVersion,
     Mechanism,
     SessionLifetime,
@@ -110,7 +111,6 @@ static FIELDS: &[(&str, &str, Field)] = &[
     ("ApiVersionsRequest", "clientSoftwareName", Field::SoftwareName),
     ("ApiVersionsRequest", "clientSoftwareVersion", Field::SoftwareVersion),
     ("ApiVersionsResponse", "apiKeys.apiKey", Field::ApiKey),
-    ("ApiVersionsResponse", "apiKeys.minVersion", Field::MinVersion),
     ("ApiVersionsResponse", "apiKeys.maxVersion", Field::MaxVersion),
     ("MetadataResponse", "brokers.nodeId", Field::NodeId),
     ("MetadataResponse", "brokers.host", Field::Host),
@@ -373,6 +373,23 @@ impl<'o, 'p> Row<'o, 'p> {
     }
 }
 
+/// The last ApiVersions response of each broker in a batch. Responses are long, and nearly always the same.
+#[derive(Debug, Default)]
+pub(super) struct LastVersions(foldhash::HashMap<SocketAddr, Vec<u8>>);
+
+impl LastVersions {
+    /// Returns whether a response differs from the last one.
+    fn replace(&mut self, response: &Message<'_, '_>) -> bool {
+        const MAX_SIZE: usize = 4096;
+        let (last, body) = (self.0.entry(response.broker).or_default(), response.frame.get(8..).unwrap_or_default());
+        let differs = last != body;
+        if differs {
+            body.get(..MAX_SIZE).map_or(body, |_| &[]).clone_into(last);
+        }
+        differs
+    }
+}
+
 /// Reads observations on one thread.
 #[derive(Debug)]
 pub(super) struct ObservationReader<'p> {
@@ -391,7 +408,12 @@ impl<'p> ObservationReader<'p> {
     }
 
     /// Reads a message. Its names are added to `names`.
-    pub(super) fn read(&mut self, message: &Message<'_, 'p>, names: &mut Names) -> Observation<'p> {
+    pub(super) fn read(
+        &mut self,
+        message: &Message<'_, 'p>,
+        names: &mut Names,
+        versions: &mut LastVersions,
+    ) -> Observation<'p> {
         let client_id = message.client_id.filter(|id| !id.is_empty());
         let shown = client_id.map(|id| if self.show_secrets || is_client_id(id) { id } else { b"(withheld)" });
         let observation = Observation {
@@ -408,15 +430,18 @@ impl<'p> ObservationReader<'p> {
             is_incomplete: message.missing > 0 || message.inferred || message.assumed_version.is_some(),
             answers: message.request,
             fault: None,
-            rows: Vec::new(),
-            facts: Vec::new(),
+            rows: Vec::with_capacity(5),
+            facts: Vec::with_capacity(8),
         };
         let mut collector =
-            Collector { catalog: self.catalog, message, names, observation, current: NONE, placement: None };
+            Collector { catalog: self.catalog, message, names, observation, current: NONE, optional: None };
         match message.layout.body {
             Some(plan) => {
-                let (selection, placement) = self.selections.get_or_insert_with(plan, || select(plan, message.side()));
-                collector.placement = *placement;
+                let (selection, optional) = self.selections.get_or_insert_with(plan, || select(plan, message.side()));
+                let is_needed = message.key() == Some(ApiKey::API_VERSIONS)
+                    && optional.is_some()
+                    && (collector.observation.is_incomplete || versions.replace(message));
+                collector.optional = optional.filter(|_| !is_needed);
                 let mut selector = Selector::new(selection, message.frame, collector);
                 dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
@@ -435,7 +460,7 @@ impl ObservationReader<'_> {
     }
 }
 
-/// Selects fields. Also returns the structs that are only needed if brokers are in racks.
+/// Selects fields. Also returns the structs that are often not needed, see [`Collector::optional`].
 fn select(plan: &Plan, side: Side) -> (Selection<'_, Field>, Option<ScopeId>) {
     let mut selection = Selection::new(plan);
     for (message, path, field) in FIELDS {
@@ -449,9 +474,13 @@ fn select(plan: &Plan, side: Side) -> (Selection<'_, Field>, Option<ScopeId>) {
         Side::Request => select_subjects(&mut selection, ScopeId::TOP, plan),
         Side::Response => select_errors(&mut selection, ScopeId::TOP),
     }
-    let placement = FieldPath::parse("topics").filter(|_| &*plan.name == "MetadataResponse");
-    let placement = placement.and_then(|(path, _)| selection.select_structs(ScopeId::TOP, &path));
-    (selection, placement)
+    let optional = match &*plan.name {
+        "MetadataResponse" => FieldPath::parse("topics"),
+        "ApiVersionsResponse" => FieldPath::parse("apiKeys"),
+        _ => None,
+    };
+    let optional = optional.and_then(|(path, _)| selection.select_structs(ScopeId::TOP, &path));
+    (selection, optional)
 }
 
 /// What a field says about the subject of a request or an error.
@@ -508,14 +537,14 @@ struct Collector<'a, 'm, 'p> {
     names: &'a mut Names,
     observation: Observation<'p>,
     current: u32,
-    /// Structs that are only needed if brokers are in racks.
-    placement: Option<ScopeId>,
+    /// Structs that are only read for their errors: topics unless brokers are in racks, and repeated API versions.
+    optional: Option<ScopeId>,
 }
 
 impl<'p> Collector<'_, '_, 'p> {
     fn add(&mut self, field: Field, member: Member<'p>, value: FactValue, span: Span) {
         if field == Field::Rack {
-            self.placement = None;
+            self.optional = None;
         }
         let Observation { rows, facts, .. } = &mut self.observation;
         if let Some(row) = rows.get_mut(self.current as usize)
@@ -547,17 +576,23 @@ impl<'p> Collector<'_, '_, 'p> {
             let share = (printable * 100).checked_div(sample.len()).unwrap_or(0) as u64;
             self.add(Field::Text, member, FactValue::Int(share.cast_signed()), span);
         }
-        let producer = BatchInfo::peek(records).filter(|info| info.magic == 2).and_then(|_| producer(records));
-        if let Some([id, epoch, sequence]) = producer {
+        if BatchInfo::peek(records).is_none_or(|info| info.magic != 2) {
+            return;
+        }
+        if let Some([id, epoch, sequence]) = producer(records) {
             self.add(Field::ProducerId, member, FactValue::Int(id), span);
             self.add(Field::ProducerEpoch, member, FactValue::Int(epoch), span);
             self.add(Field::Sequence, member, FactValue::Int(sequence), span);
+        } else if let Some(checksum) = records.get(CHECKSUM..).and_then(<[u8]>::first_chunk) {
+            self.add(Field::Checksum, member, FactValue::Int(u32::from_be_bytes(*checksum).into()), span);
         }
     }
 }
 
 /// Size of the header of a batch in format 2.
 const BATCH_HEADER: usize = 61;
+/// Offset of its checksum.
+const CHECKSUM: usize = 17;
 
 /// Producer id, epoch and first sequence number of a batch in format 2, if it has them.
 fn producer(batch: &[u8]) -> Option<[i64; 3]> {
@@ -610,7 +645,7 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
     }
 
     fn interest(&self, scope: ScopeId, selected: Interest) -> Interest {
-        if self.placement == Some(scope) { selected.min(Interest::Errors) } else { selected }
+        if self.optional == Some(scope) { selected.min(Interest::Errors) } else { selected }
     }
 
     fn fault(&mut self, fault: &Fault) {

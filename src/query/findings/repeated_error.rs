@@ -13,7 +13,7 @@ use crate::output::units;
 use crate::protocol::ApiKey;
 use crate::query::findings::codes::{
     COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_AUTHORIZATION_FAILED, NOT_COORDINATOR,
-    TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    TRANSACTIONAL_ID_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION,
 };
 use crate::query::table::Table;
 
@@ -67,6 +67,33 @@ const APPLICATIONS: &[ApiKey] = &[
     ApiKey::CONSUMER_GROUP_HEARTBEAT,
 ];
 
+/// Remedies for errors with a well-known cause.
+const REMEDIES: &[(&str, &str)] = &[
+    (
+        "COORDINATOR_NOT_AVAILABLE",
+        "Start as many brokers as offsets.topic.replication.factor and transaction.state.log.replication.factor \
+         require, or lower both.",
+    ),
+    ("INCONSISTENT_GROUP_PROTOCOL", "Give all members of the group a common partition.assignment.strategy."),
+    (
+        "INVALID_RECORD",
+        "Give each record a key if the topic is compacted; otherwise, see errorMessage in the response.",
+    ),
+    (
+        "INVALID_SESSION_TIMEOUT",
+        "Set session.timeout.ms between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms.",
+    ),
+    (
+        "INVALID_TIMESTAMP",
+        "Check the producer's clock, or raise message.timestamp.before.max.ms and message.timestamp.after.max.ms.",
+    ),
+    ("INVALID_TOPIC_EXCEPTION", "Use a topic that isn't internal, named with letters, digits, '.', '_' and '-'."),
+    ("INVALID_TRANSACTION_TIMEOUT", "Keep transaction.timeout.ms within the broker's transaction.max.timeout.ms."),
+    ("NOT_ENOUGH_REPLICAS", "Bring the topic's replicas back in sync, or lower min.insync.replicas."),
+    ("TRANSACTION_ABORTABLE", "Abort the transaction and send its records again."),
+    ("UNSUPPORTED_VERSION", "Upgrade the broker, or turn off the client feature that it doesn't support."),
+];
+
 impl RepeatedError {
     pub(super) fn new(
         info: &'static Info,
@@ -115,6 +142,10 @@ impl<'p> Detector<'p> for RepeatedError {
     }
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
+        // Clients negotiate versions by trying the newest one first.
+        if response.key == Some(ApiKey::API_VERSIONS) && response.top().int(Field::Error) == Some(UNSUPPORTED_VERSION) {
+            return;
+        }
         let mut last = None;
         for (row, error) in response.rows_with(Field::Error) {
             if !(self.is_relevant)(error.int()) {
@@ -154,6 +185,9 @@ impl<'p> Detector<'p> for RepeatedError {
                 _ => format!(" for topic {}", draft.name("topic", name)),
             });
             let error = draft.error(*code);
+            if let Some((_, remedy)) = REMEDIES.iter().find(|(name, _)| *name == error) {
+                draft.remedy(remedy);
+            }
             if !is_application {
                 draft.severity(self.info.severity.min(Severity::Warning));
             }

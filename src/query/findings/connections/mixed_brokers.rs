@@ -63,7 +63,7 @@ impl<'p> Detector<'p> for MixedBrokers {
         let versions = response.rows_with(Field::ApiKey);
         let versions: Vec<_> =
             versions.filter_map(|(row, key)| Some((key.int(), row.int(Field::MaxVersion)?))).collect();
-        if versions != broker.versions {
+        if !versions.is_empty() && versions != broker.versions {
             broker.versions = versions;
             broker.cited = Cited::default();
             broker.cited.add(response, None);

@@ -24,17 +24,26 @@ static INFO: Info = Info {
              that only works inside a container network. If the address is right, start the broker or open its port \
              in the firewall.",
     source: "https://kafka.apache.org/documentation/#brokerconfigs_advertised.listeners",
-    thresholds: &[&COUNT],
+    thresholds: &[&COUNT, &SECONDS],
 };
 
 static COUNT: Threshold =
     Threshold { name: "unreachable-broker.count", default: 3, about: "failed attempts to connect" };
 
+// A quick restart takes less.
+static SECONDS: Threshold = Threshold {
+    name: "unreachable-broker.seconds",
+    default: 10,
+    about: "outage of a broker that was reachable at other times",
+};
+
 #[derive(Debug)]
 pub(super) struct UnreachableBroker {
     /// Host and port of brokers in Metadata responses.
     listed: Table<(Symbol, i64), Cited>,
-    reachable: Table<SocketAddr, ()>,
+    /// When each broker was last reachable.
+    reachable: Table<SocketAddr, Time>,
+    /// The latest series of failed attempts, by client and broker.
     failed: Table<(IpAddr, SocketAddr), Attempts>,
 }
 
@@ -61,11 +70,11 @@ impl<'p> Detector<'p> for UnreachableBroker {
     }
 
     fn interest(&self) -> Interest {
-        Interest::Apis(&[ApiKey::METADATA])
+        Interest::Apis(&[ApiKey::API_VERSIONS, ApiKey::METADATA])
     }
 
     fn response(&mut self, response: &Observation<'p>, _: Option<&Observation<'p>>) {
-        self.reachable.row(response.broker);
+        *self.reachable.row(response.broker).1 = response.time;
         for (row, host) in response.rows_with(Field::Host) {
             if let Some(address) = host.name().zip(row.int(Field::Port)) {
                 self.listed.row(address).1.add(response, Some(host));
@@ -75,10 +84,15 @@ impl<'p> Detector<'p> for UnreachableBroker {
 
     fn connection(&mut self, event: &ConnectionEvent) {
         let ConnectionEventKind::Failed { is_refused } = event.kind else {
-            self.reachable.row(event.broker);
+            let last = self.reachable.row(event.broker).1;
+            *last = event.opened.max(*last);
             return;
         };
         let attempts = self.failed.row((event.client.ip(), event.broker)).1;
+        let seen = self.reachable.get(&event.broker);
+        if attempts.times.zip(seen).is_some_and(|((_, last), seen)| (last..event.opened).contains(seen)) {
+            *attempts = Attempts::default();
+        }
         attempts.count += 1;
         attempts.refused += u64::from(is_refused);
         attempts.times = Some((attempts.times.map_or(event.opened, |(first, _)| first), event.opened));
@@ -87,7 +101,10 @@ impl<'p> Detector<'p> for UnreachableBroker {
     fn report(&self, findings: &mut Findings<'_>) {
         let min = findings.threshold(&COUNT);
         for ((client, broker), attempts) in findings.cases(&self.failed) {
-            if attempts.count.cast_signed() < min || self.reachable.get(broker).is_some() {
+            let Some((first, last)) = attempts.times else { continue };
+            let seen = self.reachable.get(broker);
+            let is_brief = seen.is_some() && last.since(first) / Time::SECOND < findings.threshold(&SECONDS);
+            if attempts.count.cast_signed() < min || is_brief {
                 continue;
             }
             // The address of a name isn't known, but its port is.
@@ -103,17 +120,28 @@ impl<'p> Detector<'p> for UnreachableBroker {
             draft.filter("api=Metadata type=response");
             draft.count(attempts.count);
             let name = name.map(|name| format!(", probably {}", draft.text(name))).unwrap_or_default();
-            let times = units::times(attempts.count, attempts.times.map_or(0, |(first, last)| last.since(first)));
+            let times = units::times(attempts.count, last.since(first));
             let how =
                 if attempts.refused == attempts.count { "the connection was refused" } else { "nothing answered" };
-            draft.finish(format!("{client} tried to connect to the broker {broker}{name} {times}, but {how}"));
+            let (severity, end) = match seen {
+                None => (Severity::Error, ""),
+                Some(seen) if *seen > last => (Severity::Note, "; it was reachable later"),
+                Some(_) => (Severity::Warning, "; it was reachable before"),
+            };
+            draft.severity(severity);
+            if seen.is_some() {
+                draft.remedy("Unless the broker was stopped on purpose, look for the reason in its log.");
+            }
+            draft.finish(format!("{client} tried to connect to the broker {broker}{name} {times}, but {how}{end}"));
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::query::findings::tests::{check_file, summaries};
+    use super::*;
+    use crate::protocol::Side;
+    use crate::query::findings::tests::{Link, Scenario, check_file, int, summaries, text};
 
     #[test]
     fn compares_attempts_with_metadata() {
@@ -126,7 +154,23 @@ mod tests {
     }
 
     #[test]
-    fn ignores_brokers_that_come_back() {
-        assert!(summaries(&check_file("out-of-order-sequence.near.pcap"), "unreachable-broker").is_empty());
+    fn reports_outages() {
+        for (seconds, is_back, expected) in
+            [(9, false, None), (10, false, Some(Severity::Warning)), (10, true, Some(Severity::Note))]
+        {
+            let mut scenario = Scenario::new();
+            let brokers = [("brokers[0].host", text("10.0.0.1")), ("brokers[0].port", int(9092))];
+            scenario.exchange(Link("shop", 1, 1), ApiKey::METADATA, 9, &[], &brokers);
+            for second in 0..=seconds {
+                scenario.wait(1000);
+                // SYN and RST.
+                scenario.segment(Link("shop", 10 + second, 1), Side::Request, 0x02, &[]);
+                scenario.segment(Link("shop", 10 + second, 1), Side::Response, 0x14, &[]);
+            }
+            if is_back {
+                scenario.exchange(Link("shop", 2, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+            }
+            assert_eq!(scenario.findings().first().map(|finding| finding.severity), expected, "{seconds} {is_back}");
+        }
     }
 }

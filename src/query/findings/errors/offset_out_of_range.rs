@@ -133,6 +133,12 @@ impl<'p> Detector<'p> for OffsetOutOfRange {
                 (_, Some(next)) => format!("; it went on at {next}"),
                 _ => String::new(),
             };
+            if case.requested.zip(case.log).is_some_and(|(requested, (_, end))| requested > end) {
+                draft.remedy(
+                    "Check where the consumer got this offset: the topic may have been created again, or have lost \
+                     records with unclean.leader.election.enable=true.",
+                );
+            }
             let times = match case.cited.count {
                 1 => String::new(),
                 count => format!(" ({})", units::times(count, case.cited.duration())),

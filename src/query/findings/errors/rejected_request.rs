@@ -11,10 +11,7 @@ static INFO: Info = Info {
     area: Area::Errors,
     title: "A request that can't succeed",
     why: "Clients don't retry after this error. The records aren't written, or the consumer stops.",
-    remedy: "Change what the error is about. Records for compacted topics need a key, and timestamps have to be within \
-             message.timestamp.before.max.ms and message.timestamp.after.max.ms. All members of a group need a common \
-             partition.assignment.strategy, and a session.timeout.ms between the broker's \
-             group.min.session.timeout.ms and group.max.session.timeout.ms. For other errors, read the broker's log.",
+    remedy: "Look for the reason in the error message of the response, or in the broker's log.",
     source: "https://kafka.apache.org/protocol.html#protocol_error_codes",
     thresholds: &[],
 };

@@ -7,9 +7,8 @@ use crate::query::findings::codes::{
     FETCH_SESSION_ID_NOT_FOUND, FETCH_SESSION_TOPIC_ID_ERROR, ILLEGAL_GENERATION, ILLEGAL_SASL_STATE,
     INVALID_FETCH_SESSION_EPOCH, INVALID_PRODUCER_EPOCH, MEMBER_ID_REQUIRED, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER,
     OFFSET_OUT_OF_RANGE, OUT_OF_ORDER_SEQUENCE_NUMBER, PRODUCER_FENCED, REBALANCE_IN_PROGRESS, RECORD_LIST_TOO_LARGE,
-    SASL_AUTHENTICATION_FAILED, STALE_MEMBER_EPOCH, TRANSACTION_ABORTABLE, UNKNOWN_MEMBER_ID, UNKNOWN_PRODUCER_ID,
-    UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, UNRELEASED_INSTANCE_ID, UNSUPPORTED_SASL_MECHANISM,
-    UNSUPPORTED_VERSION,
+    SASL_AUTHENTICATION_FAILED, STALE_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, UNKNOWN_PRODUCER_ID, UNKNOWN_TOPIC_ID,
+    UNKNOWN_TOPIC_OR_PARTITION, UNRELEASED_INSTANCE_ID, UNSUPPORTED_SASL_MECHANISM,
 };
 use crate::query::findings::info::{Area, Info, Severity, Threshold};
 use crate::query::findings::observation::Field;
@@ -21,10 +20,7 @@ static INFO: Info = Info {
     area: Area::Errors,
     title: "The same error again and again",
     why: "Most errors go away when the client tries again. This one doesn't, so nothing is produced or consumed.",
-    remedy: "Look for offline partitions, stopped brokers and errors in their logs. COORDINATOR_NOT_AVAILABLE remains \
-             while the cluster has fewer brokers than offsets.topic.replication.factor or \
-             transaction.state.log.replication.factor; NOT_ENOUGH_REPLICAS while the topic has fewer in-sync replicas \
-             than min.insync.replicas. INVALID_RECORD means that records for a compacted topic have no key.",
+    remedy: "Look for offline partitions, stopped brokers and errors in their logs.",
     source: "https://kafka.apache.org/protocol.html#protocol_error_codes",
     thresholds: &[&COUNT, &SECONDS],
 };
@@ -62,7 +58,6 @@ pub(super) fn is_other(code: i64) -> bool {
             | REBALANCE_IN_PROGRESS
             | UNSUPPORTED_SASL_MECHANISM
             | ILLEGAL_SASL_STATE
-            | UNSUPPORTED_VERSION
             | OUT_OF_ORDER_SEQUENCE_NUMBER
             | DUPLICATE_SEQUENCE_NUMBER
             | INVALID_PRODUCER_EPOCH
@@ -82,7 +77,6 @@ pub(super) fn is_other(code: i64) -> bool {
             | FENCED_MEMBER_EPOCH
             | UNRELEASED_INSTANCE_ID
             | STALE_MEMBER_EPOCH
-            | TRANSACTION_ABORTABLE
             | OFFSET_MOVED_TO_TIERED_STORAGE
             | REBOOTSTRAP_REQUIRED
     );
@@ -119,17 +113,23 @@ mod tests {
     #[test]
     fn counts_final_errors_at_once() {
         const INVALID_RECORD: i64 = 87;
-        for (count, name) in [(4, "rejected-request"), (5, "repeated-errors")] {
+        const UNSUPPORTED_VERSION: i64 = 35;
+        for (count, code, name, remedy) in [
+            (4, INVALID_RECORD, "rejected-request", "a key"),
+            (5, INVALID_RECORD, "repeated-errors", "a key"),
+            (5, UNSUPPORTED_VERSION, "repeated-errors", "Upgrade"),
+        ] {
             let mut scenario = Scenario::new();
             for _ in 0..count {
                 let error = [
                     ("responses[0].name", text("orders")),
-                    ("responses[0].partitionResponses[0].errorCode", int(INVALID_RECORD)),
+                    ("responses[0].partitionResponses[0].errorCode", int(code)),
                 ];
                 scenario.exchange(Link("shop", 1, 1), ApiKey::PRODUCE, 9, &[("acks", int(-1))], &error);
             }
             let findings = scenario.findings();
             assert_eq!(findings.iter().map(|finding| finding.info.name).collect::<Vec<_>>(), [name]);
+            assert!(findings[0].remedy.contains(remedy));
         }
     }
 

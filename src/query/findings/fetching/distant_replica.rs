@@ -22,7 +22,8 @@ static INFO: Info = Info {
     why: "The consumer has a client.rack, but the brokers don't use it. Records take longer to arrive, and cloud \
           providers charge for traffic between availability zones.",
     remedy: "Set replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector on all brokers.",
-    source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-392%3A+Allow+consumers+to+fetch+from+closest+replica",
+    source: "https://cwiki.apache.org/confluence/display/KAFKA/\
+             KIP-392%3A+Allow+consumers+to+fetch+from+closest+replica",
     thresholds: &[&COUNT],
 };
 

@@ -39,6 +39,7 @@ pub(super) struct HeartbeatGap {
     /// By member id.
     sessions: Table<Symbol, Session>,
     cases: Table<(Symbol, Client), Gaps>,
+    has_heartbeats: bool,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +62,7 @@ struct Gaps {
 
 impl Default for HeartbeatGap {
     fn default() -> Self {
-        Self { sessions: Table::default(), cases: Table::with_limit(MAX_CASES) }
+        Self { sessions: Table::default(), cases: Table::with_limit(MAX_CASES), has_heartbeats: false }
     }
 }
 
@@ -76,6 +77,7 @@ impl<'p> Detector<'p> for HeartbeatGap {
     }
 
     fn request(&mut self, request: &Observation<'p>) {
+        self.has_heartbeats |= request.key == Some(ApiKey::HEARTBEAT);
         let top = request.top();
         let Some(member) = top.get(Field::Member) else { return };
         let Some(session) = member.name().and_then(|member| self.sessions.find(&member)) else { return };
@@ -117,6 +119,10 @@ impl<'p> Detector<'p> for HeartbeatGap {
     }
 
     fn report(&self, findings: &mut Findings<'_>) {
+        // The filter may hide them.
+        if findings.is_filtered && !self.has_heartbeats {
+            return;
+        }
         let percent = findings.threshold(&PERCENT);
         for ((group, client), gaps) in findings.cases(&self.cases) {
             if gaps.longest.saturating_mul(100) < gaps.timeout.saturating_mul(percent) {

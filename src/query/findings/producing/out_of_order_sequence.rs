@@ -69,8 +69,10 @@ impl<'p> Detector<'p> for OutOfOrderSequence {
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
         let Some(request) = request.filter(|request| request.key == Some(ApiKey::PRODUCE)) else { return };
-        let batches: HashMap<_, _> =
-            batches(request).map(|(batch, _)| ((Some(batch.topic), Some(batch.partition)), batch)).collect();
+        let batches: HashMap<_, _> = batches(request)
+            .filter(|(batch, _)| batch.producer >= 0)
+            .map(|(batch, _)| ((Some(batch.topic), Some(batch.partition)), batch))
+            .collect();
         for (row, error) in response.rows_with(Field::Error) {
             let Some(batch) = batches.get(&(row.name(Field::Topic), row.int(Field::Partition))) else { continue };
             let is_explained = self.follows(*batch, response.time);

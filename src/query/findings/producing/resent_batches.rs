@@ -43,17 +43,23 @@ const MAX_WAITING: usize = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct ResentBatches {
-    /// Batches without a response, or with a late one, and when they were sent.
-    waiting: HashMap<BatchId, Time, RandomState>,
+    /// Batches without a response, or with a late one, and when and on which connection they were sent.
+    waiting: HashMap<BatchId, (Time, u64), RandomState>,
     /// Batches in flight on the connection that is being closed, with its number.
     lost: Vec<(u64, BatchId)>,
     /// Repeated requests by client and topic, and the longest wait.
     cases: Table<(Client, Symbol), (Cited, i64)>,
+    has_responses: bool,
 }
 
 impl ResentBatches {
     pub(super) fn new() -> Self {
-        Self { waiting: HashMap::default(), lost: Vec::new(), cases: Table::with_limit(MAX_CASES) }
+        Self {
+            waiting: HashMap::default(),
+            lost: Vec::new(),
+            cases: Table::with_limit(MAX_CASES),
+            has_responses: false,
+        }
     }
 
     fn forget(&mut self, request: &Observation<'_>) {
@@ -78,7 +84,13 @@ impl<'p> Detector<'p> for ResentBatches {
             if self.waiting.len() >= MAX_WAITING {
                 self.waiting.clear();
             }
-            let Some(sent) = self.waiting.insert(batch, request.time) else { continue };
+            let Some((sent, connection)) = self.waiting.insert(batch, (request.time, request.connection)) else {
+                continue;
+            };
+            // Equal records of the same millisecond have the same checksum. After a timeout, clients reconnect.
+            if batch.producer < 0 && (connection == request.connection || request.time.since(sent) < LATE / 2) {
+                continue;
+            }
             let (cited, longest) = self.cases.row((request.sender(), batch.topic)).1;
             *longest = request.time.since(sent).max(*longest);
             // Count the request once, and not each of its partitions.
@@ -89,6 +101,7 @@ impl<'p> Detector<'p> for ResentBatches {
     }
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
+        self.has_responses = true;
         let is_late = response.answers.is_some_and(|request| request.latency >= LATE);
         if let Some(request) = request.filter(|_| !is_late || response.has(Field::Error)) {
             self.forget(request);
@@ -117,6 +130,10 @@ impl<'p> Detector<'p> for ResentBatches {
     }
 
     fn report(&self, findings: &mut Findings<'_>) {
+        // The filter may hide them.
+        if findings.is_filtered && !self.has_responses {
+            return;
+        }
         let min = findings.threshold(&COUNT);
         for ((client, topic), (cited, wait)) in findings.cases(&self.cases) {
             if cited.count.cast_signed() < min {
@@ -162,6 +179,28 @@ mod tests {
     fn reports_timeouts() {
         let expected = "shop sent batches for orders again 3 times in 2 ms, after waiting up to 30 s";
         assert_eq!(resend(30, Side::Request, None), [expected]);
+    }
+
+    #[test]
+    fn recognizes_batches_without_sequence_numbers() {
+        for (port, expected) in [(2, 1), (1, 0)] {
+            let mut scenario = Scenario::new();
+            for link in [LINK, Link("shop", port, 1)] {
+                for number in 0..3 {
+                    let mut values = produce(number);
+                    for (_, value) in &mut values {
+                        if let crate::encode::Datum::Records(Some(batch)) = value {
+                            // Checksum and producer id.
+                            batch[17..21].fill(number.try_into().unwrap());
+                            batch[43..51].fill(0xff);
+                        }
+                    }
+                    scenario.request(link, ApiKey::PRODUCE, 9, &values);
+                }
+                scenario.wait(30_000);
+            }
+            assert_eq!(summaries(&scenario.findings(), "resent-batches").len(), expected);
+        }
     }
 
     #[test]
