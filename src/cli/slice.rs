@@ -1,18 +1,19 @@
 //! `kafkascope slice`: saves selected messages as a capture that can be shared.
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::sync::atomic::AtomicBool;
 
 use anyhow::bail;
 
-use super::args::{Common, SliceArgs};
+use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
 use super::{filter, input};
 use crate::capture::Reread;
 use crate::index::{Indexer, MessageIndex};
+use crate::output::tls_notes::tls_notes;
 use crate::output::units::counted;
 use crate::signals;
-use crate::slice;
+use crate::slice::{self, Withheld};
 use crate::tui;
 
 pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
@@ -28,6 +29,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let decoding = common::decoding(catalog, common);
     let captures = input::open(options, Reread::Yes, std::sync::Arc::default())?;
     let keys = input::keys(common)?;
+    let has_keys = keys.has_sources();
     signals::listen(None)?;
     let mut output = common::output(common, false)?;
     let index = MessageIndex::new(catalog);
@@ -35,6 +37,9 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let errors = index.status().errors;
     for error in &errors {
         common::log(error);
+    }
+    for note in tls_notes(&index.status().tls, has_keys) {
+        common::note(&note, common);
     }
 
     let mut numbers = match filter {
@@ -56,6 +61,22 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let _complete = signals::defer();
     output.publish()?;
     let saved = counted(numbers.len() as u64, "message", "messages");
-    common::note(&format!("saved {saved}; {}", withheld.describe(arguments.redact)), common);
+    let report = format!("saved {saved}; {}", withheld.describe(arguments.redact));
+    if options.summary == SummaryFormat::Json {
+        let Withheld { secrets, repeated, contents, names, truncated, unrecognized } = withheld;
+        let summary = serde_json::json!({
+            "messages": index.len(),
+            "saved": numbers.len(),
+            "withheld": { "secrets": secrets, "copies": repeated, "contents": contents, "names": names },
+            "truncated": truncated.len(),
+            "unrecognized": unrecognized,
+        });
+        // Nothing can be done about a closed standard error.
+        let _ = writeln!(std::io::stderr(), "{summary}");
+    } else if withheld.truncated.is_empty() {
+        common::note(&report, common);
+    } else {
+        common::log(&report);
+    }
     Ok(if errors.is_empty() { End::Done } else { End::Damaged })
 }

@@ -65,9 +65,7 @@ fn snappy(data: &[u8], original: &[u8], size: usize) -> Option<Vec<u8>> {
 fn snappy_block(data: &[u8], size: usize) -> Option<Vec<u8>> {
     /// The length of the data can take up to five bytes.
     const MAX_PREAMBLE: usize = 5;
-    let preamble_size = |block: &[u8]| block.iter().take_while(|byte| **byte >= 0x80).count() + 1;
-    let mut encoder = snap::raw::Encoder::new();
-    let whole = encoder.compress_vec(data).ok()?;
+    let whole = snap::raw::Encoder::new().compress_vec(data).ok()?;
     let padding = size.checked_sub(whole.len())?;
     let (preamble, elements) = whole.split_at_checked(preamble_size(&whole))?;
     let mut out = preamble.to_vec();
@@ -80,9 +78,21 @@ fn snappy_block(data: &[u8], size: usize) -> Option<Vec<u8>> {
         out.extend_from_slice(elements);
         return Some(out);
     }
-    // The length of a literal can take four bytes more than it has to.
-    let (head, tail) = data.split_at_checked(data.len().checked_sub(padding.div_ceil(3))?)?;
-    let head = encoder.compress_vec(head).ok()?;
+    // The length of a literal can take four bytes more than it has to. Short data may not compress without its end.
+    let mut tails = [padding.div_ceil(3), data.len()].into_iter().chain(1..=MAX_SHORT_TAIL);
+    tails.find_map(|tail| snappy_with_tail(data, tail, out.clone(), size))
+}
+
+const MAX_SHORT_TAIL: usize = 32;
+
+fn preamble_size(block: &[u8]) -> usize {
+    block.iter().take_while(|byte| **byte >= 0x80).count() + 1
+}
+
+/// Completes a snappy block of `size` bytes, in which the last `tail` bytes of the data are literals.
+fn snappy_with_tail(data: &[u8], tail: usize, mut out: Vec<u8>, size: usize) -> Option<Vec<u8>> {
+    let (head, tail) = data.split_at_checked(data.len().checked_sub(tail)?)?;
+    let head = snap::raw::Encoder::new().compress_vec(head).ok()?;
     out.extend_from_slice(head.get(preamble_size(&head)..)?);
     let mut left = tail;
     while !left.is_empty() {
@@ -98,7 +108,7 @@ fn snappy_block(data: &[u8], size: usize) -> Option<Vec<u8>> {
         out.extend_from_slice(literal);
         left = rest;
     }
-    Some(out)
+    (out.len() == size).then_some(out)
 }
 
 /// Writes the tag of a literal and its length minus one, in `size` bytes.
@@ -262,6 +272,17 @@ mod tests {
                 encoder.finish().unwrap().len()
             }
             _ => ::zstd::bulk::compress(&data, 3).unwrap().len(),
+        }
+    }
+
+    /// The original was a single literal, such as a record with a UUID.
+    #[test]
+    fn fills_short_snappy_blocks() {
+        for length in 1..50 {
+            let data = [&[44, 0, 0, 0, 1, 32], &*vec![FILLER; length], &[0]].concat();
+            let block = snappy_block(&data, data.len() + 2).unwrap();
+            assert_eq!(block.len(), data.len() + 2);
+            assert_eq!(snap::raw::Decoder::new().decompress_vec(&block).unwrap(), data);
         }
     }
 

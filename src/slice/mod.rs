@@ -16,7 +16,7 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::net::SocketAddr;
 
-use foldhash::{HashSet, HashSetExt};
+use foldhash::{HashMap, HashSet, HashSetExt};
 use redact::Redactor;
 pub(crate) use redact::{Level, Withheld};
 use secrets::Secrets;
@@ -25,10 +25,10 @@ pub(crate) use select::{add_exchanges, add_required, whole_connections};
 use crate::capture::{Captures, Reread, Time};
 use crate::conversation::{Endpoint, Message, MessageReader, MessageSink, Options};
 use crate::dissect::DecodeOptions;
-use crate::index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
+use crate::index::{Entry, Event, IndexError, MessageBuffer, MessageIndex, Step};
 use crate::output::pcapng::PacketBuilder;
 use crate::output::table::sanitize;
-use crate::protocol::Side;
+use crate::protocol::{ApiKey, Side};
 
 /// Number of times that messages are removed because the result shows more of them than the original did.
 const ATTEMPTS: usize = 4;
@@ -51,7 +51,11 @@ pub(crate) fn write<'p>(
     let mut buffer = MessageBuffer::default();
     if level > Level::None {
         // A password of one message can be the client id of any other.
-        let has_secrets = |entry: &Entry| entry.key.is_none_or(|key| index.catalog().has_secrets(key, entry.side));
+        let has_secrets = |entry: &Entry| match (entry.key, entry.side) {
+            // Fetched records may be those of the metadata log.
+            (None, _) | (Some(ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT), Side::Response) => true,
+            (Some(key), side) => index.catalog().has_secrets(key, side),
+        };
         let with_secrets = index.entries(0, Step::Forward).filter(has_secrets).map(|entry| entry.index);
         for number in with_secrets.chain(numbers.clone()) {
             redactor.learn(&index.message(number, &mut buffer).map_err(|error| unreadable(number, &error))?);
@@ -74,9 +78,14 @@ pub(crate) fn write<'p>(
         }
         let ports = packets.ports;
         let mut file = packets.file.into_inner().map_err(|error| failed(error.into_error()))?;
-        let withheld = redactor.withheld.clone();
-        let unsafe_messages =
-            if level > Level::None { verify(&mut file, &mut redactor, decoding, ports)? } else { Vec::new() };
+        let mut withheld = redactor.withheld.clone();
+        let written = numbers.clone().count() as u64;
+        let (found, unsafe_messages) = if level > Level::None {
+            verify(&mut file, &mut redactor, decoding, ports)?
+        } else {
+            (written, Vec::new())
+        };
+        withheld.unrecognized = written.saturating_sub(found);
         if unsafe_messages.is_empty() {
             file.rewind().map_err(failed)?;
             return Ok((file, withheld));
@@ -115,7 +124,21 @@ impl Packets<'_> {
         let mut buffer = MessageBuffer::default();
         let mut packets = Vec::new();
         let mut builder = PacketBuilder::new(&mut packets);
+        // A connection is only closed if its last message is saved. Otherwise, it would seem to have been idle.
+        let mut unfinished: HashMap<_, _> =
+            index.entries(0, Step::Forward).map(|entry| (entry.connection, entry.index)).collect();
+        let mut events = index.events(0, u64::MAX).0.into_iter().peekable();
+        let mut close_before = |number, unfinished: &HashMap<_, _>, builder: &mut PacketBuilder, out: &mut Vec<u8>| {
+            while let Some((_, event)) = events.next_if(|(before, _)| *before <= number) {
+                if let Event::Connection(event) = event
+                    && event.connection.is_some_and(|connection| !unfinished.contains_key(&connection))
+                {
+                    builder.close(out, &event);
+                }
+            }
+        };
         for (count, number) in (1..).zip(numbers) {
+            close_before(number, &unfinished, &mut builder, &mut packets);
             let message = index.message(number, &mut buffer).map_err(|error| unreadable(number, &error))?;
             let mut comments = index.packet_comments(number).map_err(|error| unreadable(number, &error))?;
             let after_gap = if message.missing > 0 { index.bytes_after_gap(number) } else { Ok(Vec::new()) };
@@ -129,6 +152,9 @@ impl Packets<'_> {
             // Comments can say anything.
             let level = redactor.level;
             comments.retain(|text| level <= Level::Secrets && redactor.secrets.find(text.as_bytes(), 0).is_none());
+            if unfinished.get(&message.connection) == Some(&number) {
+                unfinished.remove(&message.connection);
+            }
             self.ports.insert(message.broker.port());
             builder.message(&mut packets, &message, &frame, &after_gap, &comments);
             self.file.write_all(&packets).map_err(failed)?;
@@ -137,19 +163,20 @@ impl Packets<'_> {
                 return Ok(false);
             }
         }
+        close_before(u64::MAX, &unfinished, &mut builder, &mut packets);
         self.file.write_all(&packets).map_err(failed)?;
         Ok(true)
     }
 }
 
-/// Reads a written capture again to check that everything is withheld that should be. Returns the messages for which
-/// this isn't the case. A damaged message can change how the ones after it are read.
+/// Reads a written capture again. Returns the number of messages, and those that still have something to withhold: a
+/// damaged message can change how the ones after it are read.
 fn verify<'p>(
     file: &mut File,
     redactor: &mut Redactor<'p>,
     decoding: DecodeOptions<'p>,
     ports: BTreeSet<u16>,
-) -> Result<Vec<MessageKey>, String> {
+) -> Result<(u64, Vec<MessageKey>), String> {
     let failed = |error: &dyn std::fmt::Display| format!("cannot read the result again: {error}");
     // A password can be a word of the constant file header.
     let mut header = Vec::new();
@@ -176,7 +203,7 @@ fn verify<'p>(
     reader.finish();
     let changed = std::mem::take(&mut reader.sink().changed);
     reader.sink().redactor.is_checking = false;
-    Ok(changed)
+    Ok((reader.counters().messages, changed))
 }
 
 /// Searches the rest of a file, including what isn't part of any message.

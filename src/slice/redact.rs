@@ -1,10 +1,12 @@
 //! Overwrites what must not be shared in a message. Everything keeps its length and position.
 
 use std::fmt;
+use std::sync::LazyLock;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
+use regex::bytes::Regex;
 
 use super::compress::compress_to;
 use super::names::Names;
@@ -42,6 +44,8 @@ pub(crate) struct Withheld {
     pub(crate) names: u64,
     /// The messages that were truncated, because part of them can't be redacted.
     pub(crate) truncated: Vec<u64>,
+    /// Number of messages that readers no longer recognize, such as a withheld response without its request.
+    pub(crate) unrecognized: u64,
 }
 
 impl Withheld {
@@ -66,7 +70,11 @@ impl Withheld {
         ];
         let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
         let counts: Vec<String> = counts.map(|(count, one, many)| counted(count, one, many)).collect();
-        let text = format!("withheld: {}", if counts.is_empty() { "nothing".to_owned() } else { counts.join(", ") });
+        let mut text =
+            format!("withheld: {}", if counts.is_empty() { "nothing".to_owned() } else { counts.join(", ") });
+        if self.unrecognized > 0 {
+            text.extend(["; ", &counted(self.unrecognized, "message is", "messages are"), " no longer recognizable"]);
+        }
         if self.truncated.is_empty() {
             return text;
         }
@@ -121,7 +129,7 @@ impl<'p> Redactor<'p> {
         let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
         let is_checking = self.is_checking;
         for attempt in 1..=ATTEMPTS {
-            let (redacted, end) = Editor::new(self, options, &frame, false).run(&layout);
+            let (redacted, end) = self.edit(options, &layout, &frame);
             let is_changed = redacted != frame;
             frame = redacted;
             if let Some(end) = end {
@@ -141,6 +149,29 @@ impl<'p> Redactor<'p> {
         // These bytes can't be decoded.
         after_gap.fill(MASK);
         frame
+    }
+
+    /// Returns the redacted frame, and where it has to end.
+    fn edit<'m>(
+        &mut self,
+        options: DecodeOptions<'m>,
+        layout: &MessageLayout<'m>,
+        frame: &[u8],
+    ) -> (Vec<u8>, Option<u32>) {
+        let edited = Editor::new(self, options, frame, false).run(layout);
+        if edited.1.is_none() || self.level != Level::Secrets {
+            return edited;
+        }
+        // The producer may have compressed a batch better than we can. Without its records, it fits.
+        let Withheld { secrets, repeated, contents, .. } = self.withheld;
+        self.level = Level::Records;
+        let without_records = Editor::new(self, options, frame, false).run(layout);
+        (self.level, self.withheld.secrets, self.withheld.repeated) = (Level::Secrets, secrets, repeated);
+        if without_records.1.is_none() {
+            return without_records;
+        }
+        self.withheld.contents = contents;
+        edited
     }
 }
 
@@ -375,6 +406,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             let range = span.end().saturating_sub(length) as usize..span.end() as usize;
             let secret = buffer.bytes.get(range).unwrap_or_default();
             self.redactor.secrets.add(secret);
+            // A PLAIN token whose handshake wasn't captured.
+            if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
+                self.redactor.secrets.add(password);
+            }
             for password in jaas_passwords(secret, self.options.catalog) {
                 self.redactor.secrets.add(password);
             }
@@ -414,7 +449,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
     fn part(&mut self, part: Part<'_>, span: Span) {
         match part {
             Part::Compressed(_) => self.compressed = span,
-            _ if self.level() < Level::Records || self.record_payload.is_some() => {}
+            _ if self.record_payload.is_some() => {}
+            // Bytes that can't be decoded may be compressed, so searching them for secrets isn't enough.
+            _ if self.level() < Level::Records && (self.redactor.secrets.is_empty() || !self.may_have_records) => {}
+            Part::UnknownTag(..) if self.level() < Level::Records => {}
             Part::Partial(_) => self.mask_partial_batch(span),
             Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) => _ = self.mask(span, span.len),
             _ => {}
@@ -471,12 +509,12 @@ fn empty_claims(length: usize) -> Vec<u8> {
 
 /// The passwords in a JAAS configuration: `Module required username="alice" password="secret";`
 fn jaas_passwords<'b>(text: &'b [u8], catalog: &Catalog) -> impl Iterator<Item = &'b [u8]> {
-    let mut parts = text.split(|byte| *byte == b'"');
-    let options = std::iter::from_fn(move || Some((parts.next()?, parts.next()?)));
-    options.filter_map(|(before, value)| {
-        let name =
-            before.trim_ascii_end().strip_suffix(b"=")?.trim_ascii_end().rsplit(u8::is_ascii_whitespace).next()?;
-        catalog.is_sensitive(name).then_some(value)
+    static OPTION: LazyLock<Option<Regex>> =
+        LazyLock::new(|| Regex::new(r#"(?-u)([\w.-]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;]+))"#).ok());
+    OPTION.iter().flat_map(|option| option.captures_iter(text)).filter_map(|found| {
+        let (_, [name, value]) = found.extract();
+        // Brokers list the passwords of their users as `user_alice`.
+        (catalog.is_sensitive(name) || name.starts_with(b"user_")).then_some(value)
     })
 }
 

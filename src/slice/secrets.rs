@@ -11,7 +11,7 @@ pub(super) const MIN_LENGTH: usize = 6;
 /// Longer secrets are looked for in parts of this length, so that searching takes the same time for all of them.
 const MAX_PART: usize = 32;
 /// Longer secrets aren't looked for in hex and base64.
-const MAX_ENCODED: usize = 512;
+const MAX_ENCODED: usize = 4096;
 /// Limits memory to about 100 MB.
 const MAX_PARTS: usize = 1 << 20;
 
@@ -40,7 +40,7 @@ impl Secrets {
 
     /// Adds a secret as it is, in hex and in base64.
     pub(super) fn add(&mut self, secret: &[u8]) {
-        if secret.len() < MIN_LENGTH || self.parts.contains(secret) {
+        if secret.len() < MIN_LENGTH || is_filler(secret) || self.parts.contains(secret) {
             return;
         }
         self.add_text(secret);
@@ -71,8 +71,7 @@ impl Secrets {
     }
 
     fn add_part(&mut self, part: &[u8]) {
-        // Zeros can be anywhere, and asterisks are what redacted secrets consist of.
-        if part.iter().all(|byte| Some(byte) == part.first()) || self.is_full() {
+        if is_filler(part) || self.is_full() {
             return;
         }
         let Some(hash) = hash(part) else { return };
@@ -108,6 +107,11 @@ impl Secrets {
         let mut lengths = (MIN_LENGTH..=MAX_PART).rev().filter(|length| self.lengths >> length & 1 != 0);
         lengths.find(|length| rest.get(..*length).is_some_and(|part| self.parts.contains(part)))
     }
+}
+
+/// 0 and -1 can be anywhere, and asterisks are what redacted secrets consist of.
+fn is_filler(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| matches!(byte, 0 | 0xff | b'*'))
 }
 
 const HASH_BITS: u32 = 22;

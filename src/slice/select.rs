@@ -1,11 +1,11 @@
 //! Selects messages, and those that are needed to decode them.
 
-use foldhash::{HashSet, HashSetExt};
+use foldhash::{HashMap, HashSet, HashSetExt};
 
 use super::unreadable;
 use crate::conversation::MessageKind;
-use crate::dissect::DecodeContext;
-use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
+use crate::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
+use crate::index::{MessageBuffer, MessageIndex, Step};
 use crate::protocol::{ApiKey, Side};
 
 /// Adds the other halves of exchanges.
@@ -31,46 +31,67 @@ pub(crate) fn whole_connections(index: &MessageIndex<'_>, numbers: &[u64]) -> Ve
 }
 
 /// Adds messages without which others can't be decoded: the request of a response, the SASL handshake of a token, the
-/// `JoinGroup` of a `SyncGroup`.
+/// `JoinGroup` of a `SyncGroup`, the metadata that names a topic id.
 pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> Result<(), String> {
-    let mut required = Vec::new();
+    let selected: HashSet<u64> = numbers.iter().copied().collect();
+    let last = numbers.iter().copied().max().unwrap_or(0);
+    let entries = || index.entries(0, Step::Forward).take_while(|entry| entry.index <= last);
     let mut buffer = MessageBuffer::default();
-    for number in numbers.iter() {
-        let Some(entry) = index.entry(*number) else { continue };
-        required.extend(entry.request);
-        let api = match entry.key {
-            Some(ApiKey::SASL_AUTHENTICATE) | None => ApiKey::SASL_HANDSHAKE,
-            Some(ApiKey::SYNC_GROUP) => ApiKey::JOIN_GROUP,
-            Some(_) => continue,
-        };
-        let message = index.message(*number, &mut buffer).map_err(|error| unreadable(*number, &error))?;
-        let is_token = message.kind == MessageKind::SaslToken;
-        let context = DecodeContext { may_hold_secrets: false, ..message.layout.context };
-        if is_token || context != DecodeContext::default() {
-            add_previous_exchange(index, &entry, api, is_token, &mut required);
+    // Each connection's last handshake with the bare tokens after it, and its last JoinGroup, unless they were added.
+    let mut earlier: HashMap<_, Vec<u64>> = HashMap::default();
+    let mut unnamed = TopicIds::default();
+    for entry in entries() {
+        if selected.contains(&entry.index) {
+            numbers.extend(entry.request);
+            let message = index.message(entry.index, &mut buffer).map_err(|error| unreadable(entry.index, &error))?;
+            if entry.key != Some(ApiKey::METADATA) {
+                dissect::<dyn Visitor>(&message.layout, message.frame, &mut unnamed);
+            }
+            let context = message.layout.context;
+            let api = if entry.key == Some(ApiKey::SYNC_GROUP) && !context.protocol_type.is_empty() {
+                Some(ApiKey::JOIN_GROUP)
+            } else {
+                (message.kind == MessageKind::SaslToken || !context.mechanism.is_empty())
+                    .then_some(ApiKey::SASL_HANDSHAKE)
+            };
+            if let Some(required) = api.and_then(|api| earlier.get_mut(&(entry.connection, api))) {
+                numbers.append(required);
+            }
+        }
+        let key = (entry.connection, entry.key.unwrap_or(ApiKey::SASL_HANDSHAKE));
+        if entry.side == Side::Request && matches!(entry.key, Some(ApiKey::SASL_HANDSHAKE | ApiKey::JOIN_GROUP)) {
+            earlier.insert(key, vec![entry.index]);
+        } else if let Some(exchange) = earlier.get_mut(&key) {
+            exchange.push(entry.index);
         }
     }
-    numbers.append(&mut required);
+    for entry in entries().filter(|entry| entry.key == Some(ApiKey::METADATA) && entry.request.is_some()) {
+        if unnamed.0.is_empty() {
+            break;
+        }
+        let message = index.message(entry.index, &mut buffer).map_err(|error| unreadable(entry.index, &error))?;
+        let mut named = TopicIds::default();
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut named);
+        if named.0.iter().filter(|id| unnamed.0.remove(*id)).count() > 0 {
+            numbers.extend(entry.request.into_iter().chain([entry.index]));
+        }
+    }
     numbers.sort_unstable();
     numbers.dedup();
     Ok(())
 }
 
-/// Adds the last exchange of an API before a message on its connection, and for a SASL token the tokens since then.
-fn add_previous_exchange(
-    index: &MessageIndex<'_>,
-    entry: &Entry,
-    api: ApiKey,
-    is_token: bool,
-    required: &mut Vec<u64>,
-) {
-    let is_required = |other: &Entry| {
-        other.connection == entry.connection && (other.key == Some(api) || is_token && other.key.is_none())
-    };
-    for found in index.entries(entry.index, Step::Backward).filter(is_required) {
-        required.push(found.index);
-        if found.side == Side::Request && found.key == Some(api) {
-            break;
+/// Collects the topic ids of messages.
+#[derive(Default)]
+struct TopicIds(HashSet<TopicId>);
+
+impl<'p> Visitor<'p> for TopicIds {
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        if let Value::Uuid(id) = value
+            && id != [0; 16]
+            && member.field().is_some_and(|field| field.topic.is_some())
+        {
+            self.0.insert(id);
         }
     }
 }

@@ -1,8 +1,10 @@
 //! `slice`: captures that can be shared.
 
 use std::fs;
+use std::io::{Read, Write};
 use std::path::Path;
 
+use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::encode_request;
 use kafkascope::protocol::Side;
 use serde_json::json;
@@ -100,7 +102,7 @@ fn saves_exchanges_and_connections() {
     assert!(failed > 0);
     assert_eq!(count("api=Produce type=request", &result), failed);
     assert_eq!(count("api=Produce type=response error", &result), failed);
-    assert_eq!(count("", &result), 2 * failed);
+    assert_eq!(count("not Metadata", &result), 2 * failed);
 
     slice(&["-f", "api=Produce type=response error", "--connections"], &tour, &result);
     assert!(count("api=ApiVersions", &result) > 0);
@@ -111,8 +113,58 @@ fn saves_exchanges_and_connections() {
 fn writes_nothing_without_a_match() {
     let folder = TempDir::new().unwrap();
     let (tour, result) = (project_path("captures/tour.pcapng"), folder.path().join("slice.pcapng"));
-    let arguments = ["slice", "-f", "topic=nothing", "-o", result.to_str().unwrap(), tour.to_str().unwrap()];
+    let arguments = ["slice", "-q", "-f", "topic=nothing", "-o", result.to_str().unwrap(), tour.to_str().unwrap()];
     let output = kafkascope(&arguments).assert().code(2).get_output().clone();
     assert_eq!(String::from_utf8(output.stderr).unwrap(), "kafkascope: nothing written: no message matches\n");
     assert!(!result.exists());
+}
+
+/// A Produce request with one gzip batch, of which `missing` bytes aren't sent.
+fn compressed_produce(value: &[u8], missing: usize) -> Vec<u8> {
+    let record = Record { value: Some(value.to_vec()), ..Record::default() };
+    let mut batch = RecordBatch::new(0, 0, vec![record]).encode();
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+    gzip.write_all(&batch.split_off(61)).unwrap();
+    batch.extend(gzip.finish().unwrap());
+    let length = |bytes: usize| (bytes as u32).to_be_bytes();
+    batch.splice(8..12, length(batch.len() - 12));
+    batch[22] = 1;
+    // Version 3 without a client id, for partition 0 of topic `t`.
+    let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\x01\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
+    [&length(head.len() + 4 + batch.len())[..], head, &length(batch.len()), &batch[..batch.len() - missing]].concat()
+}
+
+#[test]
+fn withholds_passwords_in_incomplete_compressed_batches() {
+    let folder = TempDir::new().unwrap();
+    let (path, result) = (folder.path().join("a.pcapng"), folder.path().join("b.pcapng"));
+    let has_password = |path: &Path| {
+        let (bytes, mut text) = (fs::read(path).unwrap(), Vec::new());
+        for start in memchr::memmem::find_iter(&bytes, b"\x1f\x8b") {
+            let mut gzip = flate2::read::GzDecoder::new(&bytes[start..]).take(40);
+            let _ = gzip.read_to_end(&mut text);
+        }
+        memchr::memmem::find(&text, b"sesame").is_some()
+    };
+    for option in ["user_alice=\"open-sesame\"", "password='open-sesame'", "password = open-sesame"] {
+        let configs = json!([{ "name": "sasl.jaas.config", "value": format!("Module required {option};") }]);
+        let change = json!({ "body": { "resources": [{ "resourceType": 4, "configs": configs }] } });
+        let mut capture = Capture::new(&[]);
+        capture.push(Side::Request, &encode_request("IncrementalAlterConfigs", 1, &change).unwrap(), &[]);
+        capture.push(Side::Request, &compressed_produce(&b"open-sesame ".repeat(20), 4), &[]);
+        fs::write(&path, &capture.bytes).unwrap();
+        slice(&[], &path, &result);
+        assert!(has_password(&path) && !has_password(&result), "{option}");
+    }
+}
+
+#[test]
+fn keeps_topic_names_and_who_closed_the_connection() {
+    let folder = TempDir::new().unwrap();
+    let (path, result) = (project_path("captures/44-java-failover.pcap"), folder.path().join("slice.pcapng"));
+    let report = slice(&["-f", "unanswered Produce", "--summary", "json"], &path, &result);
+    // Four requests, and a Metadata exchange.
+    assert_eq!(serde_json::from_str::<serde_json::Value>(&report).unwrap()["saved"], 6);
+    let list = stdout(&["list", "--exchanges", "-f", "Produce topic=orders", result.to_str().unwrap()]);
+    assert_eq!(list.matches("no answer, connection closed").count(), 4, "{list}");
 }

@@ -7,7 +7,7 @@ use foldhash::{HashMap, HashMapExt};
 
 use super::{Resolution, WrittenPacket, interface, packet, section_header};
 use crate::capture::{LinkType, Time};
-use crate::conversation::Message;
+use crate::conversation::{ConnectionEvent, ConnectionEventKind, Message};
 use crate::protocol::Side;
 use crate::stream::ConnectionId;
 
@@ -47,6 +47,8 @@ enum Kind {
     SynAck,
     Ack,
     Data,
+    Fin,
+    Reset,
 }
 
 impl PacketBuilder {
@@ -117,6 +119,19 @@ impl PacketBuilder {
         let written = if is_shared && last == previous { [written, comments].concat() } else { comments };
         self.last = (last, written);
     }
+
+    /// Closes a connection in the same way as the original, if that is what happened.
+    pub fn close(&mut self, out: &mut Vec<u8>, event: &ConnectionEvent) {
+        let ConnectionEventKind::Closed { by: Some(side), is_reset } = event.kind else { return };
+        let Some(mut streams) = event.connection.and_then(|id| self.connections.remove(&id)) else { return };
+        let mut segments = Segments { out, endpoints: [event.client, event.broker], comments: &[] };
+        segments.segment(side, if is_reset { Kind::Reset } else { Kind::Fin }, streams, &[], 0, event.time);
+        if !is_reset {
+            streams.advance(side, 1);
+            let other = if side == Side::Request { Side::Response } else { Side::Request };
+            segments.segment(other, Kind::Fin, streams, &[], 0, event.time);
+        }
+    }
 }
 
 /// Writes the segments of a connection.
@@ -164,6 +179,8 @@ impl Segments<'_, '_> {
             if side == Side::Request { (streams.client, streams.broker) } else { (streams.broker, streams.client) };
         let mut tcp = TcpHeader::new(from.port(), to.port(), sequence, WINDOW);
         tcp.syn = matches!(kind, Kind::Syn | Kind::SynAck);
+        tcp.fin = kind == Kind::Fin;
+        tcp.rst = kind == Kind::Reset;
         tcp.psh = kind == Kind::Data;
         tcp.ack = kind != Kind::Syn;
         tcp.acknowledgment_number = if tcp.ack { acknowledged } else { 0 };
