@@ -45,11 +45,17 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
     ],
     &[
         (
-            r"(?:error getting request for apikey: |invalid version for api key |received request api key )(\w+)(?:, apiversion: | and apiversion: |: | with version )(-?\d+)",
+            concat!(
+                r"(?:error getting request for apikey: |invalid version for api key |received request api key )",
+                r"(\w+)(?:, apiversion: | and apiversion: |: | with version )(-?\d+)",
+            ),
             |catalog, found| unsupported_version(catalog, api(catalog, found, 1)?, integer(found, 2)?),
         ),
         (
-            r"does not support (\w+) with version in range \[(\d+), ?(\d+)\]\. the supported range is \[(\d+), ?(\d+)\]",
+            concat!(
+                r"does not support (\w+) with version in range \[(\d+), ?(\d+)\]",
+                r"\. the supported range is \[(\d+), ?(\d+)\]",
+            ),
             unsupported_range,
         ),
         (
@@ -64,7 +70,7 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
         ),
     ],
     &[
-        (r"(?:unknown|unsupported|invalid)(?: request)? api ?key:? (-?\d+)", unknown_key),
+        (r"(?:unknown|unsupported|unexpected|invalid)(?: request)? api ?key:? (-?\d+)", unknown_key),
         (r"api key (-?\d+) is invalid", unknown_key),
         (r"best guess of the apikey is:? (-?\d+)", unknown_key),
         (r"unexpected apikeys id [`\x27]?(-?\d+)", unknown_key),
@@ -76,7 +82,10 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
         }),
         // kafka-python, sarama and others name the request first.
         (
-            r"correlation ids? (?:mismatch|do not match|does not match|didn't match)[:,] (?:sent|wanted|expected) (-?\d+),? (?:recv|received|got) (-?\d+)",
+            concat!(
+                r"correlation ids? (?:mismatch|do not match|does not match|didn't match)",
+                r"[:,] (?:sent|wanted|expected) (-?\d+),? (?:recv|received|got) (-?\d+)",
+            ),
             |_, found| Some(mismatch(integer(found, 1)?, integer(found, 2)?)),
         ),
     ],
@@ -103,7 +112,10 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
         }),
         // Java and kafka-python; librdkafka; sarama; franz-go
         (
-            r"buffer ?underflow|expected \d+ bytes > -?\d+ remaining bytes|insufficient data to decode packet|did not contain enough data to be valid",
+            concat!(
+                r"buffer ?underflow|expected \d+ bytes > -?\d+ remaining bytes",
+                r"|insufficient data to decode packet|did not contain enough data to be valid",
+            ),
             |_, _| Some(underflow("", "API:VERSION", "")),
         ),
     ],

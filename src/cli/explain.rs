@@ -23,7 +23,16 @@ use crate::{files, log_messages, signals};
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
     let hint = hint(arguments, catalog)?;
-    let input = input(arguments)?;
+    let mut input = input(arguments)?;
+    if hint == Hint::None && input.len() > MAX_SEARCHED {
+        input.truncate(MAX_SEARCHED);
+        let end = input.iter().rposition(u8::is_ascii_whitespace).filter(|end| MAX_SEARCHED - end < 1024);
+        input.truncate(end.unwrap_or(MAX_SEARCHED));
+        let size = MAX_SEARCHED >> 20;
+        common::log(&format!(
+            "only the first {size} MiB are examined, unless you use --request, --response-of or --as"
+        ));
+    }
     let errors = if hint == Hint::None { log_messages::explain_messages(catalog, &input) } else { Vec::new() };
     let log = match parse_log(&input) {
         Ok(log) if errors.is_empty() || log.has_messages() => log,
@@ -155,6 +164,8 @@ fn not_kafka(remarks: &[String]) -> String {
     format!("not a Kafka message{why}; to decode it anyway, use --response-of API[:VERSION], --request or --as NAME")
 }
 
+/// Length of unidentified input that can be examined within a second.
+const MAX_SEARCHED: usize = 12 << 20;
 /// Maximum length of the input, in any notation.
 const MAX_INPUT: u64 = 256 << 20;
 

@@ -186,12 +186,19 @@ impl<'p> Iterator for Messages<'p, '_> {
 }
 
 impl Messages<'_, '_> {
-    /// Returns the length of the first frame if only complete frames follow it.
+    /// Returns the length of the first frame if only complete frames follow it, or if it is one of two requests.
     fn leading_frame(&self, rest: &[u8]) -> Option<usize> {
-        let first = frame_length(rest).filter(|length| self.is_chain && *length < rest.len())?;
-        let is_message =
-            RequestHead::read(rest.get(4..)?).is_some_and(|head| self.responses.catalog().api(head.key).is_some());
-        (is_message || first > 8).then_some(first)
+        let first = frame_length(rest).filter(|length| *length < rest.len())?;
+        let head = |at: usize| {
+            RequestHead::read(rest.get(at + 4..)?).filter(|head| self.responses.catalog().api(head.key).is_some())
+        };
+        let client = |at| head(at)?.client_id.filter(|id| !id.is_empty());
+        let is_frame = if self.is_chain {
+            head(0).is_some() || first > 8
+        } else {
+            client(0).is_some() && client(0) == client(first)
+        };
+        is_frame.then_some(first)
     }
 }
 
@@ -229,6 +236,8 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
         _ => framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect(),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
+    // Only an exact fit is reason to blame the header.
+    ranked.retain(|(reading, score)| score.is_exact || !reading.has_wrong_header(catalog));
     if *hint == Hint::None && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
         if let Some(explained) = other_data(layouts, bytes) {
             return explained;
@@ -240,12 +249,20 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
         ranked.retain(|(reading, score)| {
             score.is_exact || score.bits >= CONVINCING || !matches!(reading.finding, Finding::Payload(_))
         });
+        ranked.retain(|best| !is_doubtful_produce(best) || best.0.has_client_id(bytes));
         // If the size and the end of a message match, nothing is missing.
         if ranked.iter().any(|(reading, score)| score.is_exact && reading.form == Form::Complete) {
             ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
         }
     }
     conclude(catalog, bytes, hint, &ranked)
+}
+
+/// Whether a reading is an incomplete Produce request with little evidence. Any response with a small correlation id
+/// starts like one.
+fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
+    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
+    is_produce && !score.is_exact && reading.form != Form::Complete && score.bits - reading.prior <= 2 * CONVINCING
 }
 
 /// Whether a request identifies itself: its header is valid and its body matches all bytes.
@@ -304,6 +321,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
     // Only requests state what they are.
     let is_inferred = *hint == Hint::None && !reading.is_request();
+    let is_doubtful = *hint == Hint::None && is_doubtful_produce(best);
     // Without the header or hint, another version would be preferred.
     let is_contested = ranked.iter().any(|(other, others)| {
         others.is_exact
@@ -311,7 +329,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
             && others.bits - other.prior + CONTEST > score.bits - reading.prior
             && others.fields != score.fields
     });
-    let guessed = is_inferred || close > 1 || is_contested || !is_supported(catalog, hint, best);
+    let guessed = is_inferred || is_doubtful || close > 1 || is_contested || !is_supported(catalog, hint, best);
     let mut finding = reading.finding;
     if let Finding::Message { fit, .. } = &mut finding
         && guessed

@@ -29,6 +29,21 @@ impl Reading<'_> {
         matches!(self.finding, Finding::Message { fit, .. } if fit.layout.side == Side::Request)
     }
 
+    /// Whether a request has a client id that is text.
+    pub(super) fn has_client_id(&self, bytes: &[u8]) -> bool {
+        let Finding::Message { fit, .. } = self.finding else { return false };
+        let head = RequestHead::read(Framing::new(self.start, fit.layout.has_size, self.form).message(bytes));
+        head.is_some_and(|head| head.has_text_client_id() && head.client_id.is_some_and(|id| !id.is_empty()))
+    }
+
+    /// Whether a response is read with another header version than its schema specifies.
+    pub(super) fn has_wrong_header(&self, catalog: &Catalog) -> bool {
+        let Finding::Message { fit: LayoutMatch { layout, .. }, .. } = self.finding else { return false };
+        let expected = layout.body.and_then(|body| catalog.header_for(body, layout.side));
+        !self.is_request()
+            && layout.header.zip(expected).is_some_and(|(used, expected)| used.version != expected.version)
+    }
+
     pub(super) fn has_schema(&self) -> bool {
         match self.finding {
             Finding::Message { fit, .. } => fit.layout.body.is_some(),
@@ -296,7 +311,8 @@ pub(super) fn payloads_as<'p>(catalog: &'p Catalog, bytes: &[u8], hinted: &'p Pl
     let others = (versions.first..=versions.last).rev().filter(|version| *version != hinted.version);
     let others = others.filter_map(|version| catalog.plan(&hinted.name, version));
     let reading = |plan: &'p Plan| {
-        let is_other = matches!(payload_version(plan, bytes), PayloadVersion::Version(stated) if stated != i64::from(plan.version));
+        let stated = payload_version(plan, bytes);
+        let is_other = matches!(stated, PayloadVersion::Version(stated) if stated != i64::from(plan.version));
         let prior = if plan.version == hinted.version { HINTED } else { 0 } + if is_other { OTHER_VERSION } else { 0 };
         Framing::new(0, false, Form::Unsized).reading(Finding::Payload(plan), prior)
     };

@@ -271,6 +271,15 @@ pub(super) fn timestamps_len(rest: &str) -> usize {
         let fraction = (satisfy(|c| matches!(c, '.' | ',')), digits);
         recognize((digits, char(':'), digits, char(':'), digits, fraction, opt(char('Z')))).parse(input)
     }
+    // In syslog's format, `Dec 25` could be bytes too. So could a time, unless a word follows.
+    let month = (alt((tag("Dec"), tag("Feb"))), space0, digits, space0);
+    let syslog: IResult<&str, _> = (opt(month), time, char(' ')).parse(rest);
+    if let Ok((after, (month, ..))) = syslog
+        && (month.is_some()
+            || after.bytes().take_while(u8::is_ascii_alphabetic).any(|letter| !letter.is_ascii_hexdigit()))
+    {
+        return rest.len() - after.len();
+    }
     if !rest.bytes().take("[2026-".len()).any(|byte| matches!(byte, b'-' | b'/' | b':')) {
         return 0;
     }
