@@ -324,7 +324,11 @@ pub(crate) fn describe_halves(
     let notes = start(notes, room / 2);
     let list = |texts: &[&str]| texts.iter().filter(|text| !text.is_empty()).map(|text| width(text) + 2).sum::<usize>();
     let fixed = width(ARROW) + list(&[resends, &notes]) + if notes.is_empty() { 0 } else { 2 };
-    let (asked_room, answer_room) = share(room.saturating_sub(fixed), width(asked), list(&[errors, summary]));
+    // Errors come first.
+    let room = room.saturating_sub(fixed);
+    let error_room = list(&[errors]).min(room);
+    let (asked_room, summary_room) = share(room - error_room, width(asked), list(&[summary]));
+    let answer_room = error_room + summary_room;
 
     let has_request = put_list(line, [(resends, Ink::Error), (&start(asked, asked_room), Ink::Plain)]);
     line.put(if has_request { ARROW } else { "→ " }, Ink::Response);

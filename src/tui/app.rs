@@ -230,14 +230,15 @@ impl<'b, 'p> App<'b, 'p> {
         let overview = threads.spawn(move |job: Job, context| {
             overview::count(index, decoding, &zone, &job.subset, context);
         });
+        let thresholds = config.thresholds.clone();
         let findings = threads.spawn(move |job: Job, context| {
-            findings::find(index, decoding, &job.subset, context);
+            findings::find(index, decoding, &thresholds, &job.subset, context);
         });
         let ladder = threads.spawn(move |job, context| {
             ladder::draw_up(index, decoding, &job, context);
         });
-        let pairing = threads.spawn(move |subset, context| {
-            exchanges::pair(index, &subset, context);
+        let pairing = threads.spawn(move |messages, context| {
+            exchanges::pair(index, &messages, context);
         });
         let views = Views {
             shown: ViewKind::default(),
@@ -501,6 +502,7 @@ impl<'b, 'p> App<'b, 'p> {
                 }
                 Err(error) => self.fail(error),
             },
+            Question::Element => self.go_to_element(text.trim()),
             Question::Filter => self.enter_filter(text.trim()),
             Question::File | Question::LargeFile => match Target::new(text.trim(), &self.subject.inputs) {
                 Ok(target) if target.exists => self.mode = Mode::Replace(target),

@@ -1,5 +1,6 @@
 //! The columns of the list that the user has chosen, and their widths.
 
+use super::sort::SortBy;
 use crate::output::list::layout::{Column, Layout, Widths};
 
 /// Which columns are shown, and how wide they are.
@@ -42,9 +43,10 @@ impl Columns {
     }
 
     /// Lays out the columns in a window. Rows with two messages have fewer of them.
-    pub(super) fn layout(&self, window: usize, widths: &Widths, are_pairs: bool) -> Layout {
+    pub(super) fn layout(&self, window: usize, widths: &Widths, are_pairs: bool, sorted_by: Option<SortBy>) -> Layout {
         let is_shown = |column| {
             let min_window = match column {
+                Column::Time if are_pairs => 92,
                 Column::Time => 56,
                 Column::Client | Column::Broker => 92,
                 _ => 0,
@@ -54,6 +56,14 @@ impl Columns {
             window >= min_window && self.shown.contains(&column) && (!are_pairs || is_pair_column)
         };
         let mut layout = Layout::new(Some(window), widths, is_shown);
+        // These matter even in a narrow window.
+        let key = match sorted_by {
+            Some(SortBy::Size) if !are_pairs => Some(Column::Size),
+            _ => (are_pairs || sorted_by == Some(SortBy::Latency)).then_some(Column::Latency),
+        };
+        if let Some(column) = key.filter(|column| self.shown.contains(column)) {
+            layout.set_width(column, widths.get(column));
+        }
         for (column, width) in &self.chosen {
             layout.set_width(*column, width.unwrap_or(widths.get(*column)));
         }

@@ -15,7 +15,7 @@ pub(super) const COPY_MENU: [(char, &str); 9] = [
     ('g', "bytes as Go code"),
     ('y', "bytes as Python code"),
     ('c', "bytes as C code"),
-    ('m', "the whole message as NDJSON"),
+    ('m', "the message, or all selected ones, as NDJSON"),
 ];
 
 /// Maximum number of bytes to copy to the clipboard. Terminals ignore sequences of more than 100,000 characters, and

@@ -94,14 +94,14 @@ impl Panes {
         self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
     }
 
-    /// Gives the list the rows that a message doesn't need. They are taken slowly, so that the border hardly moves
-    /// while the user goes from message to message.
+    /// Gives the list the rows that a message doesn't need. They are taken slowly, and not while the user steps to
+    /// neighboring messages, so that the border doesn't move back and forth.
     pub(super) fn fit(&mut self, message: Option<(u64, u16)>) {
         const STEP: u16 = 4;
         let Some((number, rows)) = message else { return };
         self.needed = Some(match self.needed {
             None => (number, rows),
-            Some((shown, needed)) if shown == number => (number, needed.max(rows)),
+            Some((shown, needed)) if shown.abs_diff(number) <= 2 => (number, needed.max(rows)),
             Some((_, needed)) => (number, rows.max(needed.saturating_sub(STEP))),
         });
     }
@@ -188,6 +188,8 @@ pub(super) struct Areas {
 pub(super) const TWO_COLUMNS: u16 = 100;
 /// Width for 16 bytes per row.
 const HEX_WIDTH: u16 = 75;
+/// Width for 8 bytes per row.
+const NARROW_HEX_WIDTH: u16 = 44;
 const MIN_HEIGHT: u16 = 3;
 const MIN_WIDTH: u16 = 20;
 
@@ -241,7 +243,9 @@ impl Layout {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
                     // A wide window has room for 32 bytes per row.
                     None if below.width >= 220 => below.width - 144,
-                    None => below.width.saturating_sub(HEX_WIDTH + 1).max(below.width / 3),
+                    // Values matter more than long rows of bytes.
+                    None if below.width < 140 => below.width.saturating_sub(NARROW_HEX_WIDTH + 1).max(below.width / 3),
+                    None => below.width.saturating_sub(HEX_WIDTH + 1),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));

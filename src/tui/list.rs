@@ -11,6 +11,7 @@ use ratatui::style::Style;
 use super::columns::Columns;
 use super::messages::MessageList;
 use super::scroll::Scroll;
+use super::sort::SortBy;
 use super::text::{FOCUS_MARK, Pen};
 use super::theme::Theme;
 use super::views::exchanges::Exchange;
@@ -29,6 +30,7 @@ pub(super) struct ListPane {
     pub(super) messages: MessageList,
     /// What is listed instead of messages.
     pub(super) exchanges: Option<Vec<Exchange>>,
+    pub(super) are_exchanges_sorted: bool,
     /// Of the selected exchange, the response is shown.
     shows_response: bool,
     pub(super) scroll: Scroll,
@@ -46,6 +48,8 @@ pub(super) struct ListPane {
     header: Option<(Layout, usize)>,
 }
 
+/// The note on unanswered requests.
+pub(super) const NO_RESPONSE: &str = "no response";
 /// Maximum number of cached rows.
 const MAX_ROWS: usize = 2048;
 
@@ -54,6 +58,7 @@ impl ListPane {
         Self {
             messages: MessageList::default(),
             exchanges: None,
+            are_exchanges_sorted: false,
             shows_response: false,
             scroll: Scroll::default(),
             rows: HashMap::new(),
@@ -104,6 +109,9 @@ impl ListPane {
         let Some(exchanges) = &self.exchanges else { return self.messages.row_of(number) };
         self.shows_response = request.is_some();
         let first = request.unwrap_or(number);
+        if self.are_exchanges_sorted {
+            return exchanges.iter().position(|exchange| exchange.first == first).unwrap_or(0) as u64;
+        }
         exchanges.partition_point(|exchange| exchange.first < first) as u64
     }
 
@@ -148,7 +156,8 @@ impl ListPane {
 
     /// Adds notes to visible requests.
     pub(super) fn add_notes(&mut self, height: u64, notes: impl Fn(u64) -> [Option<&'static str>; 2]) {
-        for number in (self.scroll.top..self.scroll.top + height).map_while(|row| self.messages.number(row)) {
+        for row in self.scroll.top..self.scroll.top + height {
+            let Some(Exchange { first: number, .. }) = self.row(row) else { break };
             if let Some(row) = self.rows.get_mut(&number).filter(|row| row.side == Some(Side::Request)) {
                 notes(number).into_iter().flatten().for_each(|note| row.add_note(note));
             }
@@ -159,7 +168,7 @@ impl ListPane {
     pub(super) fn draw(&mut self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_>) {
         self.widths.grow(Column::Number, self.messages.total.to_string().len());
         let window = usize::from(area.width);
-        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some());
+        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), options.sorted_by);
         let theme = options.theme;
         let heading = if options.has_focus { theme.focused_heading() } else { theme.heading() };
         let header = Rect { height: area.height.min(1), ..area };
@@ -262,7 +271,7 @@ const UUID_LENGTHS: [usize; 2] = [36, 22];
 
 /// Shortens member ids, which are a client id and a UUID, or only a UUID: `member consumer-1-020eb1a9-d634-…` to
 /// `member 020eb1a9…`.
-fn shorten_members(summary: &str) -> Cow<'_, str> {
+pub(super) fn shorten_members(summary: &str) -> Cow<'_, str> {
     const LABEL: &str = "member ";
     let Some((before, rest)) = summary.split_once(LABEL) else { return summary.into() };
     let (id, after) = rest.split_at(rest.find(", ").unwrap_or(rest.len()));
@@ -292,6 +301,8 @@ fn draw_exchange(
     layout.draw_columns(canvas, row, time, marks, ("→ ", Ink::Request), latency);
     let errors = if response.is_some() { get(Cell::Errors) } else { no_answer };
     let notes = if row.get(Cell::Notes).is_empty() { get(Cell::Notes) } else { row.get(Cell::Notes) };
+    // `no_answer` already says so.
+    let notes = notes.strip_prefix(NO_RESPONSE).map_or(notes, |rest| rest.trim_start_matches(", "));
     describe_halves(canvas, "", asked, (errors, get(Cell::Summary)), notes);
 }
 
@@ -299,6 +310,7 @@ fn draw_exchange(
 pub(super) struct ListOptions<'a> {
     pub(super) theme: Theme,
     pub(super) has_focus: bool,
+    pub(super) sorted_by: Option<SortBy>,
     /// Time of the first packet.
     pub(super) start: Option<Time>,
     /// The other message of the selected exchange.

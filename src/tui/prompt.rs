@@ -41,6 +41,8 @@ pub(super) enum Input {
 pub(super) enum Question {
     Message,
     Offset,
+    /// The index of an array element, in the viewer.
+    Element,
     Search,
     Filter,
     File,
@@ -52,6 +54,7 @@ impl Question {
     pub(super) fn label(self) -> &'static str {
         match self {
             Self::Message => "go to message, time (18:33:50, +1.2s) or correlation id (c42): ",
+            Self::Element => "go to record or element, from 0: ",
             Self::Offset => "go to offset (hex) or #message: ",
             Self::Search => "search: ",
             Self::Filter => "filter: ",

@@ -222,7 +222,8 @@ impl Theme {
     }
 
     pub(super) fn status_bar(self) -> Style {
-        self.highlight(BAR, Modifier::REVERSED)
+        // Reversed, colored counts would turn into colored blocks.
+        self.highlight(BAR, if self.depth == ColorDepth::None { Modifier::REVERSED } else { Modifier::UNDERLINED })
     }
 
     /// Column names, titles and keys.

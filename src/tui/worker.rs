@@ -13,13 +13,14 @@ use crate::index::Notifier;
 #[derive(Debug)]
 pub(super) struct Worker<J, R> {
     /// The job that the thread takes when it is woken.
-    next: Arc<Mutex<Option<(J, Link<R>)>>>,
+    next: Shared<Option<(J, Link<R>)>>,
     wake: Sender<()>,
     current: Option<Link<R>>,
 }
 
+type Shared<T> = Arc<Mutex<T>>;
 /// What a job shares with the UI: the flag that cancels it, and its replies.
-type Link<R> = (Arc<AtomicBool>, Arc<Mutex<Outbox<R>>>);
+type Link<R> = (Arc<AtomicBool>, Shared<Outbox<R>>);
 
 #[derive(Debug)]
 struct Outbox<R> {
@@ -37,7 +38,7 @@ impl<R> Default for Outbox<R> {
 pub(super) struct JobContext<'a, R> {
     /// Set when the result is no longer needed.
     pub(super) cancelled: Arc<AtomicBool>,
-    outbox: Arc<Mutex<Outbox<R>>>,
+    outbox: Shared<Outbox<R>>,
     notifier: &'a Notifier,
     reported: Cell<Instant>,
 }

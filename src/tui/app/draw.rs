@@ -18,7 +18,7 @@ use crate::tui::columns::Columns;
 use crate::tui::condition::Condition;
 use crate::tui::copy::COPY_MENU;
 use crate::tui::layout::{Areas, Pane};
-use crate::tui::list::ListOptions;
+use crate::tui::list::{ListOptions, NO_RESPONSE};
 use crate::tui::prompt::{Prompt, Question};
 use crate::tui::save::formats;
 use crate::tui::text::{FOCUS_MARK, Pen, draw_title, keep_end};
@@ -27,6 +27,9 @@ use crate::tui::{detail, menu};
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
+
+/// Priority of the number of messages in the status bar.
+const TOTAL: u8 = 20;
 
 const SAVE_MENU: [(char, &str); 5] = [
     ('s', "selected messages (Space selects)"),
@@ -101,10 +104,15 @@ impl App<'_, '_> {
         };
         let mut items = self.status_items();
         let width_of = |items: &[StatusItem]| items.iter().map(|item| 2 + item.text.width()).sum::<usize>();
-        let wanted = self.subject.name.width() + width_of(&items) + position.width() + 3;
-        let area = self.draw_tabs(area, wanted, buffer);
+        // The folder and the totals give way to the names of the views, and those to problems and progress.
+        let path = self.subject.name.clone();
+        let file = path.rsplit('/').next().unwrap_or(&path);
+        // Totals are news as long as there are no messages, or more may come.
+        let lowest = if total == 0 { 0 } else { TOTAL + u8::from(self.capture.status.total.is_some()) };
+        let urgent: usize = items.iter().filter(|item| item.priority >= lowest).map(|item| 2 + item.text.width()).sum();
+        let area = self.draw_tabs(area, file.width() + urgent + position.width() + 3, buffer);
         let room = usize::from(area.width).saturating_sub(position.width() + 3);
-        let name = &self.subject.name;
+        let name = if path.width() + width_of(&items) <= room { &path } else { file };
         // Items are left out by priority.
         while name.width() + width_of(&items) > room
             && let Some(lowest) = items.iter().map(|item| item.priority).min()
@@ -125,7 +133,7 @@ impl App<'_, '_> {
         let mut items = Vec::new();
         let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
         let total = self.list.messages.total;
-        add(20, counted(total, "message", "messages"), Style::new());
+        add(TOTAL, counted(total, "message", "messages"), Style::new());
         let connections = status.conversation.connections;
         if connections > 0 {
             add(10, counted(connections, "connection", "connections"), Style::new());
@@ -184,13 +192,14 @@ impl App<'_, '_> {
         let (index, resent) = (self.index, &self.resent.requests);
         self.list.add_notes(self.panes.areas.list.height.into(), |request| {
             let is_unanswered = matches!(index.unanswered(request), Some(Unanswered::Skipped | Unanswered::Closed));
-            [is_unanswered.then_some("no response"), resent.contains(&request).then_some("resent")]
+            [is_unanswered.then_some(NO_RESPONSE), resent.contains(&request).then_some("resent")]
         });
         let (index, is_finished) = (self.index, self.capture.status.finished);
         let options = ListOptions {
             no_answer: &|request| exchanges::no_answer(index, request, is_finished),
             theme: self.theme,
             has_focus: self.panes.focus == Pane::List,
+            sorted_by: self.sorting.by,
             start: self.capture.status.first,
             counterpart: self.list.counterpart,
             marks: &self.navigation.marks,

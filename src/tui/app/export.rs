@@ -27,15 +27,24 @@ impl App<'_, '_> {
         else {
             return;
         };
-        let json = || {
+        let json = |number| {
             let mut buffer = MessageBuffer::default();
-            let message = index.message(view.message.number, &mut buffer).map_err(|error| error.to_string())?;
+            let message = index.message(number, &mut buffer).map_err(|error| error.to_string())?;
             let mut json = Vec::new();
             NdjsonWriter::new(decoding).message(&mut json, &message);
             Ok(json)
         };
-        let is_file = letter != form;
-        match copy(form, &view.message, view.tree.selected(), json, is_file) {
+        let (is_file, rows) = (letter != form, &self.sorting.rows);
+        let copied = if form == 'm' && !rows.is_empty() {
+            rows.iter().copied().map(json).collect::<Result<Vec<_>, _>>().map(|lines| Copied {
+                what: format!("{} as NDJSON", counted(rows.len() as u64, "message", "messages")),
+                file_name: "selected.ndjson".to_owned(),
+                content: lines.concat(),
+            })
+        } else {
+            copy(form, &view.message, view.tree.selected(), || json(view.message.number), is_file)
+        };
+        match copied {
             Ok(copied) => self.deliver(copied, is_file),
             Err(error) => self.fail(error),
         }

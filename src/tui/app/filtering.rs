@@ -89,7 +89,7 @@ impl App<'_, '_> {
     /// Lists only those of the listed messages that match a filter.
     pub(super) fn narrow_filter(&mut self, condition: &str) {
         let text = match &self.filter.text {
-            Some(text) if text.contains(condition) => return,
+            Some(text) if text == condition => return,
             Some(text) => {
                 let parse = |text: &str| Filter::parse(text, self.decoding.catalog, &self.list.zone);
                 let both = parse(text).and_then(|filter| Ok(filter.and(parse(condition)?)));

@@ -3,9 +3,11 @@
 use super::App;
 use crate::capture::Time;
 use crate::index::{Step, Wanted};
+use crate::output::list::TimeFormat;
 use crate::tui::pattern::Pattern;
 use crate::tui::place::{Place, message_at};
 use crate::tui::view::Destination;
+use crate::tui::views::page::Target;
 
 const MAX_HISTORY: usize = 100;
 /// How far after a request its response is looked for while drawing, in messages.
@@ -34,6 +36,7 @@ impl App<'_, '_> {
         }
         self.capture.follow = false;
         self.scroll_to(number);
+        self.views.ladder.page.select(&Target::Message(number));
     }
 
     /// Selects the row of a message, or the next one.
@@ -133,6 +136,9 @@ impl App<'_, '_> {
             }
             Some(Place::Time(time)) => match message_at(self.index, time) {
                 Some(number) => {
+                    while text.contains(':') && self.list.time != TimeFormat::Absolute {
+                        self.list.next_time_format();
+                    }
                     let row = self.list.messages.row_of(number);
                     self.jump(self.list.messages.number(row).unwrap_or(number));
                 }

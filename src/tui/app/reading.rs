@@ -1,5 +1,6 @@
 //! Reading values in the viewer, and comparing messages.
 
+use std::iter::successors;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -14,6 +15,7 @@ use crate::protocol::Side;
 use crate::tui::action::{Action, Motion};
 use crate::tui::comparison::Comparison;
 use crate::tui::decoded::DecodedMessage;
+use crate::tui::prompt::Question;
 use crate::tui::viewer::Viewer;
 use crate::tui::worker::Worker;
 
@@ -39,6 +41,7 @@ const VIEWER_HINTS: &Hints = &[
     (Action::SearchNext, "next match"),
     (Action::NextMessage, "next value"),
     (Action::PreviousMessage, "previous value"),
+    (Action::GoTo, "go to value"),
     (Action::Copy, "copy"),
 ];
 const COMPARISON_HINTS: &Hints = &[
@@ -104,12 +107,24 @@ impl App<'_, '_> {
         let Some(number) = self.selected() else { return };
         let Some(view) = self.message.decoded(number) else { return };
         let node = view.tree.selected();
-        if let Some(found) = readable(&view.message, node) {
+        // An error code stands for the text next to it.
+        let field = view.message.kind(node).and_then(NodeKind::member).and_then(Member::field);
+        let scope = view.message.parent(node).filter(|_| field.is_some_and(|field| field.is_error_code));
+        if let Some(found) = readable(&view.message, scope.unwrap_or(node)) {
             self.open_value(found);
         } else {
             let name = view.message.name(node);
             let reason = if view.message.contains_secret(node) { "is a secret" } else { "has no text" };
             self.notify(format!("{name} {reason}"));
+        }
+    }
+
+    /// Opens the same field in another element of the enclosing array: `7` for `records[7]`.
+    pub(super) fn go_to_element(&mut self, text: &str) {
+        let Some(view) = &self.message.view else { return };
+        match text.parse().ok().and_then(|index| value_in_element(&view.message, view.tree.selected(), index)) {
+            Some(node) => self.open_value(node),
+            None => self.fail(format!("no element [{text}] has this value")),
         }
     }
 
@@ -233,7 +248,9 @@ impl App<'_, '_> {
         let Some(viewer) = &mut self.reading.viewer else { return false };
         match action {
             // The value may be of a message that isn't selected.
-            Action::NextMessage | Action::PreviousMessage | Action::Copy if self.reading.comparison.is_some() => {
+            Action::NextMessage | Action::PreviousMessage | Action::GoTo | Action::Copy
+                if self.reading.comparison.is_some() =>
+            {
                 self.notify("close the comparison first");
             }
             Action::Move(motion) => viewer.apply(motion),
@@ -250,6 +267,7 @@ impl App<'_, '_> {
                     None => self.notify("no more values of this field in the message"),
                 }
             }
+            Action::GoTo => self.ask(Question::Element, ""),
             Action::Search | Action::Copy => return false,
             _ => {}
         }
@@ -296,4 +314,16 @@ fn next_value(message: &DecodedMessage<'_>, node: u32, forward: bool) -> Option<
     };
     let count = message.tree.nodes().len() as u32;
     if forward { (node + 1..count).find(is_same) } else { (0..node).rfind(is_same) }
+}
+
+/// The nearest value of the same field in an array element with this index.
+fn value_in_element(message: &DecodedMessage<'_>, node: u32, index: u32) -> Option<u32> {
+    let index_of = |node: u32| {
+        successors(Some(node), |node| message.parent(*node)).find_map(|node| match message.kind(node)?.member()? {
+            Member::Element(_, index) => Some(index),
+            Member::Field(_) => None,
+        })
+    };
+    let forward = index > index_of(node)?;
+    successors(Some(node), |node| next_value(message, *node, forward)).find(|node| index_of(*node) == Some(index))
 }

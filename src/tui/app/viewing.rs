@@ -74,6 +74,9 @@ impl App<'_, '_> {
     fn leave_exchanges(&mut self, action: Action) -> bool {
         let leaves = action == Action::Escape
             && self.views.shown == ViewKind::Exchanges
+            && self.filter.text.is_none()
+            && self.sorting.by.is_none()
+            && self.sorting.rows.is_empty()
             && !self.panes.layout.zoomed
             && !self.search.worker.is_busy()
             && !self.export.worker.is_busy();
@@ -87,8 +90,10 @@ impl App<'_, '_> {
         if self.views.shown != ViewKind::Exchanges {
             return;
         }
-        for exchanges::Reply { from, exchanges } in self.views.exchanges.worker.replies() {
-            let selected = self.list.selected();
+        for exchanges::Reply { from, exchanges, is_sorted } in self.views.exchanges.worker.replies() {
+            // A list that was just sorted is shown from the top.
+            let selected = self.list.selected().filter(|_| !is_sorted || self.list.exchanges.is_none());
+            self.list.are_exchanges_sorted = is_sorted;
             let known = self.list.exchanges.get_or_insert_default();
             known.truncate(from);
             known.extend(exchanges);
@@ -98,8 +103,7 @@ impl App<'_, '_> {
         }
         // After the replies: a worker that has just finished may have paired only some of the filter's matches.
         let is_filtering = self.is_filtering();
-        let (filter, subset) = (self.filter.text.as_deref(), self.list.messages.subset.as_deref());
-        self.views.exchanges.update(filter, subset, is_filtering);
+        self.views.exchanges.update(self.filter.text.as_deref(), &self.list.messages, is_filtering);
     }
 
     /// Whether a page hides the messages.

@@ -64,7 +64,7 @@ fn value_of_a_record_as_json() {
     bytes[at..at + value.len()].copy_from_slice(value.as_bytes());
     fs::write(&file, bytes).unwrap();
     with_ui(&file, SIZE, MONOCHROME, |ui| {
-        ui.press("/ \"records[7]\" enter v");
+        ui.press(": 9 enter v : 7 enter");
         assert_shown(ui, &["records[7] value, 250 bytes", " \"order\": 7,  ", "     \"article\": \"pen\",  "]);
     });
 }
@@ -108,6 +108,7 @@ fn what_happened_at_a_time() {
         ui.press(": \"10:00:17\" enter");
         // 17.08 s after the capture started at 10:00:00.
         assert_eq!(ui.app.list.selected(), Some(215));
+        assert_shown(ui, &["10:00:17.08"]);
     });
 }
 

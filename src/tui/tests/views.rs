@@ -65,8 +65,44 @@ fn exchanges_have_one_row() {
         assert_eq!((ui.app.list.messages.len(), ui.app.list.len()), (1, 1));
         assert!(ui.text().contains("idempotent → COORDINATOR_LOAD_IN_PROGRESS"), "{}", ui.text());
         ui.press("esc");
-        assert_eq!((ui.app.list.len(), ui.app.list.selected()), (1, Some(6)));
+        assert_eq!((ui.app.list.len(), ui.app.list.selected()), (58, Some(5)));
         ui.press("esc");
         assert_eq!(ui.app.list.len(), 111);
+    });
+}
+
+#[test]
+fn exchanges_can_be_sorted() {
+    with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
+        ui.press("2 S");
+        assert!(ui.text().contains("Latency"), "{}", ui.text());
+        let index = ui.app.index;
+        let time = |number| index.entry(number).unwrap().time;
+        let rows = ui.app.list.exchanges.iter().flatten();
+        let latencies: Vec<i64> = rows.filter_map(|row| Some(time(row.response?).since(time(row.first)))).collect();
+        assert!(latencies.len() > 20 && latencies.iter().rev().is_sorted(), "{latencies:?}");
+        ui.press("j j");
+        let selected = ui.app.list.selected();
+        ui.press("esc");
+        assert!(ui.app.list.exchanges.iter().flatten().is_sorted_by_key(|row| row.first));
+        assert_eq!(ui.app.list.selected(), selected);
+    });
+}
+
+#[test]
+fn views_mark_resent_and_unanswered_requests() {
+    with_ui(&capture("44-java-failover.pcap"), (200, 60), MONOCHROME, |ui| {
+        ui.press("2 : \"72\" enter");
+        assert!(ui.text().lines().any(|line| line.starts_with("  72!") && line.contains("resent")), "{}", ui.text());
+        ui.press("5");
+        assert_eq!(ui.text().matches("no response").count(), 4, "{}", ui.text());
+    });
+}
+
+#[test]
+fn selected_rows_are_copied() {
+    with_ui(&capture("44-java-failover.pcap"), (80, 24), MONOCHROME, |ui| {
+        ui.press("space space c m");
+        assert!(ui.notice().starts_with("copied 2 messages as NDJSON"), "{}", ui.notice());
     });
 }

@@ -1,11 +1,12 @@
 //! Pairs requests with their responses, so that they are listed in one row.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::Subset;
 use crate::conversation::Unanswered;
 use crate::index::{MessageIndex, Step};
 use crate::protocol::Side;
+use crate::tui::messages::MessageList;
 use crate::tui::worker::{JobContext, Worker};
 
 /// A row of the list: a request with its response, or a response without a captured request.
@@ -20,12 +21,16 @@ pub(in crate::tui) struct Exchange {
 pub(in crate::tui) struct Reply {
     pub(in crate::tui) from: usize,
     pub(in crate::tui) exchanges: Vec<Exchange>,
+    /// They aren't in capture order.
+    pub(in crate::tui) is_sorted: bool,
 }
 
 pub(in crate::tui) struct Pairing {
-    pub(in crate::tui) worker: Worker<Subset, Reply>,
+    pub(in crate::tui) worker: Worker<MessageList, Reply>,
     /// The filter and the number of matching messages when the worker was started, and the time.
     basis: Option<(Option<String>, usize, Instant)>,
+    /// The order of the messages at that time.
+    order: Option<Arc<[u64]>>,
 }
 
 /// Messages between two replies.
@@ -36,8 +41,8 @@ const INTERVAL: Duration = Duration::from_millis(30);
 const RESTART: Duration = Duration::from_secs(1);
 
 impl Pairing {
-    pub(in crate::tui) fn new(worker: Worker<Subset, Reply>) -> Self {
-        Self { worker, basis: None }
+    pub(in crate::tui) fn new(worker: Worker<MessageList, Reply>) -> Self {
+        Self { worker, basis: None, order: None }
     }
 
     pub(in crate::tui) fn stop(&mut self) {
@@ -47,21 +52,24 @@ impl Pairing {
 
     /// Starts the worker if it is necessary. While a filter still looks for messages, it isn't started for each of
     /// them.
-    pub(in crate::tui) fn update(&mut self, filter: Option<&str>, subset: Option<&[u64]>, is_filtering: bool) {
-        let len = subset.map_or(0, <[u64]>::len);
+    pub(in crate::tui) fn update(&mut self, filter: Option<&str>, messages: &MessageList, is_filtering: bool) {
+        let len = messages.subset.as_ref().map_or(0, Vec::len);
+        let [known, order] = [&self.order, &messages.order].map(|order| order.as_ref().map(|order| order.as_ptr()));
         let is_current = self.basis.as_ref().is_some_and(|(text, known, started)| {
             text.as_deref() == filter
                 && (*known == len || self.worker.is_busy() || is_filtering && started.elapsed() < RESTART)
         });
-        if !is_current {
+        if !is_current || known != order {
+            self.order.clone_from(&messages.order);
             self.basis = Some((filter.map(ToOwned::to_owned), len, Instant::now()));
-            self.worker.start(subset.map(<[u64]>::to_vec));
+            self.worker.start(messages.clone());
         }
     }
 }
 
 /// Lists exchanges of which a half is in the subset; without one, all, including those that arrive later.
-pub(in crate::tui) fn pair(index: &MessageIndex<'_>, subset: &Subset, context: &JobContext<'_, Reply>) {
+pub(in crate::tui) fn pair(index: &MessageIndex<'_>, messages: &MessageList, context: &JobContext<'_, Reply>) {
+    let MessageList { subset, order, .. } = messages;
     let is_listed = |number| subset.as_ref().is_none_or(|subset| subset.binary_search(&number).is_ok());
     let mut exchanges: Vec<Exchange> = Vec::new();
     let (mut last, mut is_first) = (0, true);
@@ -89,9 +97,13 @@ pub(in crate::tui) fn pair(index: &MessageIndex<'_>, subset: &Subset, context: &
             }
             changed = changed.min(at);
         }
-        if changed < exchanges.len() || is_first {
+        if let Some(order) = order {
+            if last == before || last >= messages.total {
+                return context.reply(Reply { from: 0, exchanges: sorted(exchanges, order), is_sorted: true });
+            }
+        } else if changed < exchanges.len() || is_first {
             let newer = exchanges.get(changed..).unwrap_or_default().to_vec();
-            context.reply(Reply { from: changed, exchanges: newer });
+            context.reply(Reply { from: changed, exchanges: newer, is_sorted: false });
             is_first = false;
         }
         if last == before {
@@ -101,6 +113,14 @@ pub(in crate::tui) fn pair(index: &MessageIndex<'_>, subset: &Subset, context: &
             std::thread::sleep(INTERVAL);
         }
     }
+}
+
+/// Sorts exchanges by the half that comes first in an order of messages.
+fn sorted(mut exchanges: Vec<Exchange>, order: &[u64]) -> Vec<Exchange> {
+    let rows: foldhash::HashMap<u64, usize> = order.iter().copied().zip(0..).collect();
+    let row = |number: Option<u64>| number.and_then(|number| rows.get(&number).copied()).unwrap_or(usize::MAX);
+    exchanges.sort_by_cached_key(|exchange| row(Some(exchange.first)).min(row(exchange.response)));
+    exchanges
 }
 
 /// Why a request has no response.

@@ -30,11 +30,12 @@ const SEVERITY: usize = 9;
 pub(in crate::tui) fn find<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
+    thresholds: &Thresholds,
     subset: &Subset,
     context: &JobContext<'_, Reply>,
 ) {
     let is_filtered = subset.is_some();
-    let mut checker = Checker::new(decoding.catalog, Thresholds::default(), decoding.show_secrets, is_filtered);
+    let mut checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered);
     examine(index, subset, &mut checker, context, |checker, examined| Box::new(Findings::new(checker, examined)));
 }
 
@@ -109,7 +110,7 @@ fn severity_style(severity: Severity, theme: Theme) -> Style {
 pub(in crate::tui) fn about(finding: &Finding, width: usize, theme: Theme) -> Vec<(String, Style)> {
     let mut lines = Vec::new();
     for (text, style) in [
-        (finding.info.remedy.to_owned(), Style::new()),
+        (finding.remedy.to_owned(), Style::new()),
         (finding.info.why.to_owned(), theme.faint()),
         (format!("Filter: {}", finding.filter), theme.faint()),
         (format!("See {}", finding.info.source), theme.faint()),

@@ -7,6 +7,7 @@ use ratatui::style::Style;
 
 use super::page::{Page, Target};
 use super::{Content, Job, Reply};
+use crate::conversation::Unanswered;
 use crate::dissect::DecodeOptions;
 use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
 use crate::output::list::layout::{end, start, width};
@@ -17,6 +18,7 @@ use crate::output::units;
 use crate::protocol::{ApiKey, Side};
 use crate::query::facts::{Fact, FactReader};
 use crate::stream::ConnectionId;
+use crate::tui::list::{NO_RESPONSE, shorten_members};
 use crate::tui::theme::Theme;
 use crate::tui::worker::JobContext;
 
@@ -192,10 +194,13 @@ impl Reader<'_, '_> {
         for entry in found {
             let member = if group.is_some() { self.group_and_member(entry).1 } else { Vec::new() };
             let name = self.client(entry);
-            let row = match self.index.message(entry.index, &mut self.buffer) {
+            let mut row = match self.index.message(entry.index, &mut self.buffer) {
                 Ok(message) => self.rows.row(&message),
                 Err(error) => Row::unreadable(entry.index, &error.to_string()),
             };
+            if matches!(entry.unanswered, Some(Unanswered::Skipped | Unanswered::Closed)) {
+                row.add_note(NO_RESPONSE);
+            }
             // Members of a group often have the same client id. Each has a connection to the coordinator, and keeps its
             // member id when it connects again. When it is started again, the earlier connection is no longer used.
             let known = by_connection.get(&entry.connection).or_else(|| by_member.get(&member)).copied();
@@ -216,7 +221,9 @@ impl Reader<'_, '_> {
             let broker = *brokers.entry(row.get(Cell::Broker).to_owned()).or_insert(next);
             let summary = row.get(Cell::Summary);
             arrows.push(Arrow {
-                text: group.as_ref().map_or_else(|| summary.to_owned(), |group| without_group(summary, group)),
+                text: group
+                    .as_ref()
+                    .map_or_else(|| shorten_members(summary).into_owned(), |group| without_group(summary, group)),
                 row,
                 time: first.map_or(0, |first| entry.time.since(first)),
                 gap: previous.map(|previous| entry.time.since(previous)),

@@ -89,6 +89,12 @@ impl Page {
         self.reveal();
     }
 
+    /// Selects an item, if the page has it.
+    pub(in crate::tui) fn select(&mut self, target: &Target) {
+        self.selected = self.items.iter().position(|item| item.target.is_same(target)).unwrap_or(self.selected);
+        self.reveal();
+    }
+
     pub(in crate::tui) fn title(&self) -> &str {
         &self.title
     }
