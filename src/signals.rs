@@ -39,7 +39,7 @@ mod imp {
     use std::thread::{sleep, spawn};
     use std::time::{Duration, Instant};
 
-    use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
     use signal_hook::flag;
     use signal_hook::iterator::Signals;
     use signal_hook::low_level::emulate_default_handler;
@@ -50,6 +50,9 @@ mod imp {
         // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
         flag::register(SIGXFSZ, Arc::default())?;
         let mut signals = Signals::new([SIGINT, SIGTERM])?;
+        if ignores_hangup() == Some(false) {
+            signals.add_signal(SIGHUP)?;
+        }
         spawn(move || {
             loop {
                 let Some(signal) = signals.wait().next() else { continue };
@@ -60,6 +63,13 @@ mod imp {
             }
         });
         Ok(())
+    }
+
+    /// Whether the process runs under `nohup`, which a handler would undo. Only Linux can say without unsafe code.
+    fn ignores_hangup() -> Option<bool> {
+        let status = std::fs::read_to_string("/proc/self/status").ok()?;
+        let mask = status.split_once("SigIgn:")?.1.split_whitespace().next()?;
+        Some(u128::from_str_radix(mask, 16).ok()? & 1 << (SIGHUP - 1) != 0)
     }
 
     fn end(signal: i32, signals: &mut Signals) {

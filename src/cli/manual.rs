@@ -30,22 +30,23 @@ pub(super) fn man(arguments: &ManArgs, common: &Common) -> anyhow::Result<End> {
         let Some(subcommand) = command.find_subcommand(name) else { bail!("unknown command '{name}'") };
         command = subcommand;
     }
-    let mut text = Vec::new();
-    page(command).render(&mut text)?;
-    common::print(&String::from_utf8(text)?, common)
+    common::print(&page(command)?, common)
 }
 
-fn page(command: &Command) -> Man {
+fn page(command: &Command) -> anyhow::Result<String> {
     // Options that are the same as an argument have no help here.
     let is_hidden = |option: &Arg| option.is_hide_set() || option.is_hide_short_help_set();
     let command = command.clone().mut_args(|option| option.clone().hide(is_hidden(&option)));
-    Man::new(command).source(concat!("kafkascope ", env!("CARGO_PKG_VERSION")))
+    let mut text = Vec::new();
+    Man::new(command).source(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))).render(&mut text)?;
+    // Examples must keep their line breaks.
+    Ok(String::from_utf8(text)?.replace(".SH EXTRA\n", ".SH EXAMPLES\n.nf\n").replace("\nExamples:\n", "\n"))
 }
 
 /// Writes the pages of a command and its subcommands to a folder.
 fn write_pages(command: &Command, folder: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(folder)?;
-    page(command).generate_to(folder)?;
+    fs::write(folder.join(Man::new(command.clone()).get_filename()), page(command)?)?;
     command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder))
 }
 

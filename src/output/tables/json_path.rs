@@ -118,7 +118,7 @@ impl Visitor<'_> for Key<'_> {
     }
 
     fn visit_str<E: Error>(self, key: &str) -> Result<bool, E> {
-        Ok(key == self.0)
+        Ok(key.eq_ignore_ascii_case(self.0))
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = &'c Cell>) 
 
 /// Appends text as a CSV field. Empty text is quoted; null isn't.
 pub(super) fn csv_text(out: &mut Vec<u8>, text: &str) {
-    let is_formula = text.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+    let is_formula = text.trim_start_matches(' ').starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
     let is_plain = !text.is_empty() && !is_formula && !text.chars().any(|c| matches!(c, '"' | ',') || is_unsafe(c));
     if is_plain {
         out.extend_from_slice(text.as_bytes());
