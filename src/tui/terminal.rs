@@ -27,6 +27,8 @@ use crate::index::MessageIndex;
 
 /// Interval between updates while messages keep arriving.
 const TICK: Duration = Duration::from_millis(50);
+/// The same right after a key, whose result may have arrived while drawing.
+const TICK_AFTER_KEY: Duration = Duration::from_millis(1);
 /// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
 /// tiny font has 1536 x 480.
 const MAX_SIZE: (u16, u16) = (1600, 500);
@@ -105,7 +107,7 @@ fn handle_events(
     notifier.set_wake(wake);
     // Installs the handler that wakes this thread.
     event::poll(Duration::ZERO)?;
-    let mut shown = None;
+    let (mut shown, mut tick) = (None, TICK);
     loop {
         let seen = notifier.count();
         draw(terminal, app, &mut shown)?;
@@ -118,12 +120,14 @@ fn handle_events(
             continue;
         }
         let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).min(LONGEST_SLEEP);
-        let mut wait = if notifier.start_waiting(seen) { sleep } else { TICK };
+        let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
+        tick = TICK;
         // Handle all pending keys before drawing again.
         while event::poll(wait)? {
             match event::read()? {
                 Event::Key(key) if key.kind != KeyEventKind::Release && !late_answer.contains(&key) => {
                     app.key(Key::from(key));
+                    tick = TICK_AFTER_KEY;
                 }
                 Event::Mouse(mouse) => app.mouse(mouse),
                 Event::Paste(text) => app.paste(&text),

@@ -33,7 +33,7 @@ fn run(arguments: &[&str]) -> Run {
 #[test]
 fn explains_many_frames_in_linear_time() {
     let frame = bytes("0000000a 0012 0000 00000001 ffff");
-    let all = frame.repeat(60_000);
+    let all = frame.repeat(60_000 / crate::support::step(6));
     let catalog = Catalog::builtin();
     let messages = explain(&catalog, &all, &Hint::None).unwrap();
     let mut end = 0;

@@ -2,7 +2,7 @@
 
 use assert_cmd::cargo::cargo_bin_cmd;
 
-use super::support::project_path;
+use super::support::{project_path, step};
 
 #[test]
 fn output_is_the_same_for_any_number_of_threads() {
@@ -24,7 +24,11 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["export", "--table", "exchanges"],
         &["export", "--table", "records"],
         &["stats", "--format", "json"],
-    ] {
+        &["check", "--format", "sarif"],
+    ]
+    .into_iter()
+    .step_by(step(3))
+    {
         let output = |jobs: &str| {
             let mut program = cargo_bin_cmd!("kafkascope");
             let output = program.args(command).args(["--jobs", jobs]).args(&captures).output().unwrap();

@@ -294,7 +294,7 @@ fn secrets_stay_hidden_in_damaged_captures() {
         let pcap = std::fs::read(&path).unwrap();
         let parts = read(&catalog, &pcap, Secrets(decoding, HashSet::new()), |sink| &mut sink.1);
         let mut leaks = Leaks::new(parts);
-        if leaks.parts.is_empty() || pcap.len() > 1 << 20 {
+        if leaks.parts.is_empty() || pcap.len() > (1 << 20) / crate::support::step(16) {
             continue;
         }
         // Anything that is shown for the undamaged capture isn't secret: a name can be part of a password.

@@ -144,7 +144,7 @@ impl Rows {
             TableFormat::Ndjson => text::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(&cells)),
             #[cfg(feature = "parquet")]
             TableFormat::Parquet => {
-                self.size += size_of::<Vec<Cell>>() + cells.iter().map(Cell::size).sum::<usize>();
+                self.size += parquet::row_size(&cells);
                 self.cells.push(cells);
             }
         }
@@ -185,7 +185,7 @@ impl TableWriter {
         }
         #[cfg(feature = "parquet")]
         if let Some(parquet) = &mut self.parquet {
-            parquet.add(&mut rows.cells, rows.size, out)?;
+            parquet.add(&mut rows.cells, out)?;
         }
         out.write_all(&rows.text)?;
         rows.text.clear();

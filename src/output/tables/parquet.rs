@@ -37,10 +37,16 @@ impl ParquetWriter {
         Ok(Self { file: file.map_err(failed)?, types, rows: Vec::new(), size: 0 })
     }
 
-    pub(super) fn add(&mut self, rows: &mut Vec<Vec<Cell>>, size: usize, out: &mut Output) -> io::Result<()> {
-        self.rows.append(rows);
-        self.size += size;
-        if self.size >= MAX_ROW_GROUP { self.write_rows(out) } else { Ok(()) }
+    pub(super) fn add(&mut self, rows: &mut Vec<Vec<Cell>>, out: &mut Output) -> io::Result<()> {
+        // Row by row, so that row groups don't depend on the number of threads.
+        for row in rows.drain(..) {
+            self.size += row_size(&row);
+            self.rows.push(row);
+            if self.size >= MAX_ROW_GROUP {
+                self.write_rows(out)?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn finish(&mut self, out: &mut Output) -> io::Result<()> {
@@ -69,6 +75,11 @@ impl ParquetWriter {
         self.file.inner_mut().clear();
         Ok(())
     }
+}
+
+/// Approximate size in memory.
+pub(super) fn row_size(row: &[Cell]) -> usize {
+    size_of::<Vec<Cell>>() + row.iter().map(Cell::size).sum::<usize>()
 }
 
 fn failed(error: ParquetError) -> io::Error {

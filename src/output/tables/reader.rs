@@ -1,5 +1,6 @@
 //! Turns messages into rows.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt};
@@ -93,7 +94,7 @@ impl<'p> RowReader<'p> {
             });
         }
         let references = references.read(message);
-        let body = json_path::find(line, &["body".to_owned()]);
+        let body = body(line);
         row.references = &references;
         row.body = body.as_deref();
         row.faults = count_faults(line);
@@ -102,9 +103,24 @@ impl<'p> RowReader<'p> {
     }
 }
 
+/// The end of the JSON of most messages.
+const NO_FAULTS: &[u8] = b",\"faults\":[]}\n";
+
+/// The body in the JSON of a message.
+fn body(line: &[u8]) -> Option<Cow<'_, str>> {
+    const KEY: &[u8] = b",\"body\":";
+    let parse = || json_path::find(line, &["body".to_owned()]);
+    // Parsing takes longer than writing did. Only strings can come between the body and the faults.
+    let before = line.strip_suffix(NO_FAULTS).filter(|before| before.ends_with(b"}"));
+    let body = before.and_then(|before| before.get(memchr::memmem::find(before, KEY)? + KEY.len()..));
+    let Some(body) = body.and_then(|body| str::from_utf8(body).ok()) else { return parse().map(Cow::Owned) };
+    debug_assert_eq!(Some(body), parse().as_deref());
+    Some(body.into())
+}
+
 /// Number of faults in the JSON of a message.
 fn count_faults(line: &[u8]) -> u64 {
-    if line.ends_with(b"\"faults\":[]}\n") {
+    if line.ends_with(NO_FAULTS) {
         return 0;
     }
     let offsets = json_path::find(line, &["faults".to_owned(), "offset".to_owned()]).unwrap_or_default();
