@@ -6,7 +6,8 @@ use anyhow::{Context, bail};
 
 use super::args::{Common, ExportArgs, ExportFormat};
 use super::common::{self, End};
-use super::input::{self, FormatTraits};
+use super::filter::FormatTraits;
+use super::input;
 use crate::output::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End> {

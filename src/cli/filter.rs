@@ -4,7 +4,6 @@ use anyhow::{Context, bail};
 
 use super::args::Common;
 use super::common;
-use super::input::FormatTraits;
 use crate::output::zone::Zone;
 use crate::protocol::Catalog;
 use crate::query::filter::{FIELDS, Filter, Source};
@@ -59,4 +58,13 @@ Examples:
   client_id=\"billing-*\"
 ";
     fields.join("\n") + "\n\n" + more
+}
+
+/// How a format differs from others.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct FormatTraits {
+    /// It combines requests with responses.
+    pub(super) has_exchanges: bool,
+    /// Its output can't be read before it is complete.
+    pub(super) is_whole: bool,
 }

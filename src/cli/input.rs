@@ -11,7 +11,8 @@ use anyhow::{Context, bail};
 
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
-use super::{filter, summary};
+use super::filter::{self, FormatTraits};
+use super::summary;
 use crate::capture::{Captures, OpenError, Reread};
 use crate::dissect::DecodeOptions;
 use crate::files::Output;
@@ -24,15 +25,6 @@ use crate::stream::KeyLog;
 
 /// Writes messages, or something about them: [`Format::write`](crate::output::format::Format::write).
 pub(super) type Write<'w> = &'w dyn for<'p> Fn(Input<'_, 'p>, &FormatOptions<'p>, &mut Output) -> io::Result<Summary>;
-
-/// How a format differs from others.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct FormatTraits {
-    /// It combines requests with responses.
-    pub(super) has_exchanges: bool,
-    /// Its output can't be read before it is complete.
-    pub(super) is_whole: bool,
-}
 
 impl FormatTraits {
     pub(super) fn of(format: Write<'_>) -> Self {

@@ -10,7 +10,8 @@ use anyhow::bail;
 
 use super::args::{Common, LiveArgs};
 use super::common::{self, End};
-use super::input::{FormatTraits, Write};
+use super::filter::FormatTraits;
+use super::input::Write;
 use super::{check, filter, input, open};
 use crate::capture::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Ring, Stop};
 use crate::capture::{Captures, Reread};

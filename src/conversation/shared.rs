@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use foldhash::{HashSet, HashSetExt};
 
-use super::connection_event::ConnectionEvent;
+use super::connection_event::{ConnectionEvent, ConnectionEventKind, TLS};
 use super::detect::Detector;
 use super::endpoint::Endpoint;
 use super::fetch_sessions::FetchSessions;
@@ -16,7 +16,9 @@ use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
 use crate::capture::{Names, Time};
 use crate::dissect::TopicNames;
-use crate::protocol::Catalog;
+use crate::other_protocols::{OtherProtocol, identify_protocol};
+use crate::protocol::{Catalog, Side};
+use crate::stream::{Close, Connection, Direction, End, FirstClose};
 
 /// Receives the messages of a capture.
 pub trait MessageSink<'p> {
@@ -155,4 +157,65 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             self.brokers.insert(address);
         }
     }
+}
+
+impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
+    /// Reports the end of a Kafka connection, unless it went on.
+    pub(super) fn report_closed(&mut self, connection: &Connection, client: Direction, end: End) {
+        if end.first.is_some() || end.how == Close::Reused {
+            let is_reset = end.first.is_some_and(|first| first.is_reset);
+            let kind = ConnectionEventKind::Closed { by: closed_by(end, client), is_reset };
+            self.report(connection, client, end.first, kind);
+        }
+    }
+
+    /// Reports the end of another connection.
+    pub(super) fn report_other(&mut self, connection: &Connection, name: Option<&'static str>, end: End) {
+        let is_reversed = self.is_broker(connection.initiator) && !self.is_broker(connection.responder);
+        let client = if is_reversed { Direction::Backward } else { Direction::Forward };
+        let kind = ConnectionEventKind::OtherProtocol {
+            name,
+            is_answered: end.is_answered || is_reversed,
+            closed_by: closed_by(end, client),
+        };
+        self.report(connection, client, end.first, kind);
+    }
+
+    /// Reports what a server sent first, if it is another protocol.
+    pub(super) fn check_server(&mut self, connection: &Connection, client: Direction, bytes: &[u8]) {
+        let name = match identify_protocol(bytes) {
+            Some(OtherProtocol::Tls { .. }) => Some(TLS),
+            other => other.and_then(OtherProtocol::protocol),
+        };
+        if let Some(name) = name {
+            self.report(connection, client, None, ConnectionEventKind::OtherServer { name });
+        }
+    }
+
+    /// Reports that a client couldn't connect.
+    pub(super) fn report_failed(&mut self, connection: &Connection, is_refused: bool) {
+        self.report(connection, Direction::Forward, None, ConnectionEventKind::Failed { is_refused });
+    }
+
+    fn report(
+        &mut self,
+        connection: &Connection,
+        client: Direction,
+        first: Option<FirstClose>,
+        kind: ConnectionEventKind,
+    ) {
+        let event = ConnectionEvent {
+            connection: Some(connection.id).filter(|id| id.0 > 0),
+            client: connection.sender(client),
+            broker: connection.sender(client.opposite()),
+            opened: connection.opened,
+            time: first.map_or(self.now, |first| first.time),
+            kind,
+        };
+        self.sink.connection(&event);
+    }
+}
+
+fn closed_by(end: End, client: Direction) -> Option<Side> {
+    end.first.map(|first| if first.by == client { Side::Request } else { Side::Response })
 }

@@ -24,6 +24,19 @@ pub struct DecodeContext {
     pub may_hold_secrets: bool,
 }
 
+impl DecodeContext {
+    /// Whether nothing is known.
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        let Self { mechanism, protocol_type, protocol_name, enveloped_request, session_topics, may_hold_secrets } =
+            self;
+        [mechanism, protocol_type, protocol_name].iter().all(|name| name.is_empty())
+            && enveloped_request.is_none()
+            && session_topics.is_none()
+            && !may_hold_secrets
+    }
+}
+
 /// Converts text to a name. Returns an empty name if the text is too long or not visible ASCII.
 pub fn short_name(text: &[u8]) -> ShortName {
     let text = str::from_utf8(text).ok().filter(|text| text.bytes().all(|byte| byte.is_ascii_graphic()));

@@ -88,6 +88,8 @@ fn unknown_layout<'p>(side: Side, has_size: bool, truncated: u32) -> MessageLayo
     MessageLayout { has_size, truncated, ..MessageLayout::unknown(side) }
 }
 
+#[allow(clippy::inline_always, reason = "layouts are large, and would be copied several times")]
+#[inline(always)]
 fn fit<'p>(
     catalog: &'p Catalog,
     frame: MessageLayout<'p>,

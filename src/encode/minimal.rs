@@ -1,21 +1,13 @@
 //! Minimal instances: numbers are 0, booleans false, strings and bytes empty, arrays have exactly one element. Nothing
 //! is null, and tagged fields are absent.
 
-use super::write::{Header, frame};
 use super::{Datum, Instance, RecordBatch};
-use crate::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side, Struct, Type};
+use crate::protocol::{ApiKey, Plan, SchemaKind, Struct, Type};
 
 /// Creates the minimal instance of a message. Records fields contain one empty batch of 61 bytes, or nothing in
 /// versions without batches (Produce before v3, Fetch before v4).
 pub fn minimal(plan: &Plan) -> Instance {
     instance(plan, plan.top())
-}
-
-/// Encodes the minimal instance of a request or response, with an empty client id and correlation id 0. `None` if the
-/// version is unknown.
-pub fn minimal_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
-    let body = minimal(catalog.api_plan(key, side, version)?);
-    frame(catalog, key, side, version, &Header::default(), &body).ok()
 }
 
 fn instance(plan: &Plan, of: &Struct) -> Instance {

@@ -19,10 +19,10 @@ pub use batch::{Record, RecordBatch};
 pub use collect::Collector;
 pub use example::example_frame;
 pub use json::from_json;
-pub use minimal::{minimal, minimal_frame};
+pub use minimal::minimal;
 pub use random::{RandomOptions, random, random_frame};
 pub(crate) use write::varlong;
-pub use write::{EncodeError, Header, encode, frame, frame_from_instances, payload, prefix};
+pub use write::{EncodeError, Header, encode, frame, frame_from_instances, minimal_frame, payload, prefix};
 
 use crate::protocol::{Plan, Type};
 

@@ -335,3 +335,10 @@ fn uvarlong(out: &mut Vec<u8>, mut value: u64) {
     }
     out.push(value as u8);
 }
+
+/// Encodes the minimal instance of a request or response, with an empty client id and correlation id 0. `None` if the
+/// version is unknown.
+pub fn minimal_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
+    let body = minimal(catalog.api_plan(key, side, version)?);
+    frame(catalog, key, side, version, &Header::default(), &body).ok()
+}

@@ -1,8 +1,6 @@
 //! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
 
-use std::ops::AddAssign;
-
-use super::entry::{MessageType, Record};
+use super::entry::{MessageType, Problems, Record};
 use super::message_index::MessageIndex;
 use super::page::{PackedPage, Packer, Page};
 use crate::conversation::Message;
@@ -11,22 +9,6 @@ use crate::protocol::Side;
 
 /// Frames of a page are copied for other threads up to this size in total. Larger ones are checked at once.
 const MAX_COPIED: usize = 1 << 20;
-
-/// Numbers of messages with problems.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Problems {
-    /// Messages with decoding errors. Those with gaps are counted separately.
-    pub(super) faulty: u64,
-    /// Responses with error codes.
-    pub(super) failed: u64,
-}
-
-impl AddAssign for Problems {
-    fn add_assign(&mut self, other: Self) {
-        self.faulty += other.faulty;
-        self.failed += other.failed;
-    }
-}
 
 /// A page whose messages may not all have been checked yet.
 #[derive(Debug, Default)]

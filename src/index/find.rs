@@ -1,7 +1,6 @@
 //! Finding messages without unpacking every page.
 
 use super::entry::Entry;
-use super::message_index::{MessageIndex, Step};
 use crate::protocol::Side;
 use crate::stream::ConnectionId;
 
@@ -15,7 +14,7 @@ pub(crate) enum Wanted {
 }
 
 impl Wanted {
-    fn matches(self, entry: &Entry) -> bool {
+    pub(super) fn matches(self, entry: &Entry) -> bool {
         match self {
             Self::Problem => entry.has_faults || entry.has_errors,
             Self::Request => entry.side == Side::Request,
@@ -41,7 +40,7 @@ impl PageContents {
         }
     }
 
-    fn may_contain(&self, wanted: Wanted) -> bool {
+    pub(super) fn may_contain(&self, wanted: Wanted) -> bool {
         match wanted {
             Wanted::Problem => self.has_problems,
             Wanted::Request => true,
@@ -55,44 +54,4 @@ impl PageContents {
 
 fn place(connection: ConnectionId) -> (usize, u64) {
     ((connection.0 / 64 % 4) as usize, 1 << (connection.0 % 64))
-}
-
-impl MessageIndex<'_> {
-    /// The next message after or before a number that is wanted and meets a condition.
-    pub(crate) fn find_next(
-        &self,
-        from: u64,
-        step: Step,
-        wanted: Wanted,
-        condition: impl Fn(&Entry) -> bool,
-    ) -> Option<u64> {
-        let mut next = match step {
-            Step::Forward => from.saturating_add(1),
-            Step::Backward => from.min(self.len() + 1).saturating_sub(1),
-        };
-        loop {
-            let page = {
-                let state = self.state();
-                let after = state.pages.partition_point(|page| page.first <= next);
-                let packed = after.checked_sub(1).and_then(|at| state.pages.get(at)).filter(|page| next < page.end());
-                if let Some(packed) = packed.filter(|page| !page.contents.may_contain(wanted)) {
-                    next = match step {
-                        Step::Forward => packed.end(),
-                        Step::Backward => packed.first.saturating_sub(1),
-                    };
-                    continue;
-                }
-                state.page(next).filter(|page| page.contains(next))?
-            };
-            while let Some((record, _)) = page.get(next) {
-                if wanted.matches(&record.entry) && condition(&record.entry) {
-                    return Some(next);
-                }
-                match step {
-                    Step::Forward => next += 1,
-                    Step::Backward => next -= 1,
-                }
-            }
-        }
-    }
 }

@@ -249,7 +249,7 @@ impl<'i, 'p> Writer<'i, 'p> {
         let known = if self.types.len() < MAX_TYPES { known } else { DecodeContext::default() };
         let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
         let is_token = message.kind == MessageKind::SaslToken;
-        let context = Some(known).filter(|known| *known != DecodeContext::default());
+        let context = Some(known).filter(|known| !known.is_empty());
         let key = (side, address(header), address(body), sized, message.assumed_version, is_token, context);
         let next = self.types.len() as u32;
         *self.types.entry(key).or_insert_with(|| {

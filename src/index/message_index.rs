@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGua
 
 use foldhash::HashMap;
 
-use super::checker::Problems;
-use super::entry::{Endpoints, Entry, MessageType};
+use super::entry::{Endpoints, Entry, MessageType, Problems};
 use super::events::{Event, EventLog};
+use super::find::Wanted;
 use super::notifier::Notifier;
 use super::page::{PackedPage, Page};
 use super::read::{IndexError, IndexedMessage, MessageBuffer, read_comments};
@@ -376,5 +376,45 @@ impl<'p> State<'p> {
             topics: self.topics.clone(),
             names: self.names.clone(),
         })
+    }
+}
+
+impl MessageIndex<'_> {
+    /// The next message after or before a number that is wanted and meets a condition.
+    pub(crate) fn find_next(
+        &self,
+        from: u64,
+        step: Step,
+        wanted: Wanted,
+        condition: impl Fn(&Entry) -> bool,
+    ) -> Option<u64> {
+        let mut next = match step {
+            Step::Forward => from.saturating_add(1),
+            Step::Backward => from.min(self.len() + 1).saturating_sub(1),
+        };
+        loop {
+            let page = {
+                let state = self.state();
+                let after = state.pages.partition_point(|page| page.first <= next);
+                let packed = after.checked_sub(1).and_then(|at| state.pages.get(at)).filter(|page| next < page.end());
+                if let Some(packed) = packed.filter(|page| !page.contents.may_contain(wanted)) {
+                    next = match step {
+                        Step::Forward => packed.end(),
+                        Step::Backward => packed.first.saturating_sub(1),
+                    };
+                    continue;
+                }
+                state.page(next).filter(|page| page.contains(next))?
+            };
+            while let Some((record, _)) = page.get(next) {
+                if wanted.matches(&record.entry) && condition(&record.entry) {
+                    return Some(next);
+                }
+                match step {
+                    Step::Forward => next += 1,
+                    Step::Backward => next -= 1,
+                }
+            }
+        }
     }
 }

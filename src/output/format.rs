@@ -2,7 +2,7 @@
 
 use std::{fmt, io};
 
-use super::list::TimeFormat;
+use super::list::time::TimeFormat;
 use super::zone::Zone;
 use crate::dissect::DecodeOptions;
 use crate::files::Output;

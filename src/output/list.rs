@@ -199,16 +199,19 @@ impl<'p> Report<'p> for ListReport<'p> {
             }
         } else {
             part.text.clear();
-            for item in &part.items {
-                match item {
-                    Item::Row(row) => self.writer.row(&mut part.text, row),
-                    Item::Comment(comment) => self.writer.comment(&mut part.text, comment),
+            let mut comments = part.comments.iter().peekable();
+            for (position, row) in part.rows.iter().take(part.used).enumerate() {
+                while let Some((_, comment)) = comments.next_if(|(before, _)| *before == position) {
+                    self.writer.comment(&mut part.text, comment);
                 }
+                self.writer.row(&mut part.text, row);
             }
+            comments.for_each(|(_, comment)| self.writer.comment(&mut part.text, comment));
         }
         out.write_all(&part.text)?;
         part.text.clear();
-        part.spare.append(&mut part.items);
+        part.comments.clear();
+        part.used = 0;
         part.size = 0;
         part.table = Some(self.writer.table.clone());
         Ok(())
@@ -232,17 +235,13 @@ pub(crate) struct Lines {
     /// The table before the first line, and after the last one.
     before: Option<Table>,
     table: Option<Table>,
-    items: Vec<Item>,
-    /// Items whose memory can be used again.
-    spare: Vec<Item>,
-    /// Size of the items in memory.
+    /// Those after the first `used` are only kept for their memory.
+    rows: Vec<Row>,
+    used: usize,
+    /// Each with the position of the next row.
+    comments: Vec<(usize, String)>,
+    /// Size of the rows and comments in memory.
     size: usize,
-}
-
-#[derive(Debug)]
-enum Item {
-    Row(Row),
-    Comment(String),
 }
 
 impl Part for Lines {
@@ -255,22 +254,24 @@ impl<'p> Renderer<'p> for ListRenderer<'p> {
     type Part = Lines;
 
     fn message(&mut self, message: &Message<'_, 'p>, part: &mut Lines, _: &mut dyn FnMut(&mut Lines)) -> FaultSummary {
-        let mut row = if let Some(Item::Row(row)) = part.spare.pop() { row } else { Row::default() };
-        self.rows.fill(&mut row, message);
+        if part.used == part.rows.len() {
+            part.rows.push(Row::default());
+        }
+        let Some(row) = part.rows.get_mut(part.used) else { return FaultSummary::default() };
+        part.used += 1;
+        self.rows.fill(row, message);
         let table = part.table.get_or_insert_with(|| self.table.clone());
-        let before = part.before.is_none().then(|| table.clone());
-        let time = table.time(&row);
-        table.fit(&row, &time);
-        if before.is_some() {
-            part.before = before;
+        let is_first = part.before.is_none();
+        part.before.get_or_insert_with(|| table.clone());
+        let time = table.time(row);
+        table.fit(row, &time);
+        if is_first {
             part.header.clear();
             table.header(&mut part.header);
         }
-        table.row(&mut part.text, &row, &time);
+        table.row(&mut part.text, row, &time);
         part.size += row.size();
-        let tally = FaultSummary { faulty: row.is_faulty, limited: false };
-        part.items.push(Item::Row(row));
-        tally
+        FaultSummary { faulty: row.is_faulty, limited: false }
     }
 
     fn comment(&mut self, text: &str, part: &mut Lines) {
@@ -282,7 +283,7 @@ impl<'p> Renderer<'p> for ListRenderer<'p> {
         }
         table.comment(&mut part.text, text);
         part.size += text.len();
-        part.items.push(Item::Comment(text.to_owned()));
+        part.comments.push((part.used, text.to_owned()));
     }
 }
 

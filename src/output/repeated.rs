@@ -7,7 +7,6 @@ use foldhash::quality::RandomState;
 use foldhash::{HashMap, HashMapExt};
 
 use crate::conversation::Message;
-use crate::dissect::DecodeContext;
 use crate::protocol::Side;
 
 /// Results for recent messages that had no faults.
@@ -41,7 +40,7 @@ impl<T> RepeatedMessages<T> {
         let has_valid_size =
             frame.first_chunk().is_some_and(|size| u32::from_be_bytes(*size) as usize + 4 == frame.len());
         let may_have_records = plan.has_records() && frame.len() > MAX_WITH_RECORDS;
-        if !has_valid_size || may_have_records || layout.context != DecodeContext::default() {
+        if !has_valid_size || may_have_records || !layout.context.is_empty() {
             return None;
         }
         let after_correlation = match layout.side {

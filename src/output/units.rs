@@ -43,6 +43,7 @@ pub(crate) fn bytes(out: &mut String, bytes: u64) {
 }
 
 /// Writes a size in at most 7 characters, like `ls -h`: `99999`, `97.7K`, `1.0M`.
+#[inline]
 pub(crate) fn short_bytes(out: &mut String, bytes: u64) {
     if bytes < 100_000 {
         out.push_str(Buffer::new().format(bytes));

@@ -98,8 +98,13 @@ impl<'p> Batch<'p> {
         self.bytes.len() >= FULL || self.items.len() >= MAX_ITEMS
     }
 
-    pub(super) fn entries(&self) -> impl Iterator<Item = Entry<'_, 'p>> {
-        self.items.iter().filter_map(|item| match item {
+    pub(super) fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    #[inline]
+    pub(super) fn entry(&self, position: usize) -> Option<Entry<'_, 'p>> {
+        match self.items.get(position)? {
             Item::Comment(text) => Some(Entry::Comment(text)),
             Item::Connection(event) => Some(Entry::Connection(event)),
             Item::Unanswered(request, reason, time) => Some(Entry::Unanswered(*request, *reason, *time)),
@@ -115,7 +120,7 @@ impl<'p> Batch<'p> {
                 };
                 Some(Entry::Message(message, stored.known))
             }
-        })
+        }
     }
 
     pub(super) fn clear(&mut self) {

@@ -281,13 +281,15 @@ fn work<'p, R: Renderer<'p>>(
                 queue.submit_result(number, full);
             }
         };
-        for entry in batch.entries() {
-            match entry {
-                Entry::Message(message, known) => {
-                    if filter.as_mut().is_some_and(|filter| !filter.matches(&message, known)) {
+        // An iterator would move each message several times.
+        for position in 0..batch.len() {
+            let Some(entry) = &batch.entry(position) else { continue };
+            match *entry {
+                Entry::Message(ref message, known) => {
+                    if filter.as_mut().is_some_and(|filter| !filter.matches(message, known)) {
                         continue;
                     }
-                    let tally = renderer.message(&message, &mut result.part, &mut flush);
+                    let tally = renderer.message(message, &mut result.part, &mut flush);
                     result.count(tally);
                 }
                 Entry::Unanswered(request, reason, time) => {

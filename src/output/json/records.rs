@@ -86,7 +86,7 @@ impl JsonWriter<'_, '_> {
 
     /// Writes text if the bytes are UTF-8, otherwise base64 with `Base64` appended to the key.
     fn text_or_base64(&mut self, field: &Field, bytes: &[u8]) {
-        if let Ok(text) = std::str::from_utf8(bytes) {
+        if let Ok(text) = simdutf8::basic::from_utf8(bytes) {
             self.out.extend_from_slice(field.json_key.as_bytes());
             string(self.out, text);
         } else {

@@ -30,7 +30,7 @@ pub(crate) fn member(out: &mut Vec<u8>, key: &[u8], text: &str) {
 
 /// Writes a string, with U+FFFD in place of invalid UTF-8. Returns whether it was valid.
 pub(crate) fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
-    if let Ok(text) = std::str::from_utf8(text) {
+    if let Ok(text) = simdutf8::basic::from_utf8(text) {
         string(out, text);
         return true;
     }
@@ -95,7 +95,15 @@ fn escape_at(out: &mut Vec<u8>, text: &str, run: usize, position: usize) -> usiz
     let before = text.as_bytes().get(run..position).unwrap_or_default();
     match text.as_bytes().get(position) {
         Some(b'"' | b'\\') => {
-            out.extend_from_slice(before);
+            // Quotes in JSON are close together, and copying a fixed number of bytes needs no function call.
+            match text.as_bytes().get(run..).and_then(<[u8]>::first_chunk::<32>) {
+                Some(block) if before.len() <= block.len() => {
+                    let end = out.len() + before.len();
+                    out.extend_from_slice(block);
+                    out.truncate(end);
+                }
+                _ => out.extend_from_slice(before),
+            }
             out.push(b'\\');
             position
         }

@@ -98,6 +98,27 @@ struct PlainLine<'o> {
     is_ascii: bool,
 }
 
+/// Cells up to this size are copied as a block, which needs no function call.
+const BLOCK: usize = 16;
+
+impl PlainLine<'_> {
+    /// Writes a cell of a row.
+    #[allow(clippy::inline_always, reason = "the cell is a constant")]
+    #[inline(always)]
+    fn cell(&mut self, row: &Row, cell: Cell) {
+        let range = row.range(cell);
+        let block = row.text().as_bytes().get(range.start..range.start + BLOCK);
+        match (block, self.bytes.get_mut(self.position..self.position + 2 * BLOCK)) {
+            (Some(block), Some(place)) if range.len() <= BLOCK => {
+                place.split_at_mut(BLOCK).0.copy_from_slice(block);
+                place.split_at_mut(range.len()).1.split_at_mut(BLOCK).0.fill(b' ');
+                self.position += range.len();
+            }
+            _ => self.put(row.get(cell), Ink::Plain),
+        }
+    }
+}
+
 impl Canvas for PlainLine<'_> {
     #[inline]
     fn put(&mut self, text: &str, _: Ink) {
@@ -281,7 +302,7 @@ impl Layout {
         })
     }
 
-    /// Appends a row as a line of plain text. The layout must fit its number and time.
+    /// Appends a row as a line of plain text. The layout must have all columns, grown to fit the row.
     pub(super) fn write_plain(&self, out: &mut Vec<u8>, row: &Row, time: &str, mark: &str) {
         /// Bytes for the arrow, ellipses, and the separators of the summary.
         const PUNCTUATION: usize = 32;
@@ -289,10 +310,44 @@ impl Layout {
         out.resize(start + self.total() + row.text().len() + PUNCTUATION, b' ');
         let bytes = out.get_mut(start..).unwrap_or_default();
         let mut line = PlainLine { bytes, position: 0, is_ascii: row.text().is_ascii() };
-        self.draw(&mut line, row, time, mark);
+        if line.is_ascii && row.range(Cell::Notes).is_empty() && row.range(Cell::Errors).is_empty() {
+            self.draw_ordinary(&mut line, row, time);
+        } else {
+            self.draw(&mut line, row, time, mark);
+        }
         let length = line.bytes.get(..line.position).unwrap_or(line.bytes).trim_ascii_end().len();
         out.truncate(start + length);
         out.push(b'\n');
+    }
+
+    /// Like [`Layout::draw`], but faster, for an ASCII row without errors and notes.
+    fn draw_ordinary(&self, line: &mut PlainLine<'_>, row: &Row, time: &str) {
+        let mut number = itoa::Buffer::new();
+        for (column, text, gap) in [(Column::Number, number.format(row.index), 2), (Column::Time, time, 1)] {
+            line.blanks(self.width(column).saturating_sub(text.len()));
+            line.put(text, Ink::Plain);
+            line.blanks(gap);
+        }
+        self.client(line, row);
+        line.put(if row.side == Some(Side::Request) { "→ " } else { "← " }, Ink::Plain);
+        let mut end = line.position + self.width(Column::Broker) + 1;
+        line.cell(row, Cell::Broker);
+        line.position = end;
+        line.cell(row, Cell::Api);
+        end += self.width(Column::Api);
+        for (column, cell) in [
+            (Column::Version, Cell::Version),
+            (Column::Correlation, Cell::Correlation),
+            (Column::Size, Cell::Size),
+            (Column::Latency, Cell::Latency),
+        ] {
+            end += 1 + self.width(column);
+            // A long API name pushes the next cells to the right.
+            line.position = end.saturating_sub(row.range(cell).len()).max(line.position + 1);
+            line.cell(row, cell);
+        }
+        line.blanks(2);
+        line.put(row.get(Cell::Summary), Ink::Plain);
     }
 
     /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.

@@ -113,6 +113,7 @@ impl Row {
     }
 
     /// Where a cell is in the text of the row.
+    #[inline]
     pub(super) fn range(&self, cell: Cell) -> Range<usize> {
         let end = |cell: usize| self.ends.get(cell).map_or(0, |end| *end as usize);
         (cell as usize).checked_sub(1).map_or(0, end)..end(cell as usize)

@@ -111,3 +111,8 @@ impl Cell {
             }
     }
 }
+
+/// Replaces a secret.
+pub(super) fn withheld(length: usize) -> String {
+    format!("<withheld: {length} bytes>")
+}

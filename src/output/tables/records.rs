@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use super::cell::{Contents, Header};
+use super::cell::{Contents, Header, withheld};
 use super::message::topic_name;
-use super::schema::withheld;
 use crate::conversation::Message;
 use crate::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, Value, Visitor, dissect,

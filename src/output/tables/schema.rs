@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 
-use super::cell::{Cell, ColumnType};
+use super::cell::{Cell, ColumnType, withheld};
 use super::message::References;
 use super::records::{Batch, Record};
 use crate::conversation::{Message, MessageKind, waited};
@@ -110,11 +110,6 @@ fn body(row: &Row<'_, '_>) -> Cell {
 
 fn faults(row: &Row<'_, '_>) -> Cell {
     Cell::count(row.faults)
-}
-
-/// Replaces a secret.
-pub(super) fn withheld(length: usize) -> String {
-    format!("<withheld: {length} bytes>")
 }
 
 static MESSAGES: &[Column] = &[
