@@ -27,7 +27,7 @@ use crate::index::MessageIndex;
 
 /// Interval between updates while messages keep arriving.
 const TICK: Duration = Duration::from_millis(50);
-/// The same right after a key, whose result may have arrived while drawing.
+/// Shorter interval after a key press, whose result may have arrived while drawing.
 const TICK_AFTER_KEY: Duration = Duration::from_millis(1);
 /// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
 /// tiny font has 1536 x 480.
@@ -133,7 +133,8 @@ fn handle_events(
                 Event::Paste(text) => app.paste(&text),
                 _ => {}
             }
-            wait = Duration::ZERO;
+            // With a timeout of zero, crossterm wouldn't look for events at all.
+            wait = Duration::from_micros(100);
             if !handle_requests(terminal, app, signals, &mut shown)? {
                 return Ok(signals.end_signal());
             }

@@ -434,3 +434,12 @@ fn captures_from_an_interface() {
     terminal.expect(&["1 message ", "DescribeClusterRequest message v2"]);
     terminal.quit();
 }
+
+/// The terminal is read in blocks of 1,024 bytes. What remains must not wait for another key.
+#[test]
+fn reads_all_pending_keys() {
+    let Some(terminal) = Terminal::start("pending", (120, 40), "kafkascope captures/tour.pcapng") else { return };
+    terminal.expect(&["1/341"]);
+    terminal.press(&[&("k".repeat(1500) + "jj")]);
+    terminal.expect(&[" 3/341"]);
+}
