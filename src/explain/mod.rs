@@ -236,7 +236,7 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
         _ => framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect(),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
-    // Only an exact fit is reason to blame the header.
+    // Assume a wrong header version only if the body fits exactly.
     ranked.retain(|(reading, score)| score.is_exact || !reading.has_wrong_header(catalog));
     if *hint == Hint::None && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
         if let Some(explained) = other_data(layouts, bytes) {

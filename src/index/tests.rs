@@ -88,7 +88,9 @@ proptest! {
                 side,
                 key: None,
                 request,
-                wait: facts.filter(|_| request.is_some()).map(|(max_ms, min_bytes)| Wait { max_ms, min_bytes, is_caught_up: max_ms % 3 == 0 }),
+                wait: facts
+                    .filter(|_| request.is_some())
+                    .map(|(max_ms, min_bytes)| Wait { max_ms, min_bytes, is_caught_up: max_ms % 3 == 0 }),
                 is_out_of_order: request.is_some() && is_out_of_order,
                 expected_correlation: facts.filter(|_| is_unmatched).map(|(id, _)| id.cast_signed()),
                 unanswered: None,

@@ -1,4 +1,4 @@
-//! The table of export formats.
+//! What all output formats have in common.
 
 use std::{fmt, io};
 
@@ -7,13 +7,6 @@ use super::zone::Zone;
 use crate::dissect::DecodeOptions;
 use crate::files::Output;
 use crate::pipeline::{Input, Summary};
-
-/// Formats of `export` and `live --export`.
-///
-/// To add a format, write a module with a `FORMAT` and a [`Renderer`](crate::pipeline::Renderer), like
-/// [`ndjson`](super::ndjson), declare it in `mod.rs` in the same way, and list it here. The options, their help and the
-/// menu of the terminal UI are generated from this table.
-pub(crate) static EXPORT_FORMATS: &[&Format] = &[&super::ndjson::FORMAT, &super::tree_json::FORMAT];
 
 /// An output format for messages.
 pub(crate) struct Format {

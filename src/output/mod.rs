@@ -46,3 +46,10 @@ pub mod tree_text;
 pub(crate) mod units;
 #[cfg(feature = "cli")]
 pub mod zone;
+
+/// Formats of `export` and `live --export`.
+///
+/// To add a format, write a module with a `FORMAT` and a [`Renderer`](crate::pipeline::Renderer), like [`ndjson`], and
+/// list it here. The accepted values of `--format` and the menu of the terminal UI come from this table.
+#[cfg(feature = "cli")]
+pub(crate) static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];

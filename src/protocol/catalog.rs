@@ -11,11 +11,11 @@ use thiserror::Error;
 use super::ApiKey;
 use super::about::Glossary;
 use super::enumeration::Enumerations;
-use super::parse::{SchemaError, parse_schema};
+use super::parse::parse_schema;
 use super::payload::{FieldRole, PayloadSchema, Payloads, TopicFormat};
 use super::plan::Plan;
 use super::release::{ReleaseRow, Releases};
-use super::schema::{Schema, SchemaKind, TypeName, VersionRange};
+use super::schema::{Schema, SchemaError, SchemaKind, TypeName, VersionRange};
 use super::traits::{EnumerationId, FieldTraits, Secret};
 use crate::small_file::read_text;
 

@@ -21,14 +21,14 @@ pub use about::Glossary;
 pub(crate) use catalog::REQUEST_LIMITS;
 pub use catalog::{Api, Catalog, OverlayError, Side, schema_files};
 pub use enumeration::{Code, Enumeration, Enumerations};
-pub use parse::{SchemaError, parse_schema};
+pub use parse::parse_schema;
 pub use payload::{FieldRole, PayloadCondition, PayloadSchema, TopicFormat};
 pub(crate) use plan::json_name;
 pub use plan::{
     Element, ElementId, Field, LengthType, Nullable, Plan, Prefix, Skip, Struct, StructId, TopicField, Type,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
-pub use schema::{Primitive, Schema, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
+pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 pub use traits::{EnumerationId, Secret};
 
 /// The number that identifies an API in a request header.

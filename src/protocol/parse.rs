@@ -9,25 +9,10 @@ use jsonc_parser::ast::{Object, ObjectProp, Value};
 use jsonc_parser::common::{Range, Ranged};
 use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
-use thiserror::Error;
 
 use super::check::{MAX_FIELDS, is_small};
 use super::plan::json_name;
-use super::schema::{Schema, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
-
-/// An error in a schema file, with its position.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{file}:{line}:{column}: {problem}")]
-pub struct SchemaError {
-    /// File name as given by the caller.
-    pub file: String,
-    /// Line, starting at 1.
-    pub line: usize,
-    /// Column in characters, starting at 1.
-    pub column: usize,
-    /// Description of the error.
-    pub problem: String,
-}
+use super::schema::{Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 
 /// Parses a schema file. `file` is the name used in error messages.
 pub fn parse_schema(file: &str, text: &str) -> Result<Schema, SchemaError> {

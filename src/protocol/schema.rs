@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::parse::SchemaError;
+use thiserror::Error;
 
 /// Schema of a message, for all versions.
 #[derive(Debug, Clone)]
@@ -31,6 +31,20 @@ pub struct Schema {
     pub common: Vec<SchemaStruct>,
     /// Attributes of the message that were ignored because they are unknown.
     pub unknown_attributes: Vec<SchemaError>,
+}
+
+/// An error in a schema file, with its position.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{file}:{line}:{column}: {problem}")]
+pub struct SchemaError {
+    /// File name as given by the caller.
+    pub file: String,
+    /// Line, starting at 1.
+    pub line: usize,
+    /// Column in characters, starting at 1.
+    pub column: usize,
+    /// Description of the error.
+    pub problem: String,
 }
 
 impl Schema {

@@ -411,6 +411,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 self.redactor.secrets.add(password);
             }
             for password in jaas_passwords(secret, self.options.catalog) {
+                let mut bytes = password.iter().copied();
+                let unescaped =
+                    std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
+                self.redactor.secrets.add(&unescaped.collect::<Vec<_>>());
                 self.redactor.secrets.add(password);
             }
             return;
@@ -509,8 +513,8 @@ fn empty_claims(length: usize) -> Vec<u8> {
 
 /// The passwords in a JAAS configuration: `Module required username="alice" password="secret";`
 fn jaas_passwords<'b>(text: &'b [u8], catalog: &Catalog) -> impl Iterator<Item = &'b [u8]> {
-    static OPTION: LazyLock<Option<Regex>> =
-        LazyLock::new(|| Regex::new(r#"(?-u)([\w.-]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;]+))"#).ok());
+    const PATTERN: &str = r#"(?-u)([^\s=;"']+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))"#;
+    static OPTION: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(PATTERN).ok());
     OPTION.iter().flat_map(|option| option.captures_iter(text)).filter_map(|found| {
         let (_, [name, value]) = found.extract();
         // Brokers list the passwords of their users as `user_alice`.

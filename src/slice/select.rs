@@ -3,7 +3,7 @@
 use foldhash::{HashMap, HashSet, HashSetExt};
 
 use super::unreadable;
-use crate::conversation::MessageKind;
+use crate::conversation::{Message, MessageKind};
 use crate::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
 use crate::index::{MessageBuffer, MessageIndex, Step};
 use crate::protocol::{ApiKey, Side};
@@ -39,13 +39,16 @@ pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> 
     let mut buffer = MessageBuffer::default();
     // Each connection's last handshake with the bare tokens after it, and its last JoinGroup, unless they were added.
     let mut earlier: HashMap<_, Vec<u64>> = HashMap::default();
-    let mut unnamed = TopicIds::default();
+    // Topic ids, and the first selected message with each.
+    let mut unnamed = HashMap::default();
     for entry in entries() {
         if selected.contains(&entry.index) {
             numbers.extend(entry.request);
             let message = index.message(entry.index, &mut buffer).map_err(|error| unreadable(entry.index, &error))?;
             if entry.key != Some(ApiKey::METADATA) {
-                dissect::<dyn Visitor>(&message.layout, message.frame, &mut unnamed);
+                for id in topic_ids(&message) {
+                    unnamed.entry(id).or_insert(entry.index);
+                }
             }
             let context = message.layout.context;
             let api = if entry.key == Some(ApiKey::SYNC_GROUP) && !context.protocol_type.is_empty() {
@@ -65,15 +68,19 @@ pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> 
             exchange.push(entry.index);
         }
     }
-    for entry in entries().filter(|entry| entry.key == Some(ApiKey::METADATA) && entry.request.is_some()) {
-        if unnamed.0.is_empty() {
+    // The smallest responses disclose the fewest other topics.
+    let metadata = entries().filter(|entry| entry.key == Some(ApiKey::METADATA));
+    let mut metadata: Vec<_> = metadata.filter_map(|entry| Some((entry.size, entry.request?, entry.index))).collect();
+    metadata.sort_unstable();
+    for (_, request, response) in metadata {
+        if unnamed.is_empty() {
             break;
         }
-        let message = index.message(entry.index, &mut buffer).map_err(|error| unreadable(entry.index, &error))?;
-        let mut named = TopicIds::default();
-        dissect::<dyn Visitor>(&message.layout, message.frame, &mut named);
-        if named.0.iter().filter(|id| unnamed.0.remove(*id)).count() > 0 {
-            numbers.extend(entry.request.into_iter().chain([entry.index]));
+        for id in topic_ids(&index.message(response, &mut buffer).map_err(|error| unreadable(response, &error))?) {
+            if unnamed.get(&id).is_some_and(|first| *first > response) {
+                unnamed.remove(&id);
+                numbers.extend([request, response]);
+            }
         }
     }
     numbers.sort_unstable();
@@ -81,9 +88,13 @@ pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> 
     Ok(())
 }
 
-/// Collects the topic ids of messages.
-#[derive(Default)]
-struct TopicIds(HashSet<TopicId>);
+fn topic_ids(message: &Message<'_, '_>) -> Vec<TopicId> {
+    let mut ids = TopicIds(Vec::new());
+    dissect::<dyn Visitor>(&message.layout, message.frame, &mut ids);
+    ids.0
+}
+
+struct TopicIds(Vec<TopicId>);
 
 impl<'p> Visitor<'p> for TopicIds {
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
@@ -91,7 +102,7 @@ impl<'p> Visitor<'p> for TopicIds {
             && id != [0; 16]
             && member.field().is_some_and(|field| field.topic.is_some())
         {
-            self.0.insert(id);
+            self.0.push(id);
         }
     }
 }

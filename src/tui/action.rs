@@ -3,8 +3,6 @@
 //! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). Then update the tables
 //! in `docs/tui.md` with `KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys`.
 
-use super::views::ViewKind;
-
 /// Something that a key does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
@@ -78,6 +76,32 @@ impl Action {
                 | Self::Cancel
                 | Self::Quit
         )
+    }
+}
+
+/// What the upper part of the window shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum ViewKind {
+    #[default]
+    Messages,
+    Exchanges,
+    Overview,
+    Findings,
+    Ladder,
+}
+
+impl ViewKind {
+    /// All views with their names, in the order of their keys.
+    pub(super) const ALL: [(Self, &'static str); 5] = [
+        (Self::Messages, "messages"),
+        (Self::Exchanges, "exchanges"),
+        (Self::Overview, "overview"),
+        (Self::Findings, "findings"),
+        (Self::Ladder, "ladder"),
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
     }
 }
 
@@ -231,7 +255,7 @@ pub(super) const TOPICS: [(&str, &[Entry]); 8] = [
         "General",
         &[
             entry(Action::Help, "help", &["?", "f1"], "Show this help"),
-            entry(Action::Escape, "escape", &["esc"], "Stop a search, unzoom, clear the filter, go to the list"),
+            entry(Action::Escape, "escape", &["esc"], "Stop a search; undo zoom, selection, sort or filter"),
             entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
             entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
             entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or an export; quit if there is none"),

@@ -26,7 +26,7 @@ pub(super) struct ActiveFilter {
     pub(super) text: Option<String>,
     /// Number of messages checked.
     pub(super) progress: u64,
-    /// The message that was selected when the filter was set. It stays selected while the list fills.
+    /// The message that stays selected while the list fills with matches or exchanges, until the next key.
     pub(super) anchor: Option<u64>,
 }
 

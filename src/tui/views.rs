@@ -12,38 +12,13 @@ use std::ops::Range;
 
 use self::exchanges::Pairing;
 use self::page::Page;
+pub(super) use super::action::ViewKind;
 use super::messages::pipeline_input;
 use super::theme::Theme;
 use super::worker::{JobContext, Worker};
 use crate::files::Output;
 use crate::index::MessageIndex;
 use crate::pipeline::{self, Input, Report};
-
-/// What the upper part of the window shows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum ViewKind {
-    #[default]
-    Messages,
-    Exchanges,
-    Overview,
-    Findings,
-    Ladder,
-}
-
-impl ViewKind {
-    /// All views with their names, in the order of their keys.
-    pub(super) const ALL: [(Self, &'static str); 5] = [
-        (Self::Messages, "messages"),
-        (Self::Exchanges, "exchanges"),
-        (Self::Overview, "overview"),
-        (Self::Findings, "findings"),
-        (Self::Ladder, "ladder"),
-    ];
-
-    pub(super) fn name(self) -> &'static str {
-        Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
-    }
-}
 
 /// The views that are pages, and which view is shown.
 pub(super) struct Views {

@@ -146,7 +146,7 @@ fn withholds_passwords_in_incomplete_compressed_batches() {
         }
         memchr::memmem::find(&text, b"sesame").is_some()
     };
-    for option in ["user_alice=\"open-sesame\"", "password='open-sesame'", "password = open-sesame"] {
+    for option in [r#"user_a@b.org="open\-sesame""#, "password='open-sesame'", "password = open-sesame"] {
         let configs = json!([{ "name": "sasl.jaas.config", "value": format!("Module required {option};") }]);
         let change = json!({ "body": { "resources": [{ "resourceType": 4, "configs": configs }] } });
         let mut capture = Capture::new(&[]);

@@ -18,10 +18,14 @@ fn object(finding: &Finding) -> String {
     let evidence: Vec<String> = finding.evidence.iter().map(evidence).collect();
     let (info, text) = (finding.info, |text: &str| Value::from(text));
     format!(
-        r#"{{"name":{},"severity":{},"summary":{},"client_id":{},"filter":{},"count":{},"evidence":[{}]}}"#,
+        concat!(
+            r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}]}}"#
+        ),
         text(info.name),
         text(finding.severity.name()),
         text(&finding.summary),
+        text(finding.remedy),
         Value::from(finding.client.clone()),
         text(&finding.filter),
         finding.count,
@@ -73,7 +77,7 @@ pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
             json!({
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
-                "message": { "text": finding.summary },
+                "message": { "text": format!("{}. {}", finding.summary, finding.remedy) },
                 "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
                 "partialFingerprints": { "filter/v1": finding.filter },

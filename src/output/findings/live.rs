@@ -10,7 +10,7 @@ use crate::output::format::FormatOptions;
 use crate::pipeline::{self, Input, Report, Summary};
 use crate::query::findings::{Checker, Observer, Part, Severity, Thresholds};
 
-/// Evaluating findings may take one part in this many of the time, averaged over [`BURST`].
+/// Evaluating findings takes at most 1/`TIME_SHARE` of the time, averaged over [`BURST`].
 const TIME_SHARE: u32 = 10;
 const BURST: Duration = Duration::from_secs(1);
 /// Findings are reported again when they concern this many times more messages.
@@ -25,15 +25,15 @@ pub(crate) fn watch<'p>(
 ) -> io::Result<Summary> {
     let decoding = options.decoding;
     let checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, input.is_filtered());
-    let mut report = LiveReport { checker, options, paid_off: Instant::now(), reported: HashMap::new() };
+    let mut report = LiveReport { checker, options, replenished: Instant::now(), reported: HashMap::new() };
     pipeline::run(input, &mut report, out)
 }
 
 struct LiveReport<'o, 'p> {
     checker: Checker<'p>,
     options: &'o FormatOptions<'p>,
-    /// When the time for earlier evaluations is within its share again.
-    paid_off: Instant,
+    /// When the time budget is replenished.
+    replenished: Instant,
     /// Severity and number of messages by name and filter.
     reported: HashMap<(&'static str, String), (Severity, u64)>,
 }
@@ -63,11 +63,11 @@ impl<'p> Report<'p> for LiveReport<'_, 'p> {
 
     fn merge(&mut self, part: &mut Part<'p>, out: &mut Output) -> io::Result<()> {
         self.checker.merge(part, out)?;
-        // Any message may be the last one for a long time, so waiting for a later one is no option.
+        // Any message may be the last one for a long time, so don't wait for a later one.
         let now = Instant::now();
-        if self.paid_off < now + BURST {
+        if self.replenished < now + BURST {
             self.write_changes(out)?;
-            self.paid_off = self.paid_off.max(now) + now.elapsed() * TIME_SHARE;
+            self.replenished = self.replenished.max(now) + now.elapsed() * TIME_SHARE;
         }
         Ok(())
     }

@@ -120,7 +120,7 @@ impl PacketBuilder {
         self.last = (last, written);
     }
 
-    /// Closes a connection in the same way as the original, if that is what happened.
+    /// Writes the FIN or RST that closed the original connection.
     pub fn close(&mut self, out: &mut Vec<u8>, event: &ConnectionEvent) {
         let ConnectionEventKind::Closed { by: Some(side), is_reset } = event.kind else { return };
         let Some(mut streams) = event.connection.and_then(|id| self.connections.remove(&id)) else { return };

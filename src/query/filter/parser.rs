@@ -294,7 +294,10 @@ impl<'t> Parser<'t> {
             values = self.value(ty, operator)?;
         }
         let is_zero = |value: &Value| matches!(value, Value::Number(0));
-        if field == Field::Error && operator == Operator::Equal && values.iter().all(is_zero) {
+        if field == Field::Error && operator == Operator::Equal && values.iter().any(is_zero) {
+            if values.len() > 1 {
+                return Err(self.error_at(place, "0 is not an error; add `or not error`".to_owned()));
+            }
             // `error != 0` is the same as `error`.
             values.clear();
             is_negated = !is_negated;

@@ -134,7 +134,9 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             one(number().or(time), "expected milliseconds, or a duration such as 2s")
         }
         FieldType::Number => one(number(), "expected a number"),
-        FieldType::Size => one(with_unit(text, SIZES, true).map(Value::Number), "expected a size such as 500 or 20kB"),
+        FieldType::Size => {
+            one(with_unit(text, SIZES, true).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
+        }
         FieldType::Duration => {
             one(parse_duration(text).map(Value::Number), "expected a duration with a unit, such as 100ms or 2s")
         }

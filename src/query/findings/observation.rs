@@ -3,8 +3,9 @@
 //! Worker threads read [`Observation`]s from messages. Nothing else is decoded.
 
 use std::fmt::Write;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
+pub(crate) use super::symbols::Client;
 use super::symbols::Symbol;
 use crate::capture::Time;
 use crate::conversation::{AnsweredRequest, Message};
@@ -195,13 +196,6 @@ pub(crate) struct Observation<'p> {
     pub(crate) fault: Option<Box<Fault>>,
     rows: Vec<RowData>,
     facts: Vec<Fact<'p>>,
-}
-
-/// The client that sent a request: its client id or, without one, its address.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) enum Client {
-    Id(Symbol),
-    Address(IpAddr),
 }
 
 /// A selected value.

@@ -1,8 +1,8 @@
 //! Names from the capture, by number.
 
 use std::fmt::Write;
+use std::net::IpAddr;
 
-use super::observation::Client;
 use crate::dissect::display_text;
 use crate::query::filter::{literal, pattern_of};
 use crate::query::table::Names;
@@ -10,6 +10,13 @@ use crate::query::table::Names;
 /// A name: a topic, a group, a client id. Equal names have the same number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Symbol(pub(super) u32);
+
+/// The client that sent a request: its client id or, without one, its address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) enum Client {
+    Id(Symbol),
+    Address(IpAddr),
+}
 
 /// All names that don't fit.
 const OTHERS: Symbol = Symbol(u32::MAX);

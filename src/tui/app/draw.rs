@@ -107,7 +107,7 @@ impl App<'_, '_> {
         // The folder and the totals give way to the names of the views, and those to problems and progress.
         let path = self.subject.name.clone();
         let file = path.rsplit('/').next().unwrap_or(&path);
-        // Totals are news as long as there are no messages, or more may come.
+        // Keep the totals while the list is empty or growing.
         let lowest = if total == 0 { 0 } else { TOTAL + u8::from(self.capture.status.total.is_some()) };
         let urgent: usize = items.iter().filter(|item| item.priority >= lowest).map(|item| 2 + item.text.width()).sum();
         let area = self.draw_tabs(area, file.width() + urgent + position.width() + 3, buffer);

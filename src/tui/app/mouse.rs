@@ -15,6 +15,7 @@ const WHEEL: u16 = 3;
 
 impl App<'_, '_> {
     pub(in crate::tui) fn mouse(&mut self, event: MouseEvent) {
+        self.filter.anchor = None;
         let at = Position::new(event.column, event.row);
         if event.kind != MouseEventKind::Moved {
             self.capture.piped.is_user_active = true;

@@ -35,6 +35,7 @@ impl App<'_, '_> {
             self.notify(format!("#{number} doesn't match the filter, but is listed now"));
         }
         self.capture.follow = false;
+        self.filter.anchor = None;
         self.scroll_to(number);
         self.views.ladder.page.select(&Target::Message(number));
     }

@@ -124,7 +124,7 @@ impl App<'_, '_> {
         let Some(view) = &self.message.view else { return };
         match text.parse().ok().and_then(|index| value_in_element(&view.message, view.tree.selected(), index)) {
             Some(node) => self.open_value(node),
-            None => self.fail(format!("no element [{text}] has this value")),
+            None => self.fail(format!("element {text} doesn't have this field")),
         }
     }
 

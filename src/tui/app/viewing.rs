@@ -92,7 +92,10 @@ impl App<'_, '_> {
         }
         for exchanges::Reply { from, exchanges, is_sorted } in self.views.exchanges.worker.replies() {
             // A list that was just sorted is shown from the top.
-            let selected = self.list.selected().filter(|_| !is_sorted || self.list.exchanges.is_none());
+            let keeps_selection = !is_sorted || self.list.exchanges.is_none();
+            let selected = self.filter.anchor.or(self.list.selected()).filter(|_| keeps_selection);
+            // Its row may only come with a later reply.
+            self.filter.anchor = selected;
             self.list.are_exchanges_sorted = is_sorted;
             let known = self.list.exchanges.get_or_insert_default();
             known.truncate(from);

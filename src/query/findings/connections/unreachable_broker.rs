@@ -43,8 +43,8 @@ pub(super) struct UnreachableBroker {
     listed: Table<(Symbol, i64), Cited>,
     /// When each broker was last reachable.
     reachable: Table<SocketAddr, Time>,
-    /// The latest series of failed attempts, by client and broker.
-    failed: Table<(IpAddr, SocketAddr), Attempts>,
+    /// The latest series of failed attempts and the longest earlier one, by client and broker.
+    failed: Table<(IpAddr, SocketAddr), [Attempts; 2]>,
 }
 
 #[derive(Debug, Default)]
@@ -52,6 +52,12 @@ struct Attempts {
     count: u64,
     refused: u64,
     times: Option<(Time, Time)>,
+}
+
+impl Attempts {
+    fn duration(&self) -> i64 {
+        self.times.map_or(0, |(first, last)| last.since(first))
+    }
 }
 
 impl Default for UnreachableBroker {
@@ -88,10 +94,13 @@ impl<'p> Detector<'p> for UnreachableBroker {
             *last = event.opened.max(*last);
             return;
         };
-        let attempts = self.failed.row((event.client.ip(), event.broker)).1;
+        let [attempts, longest] = self.failed.row((event.client.ip(), event.broker)).1;
         let seen = self.reachable.get(&event.broker);
         if attempts.times.zip(seen).is_some_and(|((_, last), seen)| (last..event.opened).contains(seen)) {
-            *attempts = Attempts::default();
+            let ended = std::mem::take(attempts);
+            if ended.duration() > longest.duration() {
+                *longest = ended;
+            }
         }
         attempts.count += 1;
         attempts.refused += u64::from(is_refused);
@@ -100,13 +109,14 @@ impl<'p> Detector<'p> for UnreachableBroker {
 
     fn report(&self, findings: &mut Findings<'_>) {
         let min = findings.threshold(&COUNT);
-        for ((client, broker), attempts) in findings.cases(&self.failed) {
-            let Some((first, last)) = attempts.times else { continue };
+        let seconds = findings.threshold(&SECONDS);
+        for ((client, broker), series) in findings.cases(&self.failed) {
             let seen = self.reachable.get(broker);
-            let is_brief = seen.is_some() && last.since(first) / Time::SECOND < findings.threshold(&SECONDS);
-            if attempts.count.cast_signed() < min || is_brief {
-                continue;
-            }
+            let is_outage = |attempts: &&Attempts| {
+                attempts.count.cast_signed() >= min && (seen.is_none() || attempts.duration() / Time::SECOND >= seconds)
+            };
+            let Some(attempts) = series.iter().find(is_outage) else { continue };
+            let Some((_, last)) = attempts.times else { continue };
             // The address of a name isn't known, but its port is.
             let hosts = self.listed.rows().filter(|((_, port), _)| *port == i64::from(broker.port()));
             let mut hosts = hosts.filter_map(|((host, _), cited)| {
@@ -120,7 +130,7 @@ impl<'p> Detector<'p> for UnreachableBroker {
             draft.filter("api=Metadata type=response");
             draft.count(attempts.count);
             let name = name.map(|name| format!(", probably {}", draft.text(name))).unwrap_or_default();
-            let times = units::times(attempts.count, last.since(first));
+            let times = units::times(attempts.count, attempts.duration());
             let how =
                 if attempts.refused == attempts.count { "the connection was refused" } else { "nothing answered" };
             let (severity, end) = match seen {
@@ -132,7 +142,7 @@ impl<'p> Detector<'p> for UnreachableBroker {
             if seen.is_some() {
                 draft.remedy("Unless the broker was stopped on purpose, look for the reason in its log.");
             }
-            draft.finish(format!("{client} tried to connect to the broker {broker}{name} {times}, but {how}{end}"));
+            draft.finish(format!("{client} tried {times} to connect to the broker {broker}{name}, but {how}{end}"));
         }
     }
 }
@@ -147,7 +157,7 @@ mod tests {
     fn compares_attempts_with_metadata() {
         let findings = check_file("unreachable-broker.pcap");
         let expected =
-            "127.0.0.1 tried to connect to the broker 127.0.0.1:9099 21 times in 6.9 s, but the connection was refused";
+            "127.0.0.1 tried 21 times in 6.9 s to connect to the broker 127.0.0.1:9099, but the connection was refused";
         assert_eq!(summaries(&findings, "unreachable-broker"), [expected]);
         let evidence = &findings[0].evidence[0];
         assert_eq!((evidence.message, &*evidence.field.as_ref().unwrap().path), (5, "brokers[0].host"));
@@ -169,6 +179,8 @@ mod tests {
             }
             if is_back {
                 scenario.exchange(Link("shop", 2, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+                scenario.segment(Link("shop", 3, 1), Side::Request, 0x02, &[]);
+                scenario.segment(Link("shop", 3, 1), Side::Response, 0x14, &[]);
             }
             assert_eq!(scenario.findings().first().map(|finding| finding.severity), expected, "{seconds} {is_back}");
         }
