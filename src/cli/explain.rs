@@ -26,7 +26,8 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
     let mut input = input(arguments)?;
     if hint == Hint::None && input.len() > MAX_SEARCHED {
         input.truncate(MAX_SEARCHED);
-        let end = input.iter().rposition(u8::is_ascii_whitespace).filter(|end| MAX_SEARCHED - end < 1024);
+        let last = |separator| memchr::memrchr(separator, &input).filter(|end| MAX_SEARCHED - end < 1024);
+        let end = last(b'\n').or_else(|| last(b' '));
         input.truncate(end.unwrap_or(MAX_SEARCHED));
         let size = MAX_SEARCHED >> 20;
         common::log(&format!(
@@ -165,7 +166,7 @@ fn not_kafka(remarks: &[String]) -> String {
 }
 
 /// Length of unidentified input that can be examined within a second.
-const MAX_SEARCHED: usize = 12 << 20;
+const MAX_SEARCHED: usize = 8 << 20;
 /// Maximum length of the input, in any notation.
 const MAX_INPUT: u64 = 256 << 20;
 

@@ -27,7 +27,7 @@ use self::finding::{Activity, Findings};
 pub(crate) use self::finding::{Evidence, Finding};
 pub(crate) use self::info::{Area, Severity, Thresholds};
 use self::info::{Areas, Info};
-use self::observation::{Field, LastVersions, Observation, ObservationReader};
+use self::observation::{Field, LastVersions, Observation, ObservationReader, SpareBuffers};
 use self::symbols::{Symbol, Symbols};
 use super::table::{Names, Table};
 use crate::capture::Time;
@@ -192,7 +192,7 @@ impl<'p> Checker<'p> {
         (findings.found, is_limited)
     }
 
-    fn message(&mut self, message: Observation<'p>) {
+    fn message(&mut self, message: Observation<'p>, spare: &mut SpareBuffers<'p>) {
         let has_error = message.has(Field::Error);
         self.examined.add(&message, has_error);
         self.is_limited |= message.is_limited();
@@ -212,6 +212,11 @@ impl<'p> Checker<'p> {
         if message.is_request() && message.expects_response() {
             self.pending_size += message.size();
             self.pending.insert(message.index, message);
+        } else {
+            spare.add(message);
+        }
+        if let Some(request) = request {
+            spare.add(request);
         }
         while self.pending_size > MAX_PENDING
             && let Some((_, oldest)) = self.pending.pop_first()
@@ -280,7 +285,7 @@ impl<'p> Report<'p> for Checker<'p> {
             match event {
                 Event::Message(mut message) => {
                     message.rename(|name| symbols.get(name.0 as usize).copied().unwrap_or(name));
-                    self.message(message);
+                    self.message(message, &mut part.spare);
                 }
                 Event::Unanswered(request, reason, time) => self.unanswered(request, reason, time),
                 Event::Connection(event) => self.connection(&event),
@@ -304,6 +309,7 @@ pub(crate) struct Observer<'p> {
 pub(crate) struct Part<'p> {
     names: Names,
     versions: LastVersions,
+    spare: SpareBuffers<'p>,
     events: Vec<Event<'p>>,
     size: usize,
 }
@@ -331,7 +337,7 @@ impl<'p> Renderer<'p> for Observer<'p> {
         part: &mut Part<'p>,
         _: &mut dyn FnMut(&mut Part<'p>),
     ) -> FaultSummary {
-        let observation = self.reader.read(message, &mut part.names, &mut part.versions);
+        let observation = self.reader.read(message, &mut part.names, &mut part.versions, &mut part.spare);
         let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
         part.size += observation.size();
         part.events.push(Event::Message(observation));

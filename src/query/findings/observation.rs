@@ -367,6 +367,22 @@ impl<'o, 'p> Row<'o, 'p> {
     }
 }
 
+/// Buffers of examined observations. Freeing them on another thread would take longer than examining them.
+#[derive(Debug, Default)]
+pub(super) struct SpareBuffers<'p>(Vec<(Vec<RowData>, Vec<Fact<'p>>)>);
+
+impl<'p> SpareBuffers<'p> {
+    pub(super) fn add(&mut self, Observation { mut rows, mut facts, .. }: Observation<'p>) {
+        const MAX_BUFFERS: usize = 2048;
+        const MAX_CAPACITY: usize = 16;
+        if self.0.len() < MAX_BUFFERS && rows.capacity().max(facts.capacity()) <= MAX_CAPACITY {
+            rows.clear();
+            facts.clear();
+            self.0.push((rows, facts));
+        }
+    }
+}
+
 /// The last ApiVersions response of each broker in a batch. Responses are long, and nearly always the same.
 #[derive(Debug, Default)]
 pub(super) struct LastVersions(foldhash::HashMap<SocketAddr, Vec<u8>>);
@@ -407,9 +423,11 @@ impl<'p> ObservationReader<'p> {
         message: &Message<'_, 'p>,
         names: &mut Names,
         versions: &mut LastVersions,
+        spare: &mut SpareBuffers<'p>,
     ) -> Observation<'p> {
         let client_id = message.client_id.filter(|id| !id.is_empty());
         let shown = client_id.map(|id| if self.show_secrets || is_client_id(id) { id } else { b"(withheld)" });
+        let (rows, facts) = spare.0.pop().unwrap_or_default();
         let observation = Observation {
             index: message.index,
             time: message.time,
@@ -424,8 +442,8 @@ impl<'p> ObservationReader<'p> {
             is_incomplete: message.missing > 0 || message.inferred || message.assumed_version.is_some(),
             answers: message.request,
             fault: None,
-            rows: Vec::with_capacity(5),
-            facts: Vec::with_capacity(8),
+            rows,
+            facts,
         };
         let mut collector =
             Collector { catalog: self.catalog, message, names, observation, current: NONE, optional: None };
