@@ -321,7 +321,11 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
     // Only requests state what they are.
     let is_inferred = *hint == Hint::None && !reading.is_request();
-    let is_doubtful = *hint == Hint::None && is_doubtful_produce(best);
+    // Without the end, nothing proves that the first four bytes aren't a size.
+    let may_have_size = reading.form == Form::Unsized
+        && !score.is_exact
+        && ranked.iter().any(|(other, score)| matches!(other.form, Form::Truncated(_)) && score.is_sound);
+    let is_doubtful = may_have_size || *hint == Hint::None && is_doubtful_produce(best);
     // Without the header or hint, another version would be preferred.
     let is_contested = ranked.iter().any(|(other, others)| {
         others.is_exact
@@ -351,7 +355,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     }
     let mut remarks = remarks::remarks(catalog, bytes, hint, best);
     // If the user identified the message, the other remarks explain what doesn't match.
-    if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
+    if guessed && (*hint == Hint::None || may_have_size || candidates.len() > 1 || remarks.is_empty()) {
         remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_))));
     }
     Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks }

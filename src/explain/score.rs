@@ -7,8 +7,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use super::Finding;
 use super::readings::Reading;
 use crate::dissect::{
-    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Span, Value, Visitor, dissect, dissect_payload,
-    is_convincing,
+    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+    dissect_payload, is_convincing,
 };
 use crate::protocol::{Catalog, Side};
 use crate::wire::WireErrorKind;
@@ -125,6 +125,13 @@ impl Evidence<'_, '_> {
 }
 
 impl<'p> Visitor<'p> for Evidence<'_, 'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        // Empty arrays only differ in their names.
+        if let Scope::Array(Member::Field(field), ..) = scope {
+            field.name.hash(&mut self.fields);
+        }
+    }
+
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         self.values += 1;
         (span.start, span.len).hash(&mut self.fields);
