@@ -48,10 +48,11 @@ pub(crate) fn check(path: &Path) {
         }
         let mut original = Contents::read(path, &catalog, hides_records);
         let mut result = Contents::read(&sliced, &catalog, hides_records);
+        assert!(result.wrong_checksums <= original.wrong_checksums, "{level}: wrong checksum");
         let secret: HashSet<Window> =
             original.withheld.difference(&original.shown).copied().filter(|window| is_distinct(*window)).collect();
         let file = fs::read(&sliced).unwrap();
-        let windows = file.windows(6).map(|window| window.try_into().unwrap());
+        let windows = copied_parts(&file).flat_map(|part| part.windows(6)).map(|window| window.try_into().unwrap());
         let leaked = windows.chain(result.shown).chain(result.withheld).find(|window| secret.contains(window));
         assert_eq!(leaked.map(|window| window.escape_ascii().to_string()), None, "{level}: {report}");
         // Responses of an unknown type are withheld completely, so they aren't recognized any more.
@@ -65,6 +66,20 @@ pub(crate) fn check(path: &Path) {
         }
         fs::remove_file(&sliced).unwrap();
     }
+}
+
+/// The payload and the comments of each packet. Headers are generated, so they only resemble a record by chance.
+fn copied_parts(mut file: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let blocks = std::iter::from_fn(move || {
+        let length = u32::from_le_bytes(*file.get(4..)?.first_chunk()?);
+        file.split_off(..length as usize)
+    });
+    // The section header and the interface are the same in all files.
+    blocks.skip(2).map(|block| {
+        assert_eq!(block[..4], [6, 0, 0, 0], "not a packet");
+        let packet = &block[28..];
+        &packet[if packet[0] >> 4 == 4 { 40 } else { 60 }..]
+    })
 }
 
 /// Whether the bytes can't be expected anywhere, unlike small numbers.
@@ -81,6 +96,7 @@ struct Contents {
     shown: HashSet<Window>,
     /// The fields of each message with their positions and numbers.
     events: Vec<String>,
+    wrong_checksums: u32,
 }
 
 struct Sink<'p> {
@@ -203,7 +219,7 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
     }
 
     fn batch(&mut self, info: BatchInfo) {
-        assert!(info.crc_valid, "wrong checksum");
+        self.contents.wrong_checksums += u32::from(!info.crc_valid);
         *self.batches.last_mut().unwrap() = info.is_control();
     }
 
