@@ -50,6 +50,9 @@ echo '| messages | task | kafkascope | seconds | tshark | seconds | ratio |'
 echo '| --- | --- | --- | ---: | --- | ---: | ---: |'
 for mix in small mixed; do
     "$target/examples/big_capture" --size "$SIZE" --mix "$mix" --old-versions "$folder/capture.pcap" 2>/dev/null
+    # The comparison is only fair if tshark understands everything.
+    warnings=$(tshark -q -z expert,warn -r "$folder/capture.pcap" 2>/dev/null)
+    [ -z "$warnings" ] || echo "$0: tshark has warnings about the capture: $warnings" >&2
     compare 'list of messages' 'kafkascope list' 'tshark -Y kafka -r'
     compare 'filter' 'kafkascope list -f api=Produce' 'tshark -Y kafka.api_key==0 -r'
     compare 'statistics' 'kafkascope stats' 'tshark -q -z io,stat,1,kafka -r'

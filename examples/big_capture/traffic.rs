@@ -124,6 +124,9 @@ impl<'p> Traffic<'p> {
             ];
             let [request, response] = &mut pair;
             prepare(kind, request, response, &topics).with_context(|| format!("{kind:?}"))?;
+            if kind == Kind::ApiVersions {
+                advertise(response, old_versions)?;
+            }
             templates.push(pair);
         }
         Ok(Self { rng, batches, templates, topics, now: 0, changes_metadata: false })
@@ -499,12 +502,20 @@ fn prepare(kind: Kind, request: &mut Template, response: &mut Template, topics: 
                 ("clientSoftwareName", text("apache-kafka-java")),
                 ("clientSoftwareVersion", text("3.9.0")),
             ])?;
-            response.repeat("apiKeys", 75)?;
-            for key in 0..75 {
-                response.set(&format!("apiKeys[{key}].apiKey"), int(key))?;
-                response.set(&format!("apiKeys[{key}].maxVersion"), int(key % 12))?;
-            }
         }
+    }
+    Ok(())
+}
+
+/// Fills an ApiVersions response. Wireshark warns about each API or version that it doesn't know, which slows it down.
+fn advertise(response: &mut Template, old_versions: bool) -> anyhow::Result<()> {
+    let count: u8 = if old_versions { 48 } else { 75 };
+    response.repeat("apiKeys", count.into())?;
+    for key in 0..i16::from(count) {
+        let used = Kind::ALL.iter().find(|(_, api, ..)| api.0 == key).map_or(0, |(.., old)| *old);
+        let version = if old_versions { used } else { key % 12 };
+        response.set(&format!("apiKeys[{key}].apiKey"), Datum::Int(key.into()))?;
+        response.set(&format!("apiKeys[{key}].maxVersion"), Datum::Int(version.into()))?;
     }
     Ok(())
 }
