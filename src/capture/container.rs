@@ -15,7 +15,7 @@ const MAX_READ: usize = 2 * 1024;
 
 const MAX_MAGIC_LENGTH: usize = 4;
 /// Bytes to read for detecting the format.
-const PEEK_LENGTH: usize = 64 * 1024;
+const PEEK_LENGTH: usize = 4096;
 
 /// An input that may be decompressed.
 pub(super) type Input = Box<dyn Read + Send>;

@@ -1,6 +1,7 @@
 //! IPv4 and IPv6 headers.
 //!
 //! References: RFC 791 (IPv4), RFC 8200 (IPv6), RFC 4302 (authentication header).
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::net::IpAddr;
 
@@ -42,14 +43,18 @@ impl<'a> Ip<'a> {
     /// Parses the headers. `truncated` is the number of bytes missing after `bytes`, which matters only if the
     /// header has no length.
     pub(super) fn parse(bytes: &'a [u8], truncated: u32, verify_checksum: bool) -> Result<Self, SkipReason> {
-        match bytes.first().map(|byte| byte >> 4) {
+        let mut ip = match bytes.first().map(|byte| byte >> 4) {
             Some(4) => Self::version_4(bytes, truncated, verify_checksum),
             Some(6) => Self::version_6(bytes, truncated),
             _ => Err(SkipReason::InvalidHeaders),
-        }
+        }?;
+        ip.skip_extensions()?;
+        Ok(ip)
     }
 
-    fn version_4(bytes: &'a [u8], truncated: u32, verify_checksum: bool) -> Result<Self, SkipReason> {
+    /// Parses an IPv4 header, without extension headers.
+    #[inline(always)]
+    pub(super) fn version_4(bytes: &'a [u8], truncated: u32, verify_checksum: bool) -> Result<Self, SkipReason> {
         let header = Ipv4HeaderSlice::from_slice(bytes).map_err(|_| SkipReason::InvalidHeaders)?;
         if verify_checksum && header.header_checksum() != header.to_header().calc_header_checksum() {
             return Err(SkipReason::Checksum);
@@ -66,33 +71,31 @@ impl<'a> Ip<'a> {
             offset: usize::from(header.fragments_offset().value()) * 8,
             more: header.more_fragments(),
         };
-        let mut ip = Self {
+        Ok(Self {
             source: header.source_addr().into(),
             destination: header.destination_addr().into(),
             protocol: header.protocol(),
             payload,
             missing,
             fragment: header.is_fragmenting_payload().then_some(fragment),
-        };
-        ip.skip_extensions()?;
-        Ok(ip)
+        })
     }
 
-    fn version_6(bytes: &'a [u8], truncated: u32) -> Result<Self, SkipReason> {
+    /// Parses an IPv6 header, without extension headers.
+    #[inline(always)]
+    pub(super) fn version_6(bytes: &'a [u8], truncated: u32) -> Result<Self, SkipReason> {
         let header = Ipv6HeaderSlice::from_slice(bytes).map_err(|_| SkipReason::InvalidHeaders)?;
         let rest = bytes.get(header.slice().len()..).unwrap_or_default();
         let claimed = usize::from(header.payload_length());
         let (payload, missing) = limit(rest, claimed, claimed == 0, truncated)?;
-        let mut ip = Self {
+        Ok(Self {
             source: header.source_addr().into(),
             destination: header.destination_addr().into(),
             protocol: header.next_header(),
             payload,
             missing,
             fragment: None,
-        };
-        ip.skip_extensions()?;
-        Ok(ip)
+        })
     }
 
     /// Skips extension headers, up to a fragment header.

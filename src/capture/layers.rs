@@ -3,6 +3,7 @@
 //! References: the link-layer header types of tcpdump.org, IEEE 802.1Q, RFC 7348 (VXLAN), RFC 8926 (Geneve), RFC
 //! 2784 and 2890 (GRE), draft-foschiano-erspan (ERSPAN), RFC 2003, 2473 and 4213 (IP in IP), RFC 3032 (MPLS), RFC
 //! 2516 (`PPPoE`).
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -58,7 +59,37 @@ pub(super) struct LayerParser<'a> {
 
 impl<'a> LayerParser<'a> {
     pub(super) fn parse(packet: &Packet<'a>, verify_checksums: bool) -> Parsed<'a> {
-        let parser = Self {
+        Self::new(packet, verify_checksums).link(packet.link)
+    }
+
+    /// A shortcut for most packets: TCP without tunnels, tags or extension headers. Calls `otherwise` for the rest.
+    /// Doesn't verify checksums.
+    #[inline(always)]
+    pub(super) fn parse_common(
+        packet: &Packet<'a>,
+        otherwise: impl FnOnce() -> Result<Segment<'a>, SkipReason>,
+    ) -> Result<Segment<'a>, SkipReason> {
+        let parser = Self::new(packet, false);
+        let is_tcp = |ip: &Ip<'_>| ip.protocol == ip_number::TCP && ip.fragment.is_none();
+        match ether_header(packet.link, packet.data) {
+            Some((ETHER_IPV4, bytes))
+                if let Ok(ip) = Ip::version_4(bytes, parser.truncated, false)
+                    && is_tcp(&ip) =>
+            {
+                parser.tcp(&ip)
+            }
+            Some((ETHER_IPV6, bytes))
+                if let Ok(ip) = Ip::version_6(bytes, parser.truncated)
+                    && is_tcp(&ip) =>
+            {
+                parser.tcp(&ip)
+            }
+            _ => otherwise(),
+        }
+    }
+
+    fn new(packet: &Packet<'a>, verify_checksums: bool) -> Self {
+        Self {
             packet: packet.number,
             time: packet.time,
             data: packet.data,
@@ -66,8 +97,7 @@ impl<'a> LayerParser<'a> {
             truncated: packet.original_length.saturating_sub(packet.data.len() as u32),
             verify_checksums,
             depth: 0,
-        };
-        parser.link(packet.link)
+        }
     }
 
     /// Continues with the payload of a reassembled datagram.
@@ -89,13 +119,7 @@ impl<'a> LayerParser<'a> {
 
     fn link(&self, link: LinkType) -> Parsed<'a> {
         match link {
-            LinkType::ETHERNET => self.ethernet(self.data),
-            LinkType::LINUX_SLL => self.ether_type_at(self.data, 14),
-            LinkType::LINUX_SLL2 => {
-                let (&ether_type, _) = self.data.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
-                let payload = self.data.get(20..).ok_or(SkipReason::InvalidHeaders)?;
-                self.ether_payload(u16::from_be_bytes(ether_type), payload)
-            }
+            LinkType::ETHERNET | LinkType::LINUX_SLL | LinkType::LINUX_SLL2 => self.ether_frame(link, self.data),
             LinkType::NULL | LinkType::LOOP => {
                 let (&family, payload) = self.data.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
                 // In the byte order of the capturing host, which isn't known.
@@ -110,14 +134,12 @@ impl<'a> LayerParser<'a> {
     }
 
     fn ethernet(&self, frame: &'a [u8]) -> Parsed<'a> {
-        self.ether_type_at(frame, 12)
+        self.ether_frame(LinkType::ETHERNET, frame)
     }
 
-    /// Continues after the `EtherType` at `position`.
-    fn ether_type_at(&self, bytes: &'a [u8], position: usize) -> Parsed<'a> {
-        let rest = bytes.get(position..).unwrap_or_default();
-        let (&ether_type, payload) = rest.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
-        self.ether_payload(u16::from_be_bytes(ether_type), payload)
+    fn ether_frame(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a> {
+        let (ether_type, payload) = ether_header(link, frame).ok_or(SkipReason::InvalidHeaders)?;
+        self.ether_payload(ether_type, payload)
     }
 
     /// Skips VLAN tags (two bytes, then another `EtherType`) and continues with the payload.
@@ -146,7 +168,7 @@ impl<'a> LayerParser<'a> {
             return Ok(Content::Fragment(*self, ip, fragment));
         }
         match ip.protocol {
-            ip_number::TCP => self.tcp(&ip),
+            ip_number::TCP => self.tcp(&ip).map(Content::Segment),
             ip_number::UDP => self.udp(ip.payload),
             ip_number::IPV4 | ip_number::IPV6 => self.enter_tunnel()?.ip(ip.payload),
             ip_number::GRE => self.enter_tunnel()?.gre(ip.payload),
@@ -285,7 +307,9 @@ impl<'a> LayerParser<'a> {
             _ => Err(SkipReason::NotTcp),
         }
     }
-    fn tcp(&self, ip: &Ip<'a>) -> Parsed<'a> {
+
+    #[inline(always)]
+    fn tcp(&self, ip: &Ip<'a>) -> Result<Segment<'a>, SkipReason> {
         const FIN: u8 = 0x01;
         const SYN: u8 = 0x02;
         const RST: u8 = 0x04;
@@ -311,7 +335,7 @@ impl<'a> LayerParser<'a> {
             return Err(SkipReason::Checksum);
         }
         let acknowledgment = u32::from_be_bytes([a0, a1, a2, a3]);
-        Ok(Content::Segment(Segment {
+        Ok(Segment {
             packet: self.packet,
             time: self.time,
             source: SocketAddr::new(ip.source, u16::from_be_bytes([p0, p1])),
@@ -324,7 +348,7 @@ impl<'a> LayerParser<'a> {
             payload,
             place: self.place_of(payload),
             truncated,
-        }))
+        })
     }
 
     /// Position of a part of `self.data`.
@@ -333,6 +357,19 @@ impl<'a> LayerParser<'a> {
         let before = part.as_ptr().addr().checked_sub(self.data.as_ptr().addr());
         self.place.after(before.filter(|before| *before <= self.data.len()).unwrap_or_default() as u64)
     }
+}
+
+/// Returns the `EtherType` and the payload of a frame, if its link type has one.
+#[inline]
+fn ether_header(link: LinkType, frame: &[u8]) -> Option<(u16, &[u8])> {
+    let (position, length) = match link {
+        LinkType::ETHERNET => (12, 14),
+        LinkType::LINUX_SLL => (14, 16),
+        LinkType::LINUX_SLL2 => (0, 20),
+        _ => return None,
+    };
+    let (header, payload) = frame.split_at_checked(length)?;
+    Some((u16::from_be_bytes(*header.get(position..)?.first_chunk()?), payload))
 }
 
 /// Verifies the checksum of a complete TCP segment (RFC 9293, section 3.1; RFC 8200, section 8.1).

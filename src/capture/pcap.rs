@@ -1,6 +1,7 @@
 //! Formats that consist of a file header and records: pcap, modified pcap, snoop.
 //!
 //! References: draft-ietf-opsawg-pcap; RFC 1761 (snoop), with the data link types of RFC 3827.
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::{self, Read};
 use std::ops::Range;
@@ -16,6 +17,9 @@ use super::{CaptureError, InterfaceId, LinkType, Time};
 const DEFAULT_PACKET_LIMIT: u32 = 262_144;
 /// Maximum packet length, regardless of the snap length.
 pub(super) const PACKET_LIMIT: u32 = 64 * 1024 * 1024;
+/// Units of timestamps, per second.
+const MICROSECONDS: u32 = 1_000_000;
+const NANOSECONDS: u32 = 1_000_000_000;
 const FILE_HEADER: usize = 24;
 const SNOOP_HEADER: usize = 16;
 /// RFC 1761 pads records to four bytes; some writers use a few more.
@@ -77,9 +81,6 @@ impl Record {
 impl Pcap {
     /// Reads the file header. Returns None if the file has another format.
     pub(super) fn open<R: Read>(window: &mut Window<R>) -> Result<Option<Self>, CaptureError> {
-        const MICROSECONDS: u32 = 1_000_000;
-        const NANOSECONDS: u32 = 1_000_000_000;
-
         let offset = window.offset();
         let header = window.fill(SNOOP_HEADER).map_err(|source| CaptureError::Io { offset, source })?;
         let (layout, order, units_per_second) = match header {
@@ -113,6 +114,17 @@ impl Pcap {
 
     pub(super) fn drops(&self) -> u64 {
         self.drops
+    }
+
+    /// Finds the packet at the start of `bytes` if it is complete and like the last one, as nearly all are.
+    #[inline(always)]
+    pub(super) fn next_buffered(&mut self, bytes: &[u8]) -> Option<PacketRange> {
+        let record = self.record(bytes)?;
+        if record.total > bytes.len() || !self.follows(&record, self.last.as_ref()) {
+            return None;
+        }
+        self.last = Some(record);
+        Some(self.accept(record))
     }
 
     /// Finds the next packet at the start of the window. Returns None at the end of the file.
@@ -154,11 +166,17 @@ impl Pcap {
         } else {
             self.check_odd_record(record, window).map_err(io)?.ok_or(CaptureError::Record { offset, packet })?;
         }
+        Ok(Some(self.accept(record)))
+    }
+
+    #[inline(always)]
+    fn accept(&mut self, record: Record) -> PacketRange {
         self.drops = record.drops.into();
-        let data = Range { start, end: start + length as usize };
-        let nanoseconds_per_unit = Time::SECOND / i64::from(self.units_per_second);
+        let start = self.header_length();
+        let data = Range { start, end: start + record.length as usize };
+        let nanoseconds_per_unit = if self.units_per_second == NANOSECONDS { 1 } else { 1000 };
         let time = i64::from(record.seconds) * Time::SECOND + i64::from(record.fraction) * nanoseconds_per_unit;
-        Ok(Some(PacketRange {
+        PacketRange {
             options: data.end..data.end,
             total: record.total,
             data,
@@ -168,7 +186,7 @@ impl Pcap {
             link: self.link,
             original_length: record.original_length,
             order: self.order,
-        }))
+        }
     }
 
     /// Accepts a record that is unlike the last one if the record after it is like either of them, or if the file
@@ -220,12 +238,13 @@ impl Pcap {
     }
 
     /// Whether a record can follow `last`.
-    #[inline]
+    #[inline(always)]
     fn follows(&self, record: &Record, last: Option<&Record>) -> bool {
         self.is_possible(record) && last.is_none_or(|last| record.is_near(last) && self.is_like(record, last))
     }
 
     /// Whether fraction and lengths are normal, or as unusual as in `last`.
+    #[inline(always)]
     fn is_like(&self, record: &Record, last: &Record) -> bool {
         (record.fraction < self.units_per_second || last.fraction >= self.units_per_second)
             && (record.has_valid_length() || !last.has_valid_length())
@@ -247,6 +266,7 @@ impl Pcap {
     }
 
     /// Reads the record header at the start of `bytes`.
+    #[inline(always)]
     fn record(&self, bytes: &[u8]) -> Option<Record> {
         let bytes = bytes.get(..self.header_length())?;
         if self.layout == Layout::Snoop {

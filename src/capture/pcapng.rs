@@ -1,6 +1,7 @@
 //! The pcapng format: blocks with their length at both ends, in sections that each have a byte order.
 //!
 //! Reference: draft-ietf-opsawg-pcapng.
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::Read;
 use std::net::IpAddr;
@@ -175,6 +176,7 @@ impl PcapNg {
     }
 
     /// Reads type and length of the block at the start of the window. A section header starts a new section.
+    #[inline(always)]
     fn block_header<R: Read>(&mut self, window: &mut Window<R>, packet: u64) -> Result<Option<Block>, CaptureError> {
         let offset = window.offset();
         let io = |source| CaptureError::Io { offset, source };
@@ -206,6 +208,7 @@ impl PcapNg {
         Ok(Some(block))
     }
 
+    #[cold]
     fn start_section(&mut self, header: &[u8], offset: u64) -> Result<(), CaptureError> {
         self.order = section_order(header).ok_or(CaptureError::ByteOrder { offset })?;
         let version: [[u8; 2]; 2] =
@@ -222,6 +225,7 @@ impl PcapNg {
     }
 
     /// Loads a whole block into the window, checks its trailing length, and returns what is between the lengths.
+    #[inline(always)]
     fn block_body<'w, R: Read>(
         &self,
         window: &'w mut Window<R>,
@@ -243,6 +247,7 @@ impl PcapNg {
         Ok(body.get(BLOCK_HEADER..).unwrap_or_default())
     }
 
+    #[cold]
     fn describe_interface(&mut self, block: &Block, body: &[u8]) -> Result<(), CaptureError> {
         const NAME: u16 = 2;
         const DESCRIPTION: u16 = 3;
@@ -285,6 +290,7 @@ impl PcapNg {
     }
 
     /// Reads the records of a name resolution block: type, length, an address, and its zero-terminated names.
+    #[cold]
     fn read_hosts(&self, body: &[u8]) {
         const IPV4: u16 = 1;
         const IPV6: u16 = 2;
@@ -308,6 +314,7 @@ impl PcapNg {
     }
 
     /// Reads an interface statistics block. Counts start with the capture, so the latest ones replace earlier ones.
+    #[cold]
     fn count_drops(&mut self, body: &[u8]) {
         const DROPPED_BY_INTERFACE: u16 = 5;
         const DROPPED_BY_SYSTEM: u16 = 7;
@@ -323,6 +330,7 @@ impl PcapNg {
     }
 
     /// Finds the packet in the body of one of the three packet blocks.
+    #[inline(always)]
     fn packet(&self, block: &Block, body: &[u8], packet: u64) -> Result<PacketRange, CaptureError> {
         // Interface, time (high and low), captured length, original length.
         const FIELDS_LENGTH: usize = 20;
@@ -401,7 +409,7 @@ impl Clock {
         let nanoseconds = if self.resolution & 0x80 != 0 {
             (ticks * 1_000_000_000) >> exponent
         } else if exponent <= 9 {
-            ticks * 10_u128.pow(9 - exponent)
+            ticks * u128::from(10_u32.pow(9 - exponent))
         } else {
             // Where the power exceeds a u128, 2^64 ticks are less than a nanosecond.
             10_u128.checked_pow(exponent - 9).map_or(0, |divisor| ticks / divisor)

@@ -1,4 +1,5 @@
 //! Reads capture files of all supported formats.
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::Read;
 use std::ops::RangeInclusive;
@@ -92,6 +93,7 @@ impl<R: Read> CaptureReader<R> {
     /// Reading continues with the next pcapng block of a known type whose two lengths agree. In pcap, it takes two
     /// plausible records in a row, or one that ends exactly at the end of the file.
     #[allow(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
+    #[inline(always)]
     pub fn next(&mut self) -> Result<Option<Packet<'_>>, CaptureError> {
         let next = if self.next.is_some() { self.next.take() } else { self.locate()? };
         let Some(range) = next else { return Ok(None) };
@@ -126,14 +128,25 @@ impl<R: Read> CaptureReader<R> {
     }
 
     /// Finds the next packet.
+    #[inline(always)]
     fn locate(&mut self) -> Result<Option<PacketRange>, CaptureError> {
-        while !self.is_finished {
-            if self.done > 0 {
-                self.window.consume(self.done);
-                self.done = 0;
-                // Not after damage: key logs before it belong to the packet after it.
-                self.secrets.clear();
+        if self.done > 0 {
+            self.window.consume(std::mem::take(&mut self.done));
+            // Not after damage: key logs before it belong to the packet after it.
+            self.secrets.clear();
+            if let Format::Pcap(pcap) = &mut self.format
+                && let Some(next) = pcap.next_buffered(self.window.bytes())
+            {
+                return Ok(Some(next));
             }
+        }
+        self.read_next()
+    }
+
+    /// Reads the input up to the end of the next packet.
+    #[inline(never)]
+    fn read_next(&mut self) -> Result<Option<PacketRange>, CaptureError> {
+        while !self.is_finished {
             let number = self.packets + 1;
             let next = match &mut self.format {
                 Format::Pcap(pcap) => pcap.next(&mut self.window, number),

@@ -47,6 +47,14 @@ impl Segments {
     /// # Errors
     /// If the packet has none, see [`SkipReason`].
     pub fn segment<'a>(&'a mut self, packet: &Packet<'a>) -> Result<Segment<'a>, SkipReason> {
+        if self.verify_checksums {
+            return self.parse_layers(packet);
+        }
+        LayerParser::parse_common(packet, || self.parse_layers(packet))
+    }
+
+    #[inline(never)]
+    fn parse_layers<'a>(&'a mut self, packet: &Packet<'a>) -> Result<Segment<'a>, SkipReason> {
         let origin = (packet.time, packet.place);
         let (mut parser, mut ip, mut place) = match LayerParser::parse(packet, self.verify_checksums)? {
             Content::Segment(segment) => return Ok(segment),

@@ -70,9 +70,9 @@ impl Time {
             (20, 9, self.0.rem_euclid(Self::SECOND)),
         ];
         for (start, width, value) in fields {
-            let mut rest = value;
+            let mut rest = value.cast_unsigned() as u32;
             for digit in buffer.iter_mut().skip(start).take(width).rev() {
-                *digit = b'0' + rest.rem_euclid(10).cast_unsigned() as u8;
+                *digit = b'0' + (rest % 10) as u8;
                 rest /= 10;
             }
         }

@@ -1,7 +1,6 @@
 //! One TCP connection: SYN, FIN, RST, and two streams.
 
-use std::hash::{Hash, Hasher};
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use crate::capture::{Segment, Time};
 
@@ -15,10 +14,13 @@ const RESET_PACKETS: u64 = 32;
 const SYN_TIMEOUT: i64 = 2 * Time::SECOND;
 
 /// The endpoints of a connection, in an order that doesn't depend on the sender.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Key {
-    low: SocketAddr,
-    high: SocketAddr,
+    // Plain numbers are much faster to copy, compare and hash than socket addresses.
+    low: u128,
+    high: u128,
+    /// Both ports and the IP version.
+    ports: u64,
 }
 
 /// One of the two endpoints of a [`Key`].
@@ -26,24 +28,6 @@ pub(super) struct Key {
 pub(super) enum Endpoint {
     Low,
     High,
-}
-
-impl Hash for Key {
-    /// Hashes a fifth of the bytes that a derived implementation would: this runs for most packets.
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        for endpoint in [self.low, self.high] {
-            let port = endpoint.port();
-            match endpoint.ip() {
-                IpAddr::V4(address) => {
-                    state.write_u64(u64::from(address.to_bits()) << 16 | u64::from(port));
-                }
-                IpAddr::V6(address) => {
-                    state.write_u128(address.to_bits());
-                    state.write_u16(port);
-                }
-            }
-        }
-    }
 }
 
 impl Endpoint {
@@ -59,14 +43,18 @@ impl Key {
     /// Returns the key of a segment, and its sender.
     #[inline]
     pub(super) fn of(segment: &Segment<'_>) -> (Self, Endpoint) {
-        let (source, destination) = (segment.source, segment.destination);
-        // Comparing ports is faster, and they nearly always differ.
-        let (port, other_port) = (source.port(), destination.port());
-        if port < other_port || port == other_port && source <= destination {
-            (Self { low: source, high: destination }, Endpoint::Low)
+        let number = |endpoint: &SocketAddr| match endpoint {
+            SocketAddr::V4(endpoint) => (endpoint.port(), u128::from(endpoint.ip().to_bits())),
+            SocketAddr::V6(endpoint) => (endpoint.port(), endpoint.ip().to_bits()),
+        };
+        let (source, destination) = (number(&segment.source), number(&segment.destination));
+        let ((low_port, low), (high_port, high), sender) = if source <= destination {
+            (source, destination, Endpoint::Low)
         } else {
-            (Self { low: destination, high: source }, Endpoint::High)
-        }
+            (destination, source, Endpoint::High)
+        };
+        let ports = u64::from(segment.source.is_ipv6()) << 32 | u64::from(low_port) << 16 | u64::from(high_port);
+        (Self { low, high, ports }, sender)
     }
 }
 
@@ -210,6 +198,7 @@ impl Flow {
     }
 
     /// Processes a segment of this connection.
+    #[inline]
     pub(super) fn push<S: StreamSink + ?Sized>(
         &mut self,
         side: Endpoint,
@@ -231,8 +220,14 @@ impl Flow {
                 segment.place,
                 &mut out.stream(&mut self.notifier, direction, self.packets),
             );
-            return;
+        } else {
+            self.push_unusual(side, segment, out);
         }
+    }
+
+    /// Processes a segment that doesn't just continue its stream.
+    #[inline(never)]
+    fn push_unusual<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
         if self.is_closed {
             self.count_late(side, segment, out.counters);
             return;
@@ -246,7 +241,7 @@ impl Flow {
             // Buffered data that has timed out comes before this segment.
             self.advance_halves(out);
         }
-        self.push_slow(side, segment, out);
+        self.apply(side, segment, out);
         self.advance(out);
     }
 
@@ -353,7 +348,7 @@ impl Flow {
         }
     }
 
-    fn push_slow<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+    fn apply<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
         let mut sequence = segment.sequence;
         if segment.syn {
             sequence = sequence.wrapping_add(1);

@@ -1,4 +1,5 @@
 //! Delivers streams to the sink.
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use crate::capture::Time;
 
@@ -102,6 +103,7 @@ pub(super) struct StreamOutput<'a, S: ?Sized> {
 }
 
 impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
+    #[inline(always)]
     pub(super) fn data(&mut self, bytes: &[u8], origin: Origin) {
         if bytes.is_empty() {
             return;

@@ -73,7 +73,9 @@ impl Reassembler {
             self.last = slot;
             self.with_flow(slot, sink, |flow, out| flow.push(side, segment, out));
         }
-        self.check_waiting(sink);
+        if !self.waiting.is_empty() || self.idle.len() > MAX_IDLE {
+            self.check_waiting(sink);
+        }
     }
 
     /// Delivers buffered data and closes all connections. Counters are kept.
@@ -168,6 +170,7 @@ impl Reassembler {
     }
 
     /// Advances waiting connections, flushes buffers beyond the limit, and removes old idle connections.
+    #[inline(never)]
     fn check_waiting<S: StreamSink + ?Sized>(&mut self, sink: &mut S) {
         let (_, now) = self.now;
         for _ in 0..CHECKS_PER_PACKET {
@@ -218,6 +221,7 @@ impl Reassembler {
     }
 
     /// Returns a free slot, evicting a connection at the limit.
+    #[inline(never)]
     fn free_slot<S: StreamSink + ?Sized>(&mut self, sink: &mut S) -> u32 {
         if self.free.is_empty() && self.slots.len() >= self.limits.connections.max(1) {
             let slot = self.next_to_evict();
