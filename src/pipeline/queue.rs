@@ -1,15 +1,22 @@
 //! Batches on their way from the reading thread to the workers, and their results back in capture order.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 /// Batches in capture order.
 #[derive(Debug)]
 pub(crate) struct Queue<B, P> {
     state: Mutex<State<B, P>>,
-    changed: Condvar,
+    // Each reason to wait is separate, because a thread that wakes up in vain takes the core from a busy one.
+    /// There is another batch, or the queue was closed.
+    work: Condvar,
+    /// There is another result, or one was taken.
+    results: Condvar,
     /// Batches in flight at most.
     limit: usize,
+    /// A worker panicked: its result will never arrive. Read without the lock, because that happens for every packet.
+    has_failed: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -22,8 +29,6 @@ struct State<B, P> {
     /// Merged results whose buffers can be used again.
     spare_parts: Vec<P>,
     is_closed: bool,
-    /// A worker panicked: its result will never arrive.
-    has_failed: bool,
 }
 
 #[derive(Debug)]
@@ -37,23 +42,19 @@ struct Slot<B, P> {
 
 impl<B: Default, P: Default> Queue<B, P> {
     pub(crate) fn new(limit: usize) -> Self {
-        let state = State {
-            slots: VecDeque::new(),
-            first: 0,
-            spare: Vec::new(),
-            spare_parts: Vec::new(),
-            is_closed: false,
-            has_failed: false,
-        };
-        Self { state: Mutex::new(state), changed: Condvar::new(), limit }
+        let state =
+            State { slots: VecDeque::new(), first: 0, spare: Vec::new(), spare_parts: Vec::new(), is_closed: false };
+        Self {
+            state: Mutex::new(state),
+            work: Condvar::new(),
+            results: Condvar::new(),
+            limit,
+            has_failed: AtomicBool::new(false),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, State<B, P>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn wait<'s>(&self, state: MutexGuard<'s, State<B, P>>) -> MutexGuard<'s, State<B, P>> {
-        self.changed.wait(state).unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a batch and returns an empty one. The queue must not be [full](Queue::is_full).
@@ -62,7 +63,7 @@ impl<B: Default, P: Default> Queue<B, P> {
         state.slots.push_back(Slot { batch: Some(batch), parts: Vec::new(), is_done: false });
         let next = state.spare.pop().unwrap_or_default();
         drop(state);
-        self.changed.notify_all();
+        self.work.notify_all();
         next
     }
 
@@ -89,19 +90,22 @@ impl<B: Default, P: Default> Queue<B, P> {
                 state.slots.pop_front();
                 state.first += 1;
             }
-            if is_done || !parts.is_empty() || !may_wait || state.has_failed {
+            if is_done || !parts.is_empty() {
                 drop(state);
-                self.changed.notify_all();
+                self.results.notify_all();
                 return parts;
             }
-            state = self.wait(state);
+            if !may_wait || self.has_failed() {
+                return parts;
+            }
+            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
     /// Lets the workers end when all batches are taken.
     pub(crate) fn close(&self) {
         self.lock().is_closed = true;
-        self.changed.notify_all();
+        self.work.notify_all();
     }
 
     /// Waits until at least `backlog` batches have no worker, and returns the first of them with its number. None when
@@ -120,7 +124,7 @@ impl<B: Default, P: Default> Queue<B, P> {
             if state.is_closed {
                 return None;
             }
-            state = self.wait(state);
+            state = self.work.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
@@ -128,14 +132,14 @@ impl<B: Default, P: Default> Queue<B, P> {
     /// results take doesn't grow with the number of workers.
     pub(crate) fn submit_result(&self, number: u64, part: P) {
         let mut state = self.lock();
-        while !state.has_failed
+        while !self.has_failed()
             && (state.first != number || state.slots.front().is_some_and(|slot| !slot.parts.is_empty()))
         {
-            state = self.wait(state);
+            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
         state.add(number, part, false);
         drop(state);
-        self.changed.notify_all();
+        self.results.notify_all();
     }
 
     /// Hands over the last part of a batch's result, and the batch to be used again.
@@ -144,7 +148,7 @@ impl<B: Default, P: Default> Queue<B, P> {
         state.add(number, part, true);
         state.spare.push(batch);
         drop(state);
-        self.changed.notify_all();
+        self.results.notify_all();
     }
 
     /// An empty result, with the buffers of an earlier one if possible.
@@ -162,12 +166,14 @@ impl<B: Default, P: Default> Queue<B, P> {
 
     /// Reports that a worker panicked.
     pub(crate) fn fail(&self) {
-        self.lock().has_failed = true;
-        self.changed.notify_all();
+        // The lock keeps threads that are about to wait from missing the notification.
+        let _state = self.lock();
+        self.has_failed.store(true, Ordering::Relaxed);
+        self.results.notify_all();
     }
 
     pub(crate) fn has_failed(&self) -> bool {
-        self.lock().has_failed
+        self.has_failed.load(Ordering::Relaxed)
     }
 }
 
