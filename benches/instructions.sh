@@ -59,21 +59,21 @@ done
 regressed=0
 printf '%-8s%-10s%10s%10s\n' command mix committed now
 for command in "${COMMANDS[@]}"; do
-    start=$(instructions "$target/kafkascope" "$command" -q --jobs 1 "$folder/empty.pcap")
+    start=$(instructions "$target/kafkascope" -q "$command" --jobs 1 "$folder/empty.pcap")
     compare "$command" start $((start / 1000)) || regressed=1
     for mix in "${MIXES[@]}"; do
-        count=$(instructions "$target/kafkascope" "$command" -q --jobs 1 "$folder/$mix.pcap")
+        count=$(instructions "$target/kafkascope" -q "$command" --jobs 1 "$folder/$mix.pcap")
         bytes=$(wc -c <"$folder/$mix.pcap")
         compare "$command" "$mix" $(((count - start) * 1000 / bytes)) || regressed=1
     done
 done
 
-start=$(instructions "$target/kafkascope" export -q --jobs 1 "$folder/empty.pcap")
+start=$(instructions "$target/kafkascope" -q export --jobs 1 "$folder/empty.pcap")
 for records in "${RECORDS[@]}"; do
     "$target/examples/big_capture" --size 2MB --connections 1 --seed 1 --mix produce --record-size "${records%-*}" \
         --codec "${records#*-}" "$folder/records.pcap" 2>/dev/null
-    count=$(instructions "$target/kafkascope" export -q --jobs 1 "$folder/records.pcap")
-    total=$("$target/kafkascope" export -q --jobs 1 "$folder/records.pcap" | grep -o '"offset":' | wc -l)
+    count=$(instructions "$target/kafkascope" -q export --jobs 1 "$folder/records.pcap")
+    total=$("$target/kafkascope" -q export --jobs 1 "$folder/records.pcap" | grep -o '"offset":' | wc -l)
     compare record "$records" $(((count - start) / total)) || regressed=1
 done
 

@@ -41,7 +41,7 @@ const INTERFACE: &str = "Interface";
     max_term_width = HELP_WIDTH,
     arg_required_else_help = true,
     subcommand_negates_reqs = true,
-    override_usage = "kafkascope [OPTIONS] <FILE>...\n       kafkascope <COMMAND> [OPTIONS] ...",
+    override_usage = USAGE,
     after_help = EXAMPLES
 )]
 pub(super) struct Arguments {
@@ -52,6 +52,8 @@ pub(super) struct Arguments {
     #[command(flatten)]
     pub(super) common: Common,
 }
+
+pub(super) const USAGE: &str = "kafkascope [OPTIONS] <FILE>...\n       kafkascope <COMMAND> [OPTIONS] ...";
 
 const EXAMPLES: &str = "Without a command, the options of `open` and `list` apply.
 

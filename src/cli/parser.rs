@@ -1,6 +1,7 @@
 //! Parses the command line, and decides which options each command's help shows.
 
 use std::ffi::OsString;
+use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
@@ -9,7 +10,7 @@ use clap::{Args, CommandFactory, FromArgMatches};
 
 use super::args::{
     Arguments, CaptureOptions, Command, Common, ExportArgs, Files, HELP_WIDTH, ListArgs, SchemaCommand, ShowArgs,
-    SliceArgs, StatsArgs,
+    SliceArgs, StatsArgs, USAGE,
 };
 use crate::protocol::schema_files;
 use crate::suggest::did_you_mean;
@@ -22,7 +23,7 @@ pub(crate) fn parse(
 ) -> Result<(Command, Common), clap::Error> {
     let arguments: Vec<OsString> = arguments.collect();
     // Freeing the parser would take longer than parsing.
-    let parser = Box::leak(Box::new(parser(arguments.get(1))));
+    let parser = Box::leak(Box::new(parser(&arguments)));
     let mut matches = parser.try_get_matches_from_mut(arguments)?;
     if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
         let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
@@ -60,17 +61,35 @@ pub(crate) fn parse(
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
 /// those that have an effect.
-fn parser(first_argument: Option<&OsString>) -> clap::Command {
-    let mut root = Arguments::command();
+fn parser(arguments: &[OsString]) -> clap::Command {
+    let mut all = Arguments::command();
+    let share = |arg: clap::Arg| if arg.is_positional() { arg } else { arg.global(true).hide(true) };
     // Copying the options to all other commands would take a third of the start-up time.
-    if let Some(command) = first_argument.and_then(|name| root.find_subcommand_mut(name)) {
-        let parent = clap::Command::new("kafkascope").max_term_width(HELP_WIDTH).subcommand_negates_reqs(true);
-        let parent = parent.disable_help_subcommand(!command.has_subcommands()).subcommand(std::mem::take(command));
-        root = parent.args(root.get_arguments());
-    }
-    let root = root.mut_args(|arg| if arg.is_positional() { arg } else { arg.global(true).hide(true) });
+    let root = if let Some(command) = after_options(&all, arguments).and_then(|name| all.find_subcommand_mut(name)) {
+        let root = clap::Command::new("kafkascope").max_term_width(HELP_WIDTH).subcommand_negates_reqs(true);
+        let root = root.disable_help_subcommand(!command.has_subcommands()).subcommand(std::mem::take(command));
+        root.override_usage(USAGE).args(ManuallyDrop::new(all).get_arguments().cloned().map(share))
+    } else {
+        all.mut_args(share)
+    };
     // Only the command that is used gets here.
     root.mut_subcommands(|command| command.defer(show_options))
+}
+
+/// Returns the first argument after separate options and their values, as in `-q --jobs 1 list`.
+fn after_options<'a>(root: &clap::Command, arguments: &'a [OsString]) -> Option<&'a str> {
+    let mut arguments = arguments.iter().skip(1);
+    loop {
+        let argument = arguments.next()?.to_str()?;
+        let Some(name) = argument.strip_prefix('-') else { return Some(argument) };
+        let option = root.get_arguments().find(|option| match name.strip_prefix('-') {
+            Some(long) => option.get_long() == Some(long),
+            None => option.get_short().is_some_and(|short| name.chars().eq([short])),
+        })?;
+        if option.get_action().takes_values() {
+            arguments.next();
+        }
+    }
 }
 
 /// Shows the options that a command has in common with others and that have an effect on it, after its own.

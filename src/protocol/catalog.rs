@@ -6,6 +6,7 @@ use std::sync::{LazyLock, OnceLock};
 use std::{fs, io};
 
 use foldhash::{HashMap, HashMapExt};
+use memchr::memmem::Finder;
 use thiserror::Error;
 
 use super::ApiKey;
@@ -95,6 +96,7 @@ struct Layer {
     file: Cow<'static, str>,
     text: Cow<'static, str>,
     schema: OnceLock<Option<Schema>>,
+    /// By version.
     plans: OnceLock<Vec<OnceLock<Plan>>>,
 }
 
@@ -126,8 +128,8 @@ impl Catalog {
         let releases = Releases::parse(VERSIONS);
         let rows: HashMap<&str, &ReleaseRow> = releases.rows().iter().map(|row| (row.name, row)).collect();
         let mut catalog = Self {
-            entries: Vec::with_capacity(MESSAGES.len()),
-            by_name: HashMap::with_capacity(MESSAGES.len()),
+            entries: Vec::with_capacity(MESSAGES.len() + LAYOUTS.len()),
+            by_name: HashMap::with_capacity(MESSAGES.len() + LAYOUTS.len()),
             headers: (None, None),
             apis: Vec::with_capacity(MESSAGES.len() / 2),
             releases: Releases::default(),
@@ -207,7 +209,7 @@ impl Catalog {
         module: Option<&'static str>,
         layer: Layer,
     ) {
-        let index = self.by_name.get(&name).copied().unwrap_or(self.entries.len());
+        let index = *self.by_name.entry(name.clone()).or_insert(self.entries.len());
         match kind {
             SchemaKind::Request => self.add_side(Side::Request, &name, api_key, index),
             SchemaKind::Response => self.add_side(Side::Response, &name, api_key, index),
@@ -224,7 +226,6 @@ impl Catalog {
             "ResponseHeader" => self.headers.1 = Some(index),
             _ => {}
         }
-        self.by_name.insert(name.clone(), index);
         self.entries.push(Entry { name, kind, api_key, module, layers: vec![layer] });
     }
 
@@ -403,10 +404,8 @@ impl Catalog {
 
     /// Whether the configuration with this name has a secret value.
     pub fn is_sensitive(&self, name: &[u8]) -> bool {
-        self.secrets
-            .names
-            .iter()
-            .any(|part| name.windows(part.len()).any(|window| window.eq_ignore_ascii_case(part.as_bytes())))
+        let name = name.to_ascii_lowercase();
+        self.secrets.names.iter().any(|part| part.find(&name).is_some())
     }
 
     /// Descriptions of fields and messages.
@@ -469,6 +468,11 @@ impl Entry {
 
     #[inline]
     fn plan<'c>(&'c self, version: i16, catalog: &'c Catalog) -> Option<&'c Plan> {
+        self.layers.first()?.built_plan(version).or_else(|| self.find_plan(version, catalog))
+    }
+
+    #[cold]
+    fn find_plan<'c>(&'c self, version: i16, catalog: &'c Catalog) -> Option<&'c Plan> {
         self.layers.iter().find_map(|layer| layer.plan(version, catalog))
     }
 }
@@ -483,16 +487,17 @@ impl Layer {
     }
 
     #[inline]
+    fn built_plan(&self, version: i16) -> Option<&Plan> {
+        self.plans.get()?.get(usize::try_from(version).ok()?)?.get()
+    }
+
     fn plan<'c>(&'c self, version: i16, catalog: &'c Catalog) -> Option<&'c Plan> {
         let schema = self.schema()?;
         if !schema.valid.contains(version) {
             return None;
         }
-        let plans = self.plans.get_or_init(|| {
-            let count = i32::from(schema.valid.last) - i32::from(schema.valid.first) + 1;
-            (0..count).map(|_| OnceLock::new()).collect()
-        });
-        let slot = plans.get(usize::try_from(i32::from(version) - i32::from(schema.valid.first)).ok()?)?;
+        let plans = self.plans.get_or_init(|| (0..=schema.valid.last).map(|_| OnceLock::new()).collect());
+        let slot = plans.get(usize::try_from(version).ok()?)?;
         Some(slot.get_or_init(|| Plan::build(schema, version, catalog)))
     }
 }
@@ -539,8 +544,8 @@ fn json_files(folder: &Path, files: &mut Vec<PathBuf>, depth: u32, entries: &mut
 #[derive(Debug, Default)]
 struct Secrets {
     fields: HashMap<&'static str, Secret>,
-    /// Substrings of the names of secret configurations.
-    names: Vec<&'static str>,
+    /// Substrings of the names of secret configurations, in lower case.
+    names: Vec<Finder<'static>>,
 }
 
 impl Secrets {
@@ -550,7 +555,7 @@ impl Secrets {
         let lines = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'));
         for (subject, when) in lines {
             match when {
-                "name" => secrets.names.push(subject),
+                "name" => secrets.names.push(Finder::new(&subject.to_ascii_lowercase()).into_owned()),
                 "configuration" => drop(secrets.fields.insert(subject, Secret::Configuration)),
                 _ => drop(secrets.fields.insert(subject, Secret::Always)),
             }

@@ -91,7 +91,7 @@ pub(super) struct Payloads {
     fields: HashMap<&'static str, Vec<PayloadSchema>>,
     /// Fields that select the schemas of others.
     roles: HashMap<&'static str, FieldRole>,
-    topics: HashMap<&'static str, TopicFormat>,
+    topics: HashMap<&'static [u8], TopicFormat>,
     topic_ids: HashMap<[u8; 16], TopicFormat>,
     controls: HashMap<i16, &'static str>,
     tokens: Vec<Token>,
@@ -120,7 +120,7 @@ impl Payloads {
                 }
                 "assignor" => drop(payloads.roles.insert(name, FieldRole::Assignor)),
                 "codec" => drop(payloads.roles.insert(name, FieldRole::Codec)),
-                "topic" => drop(payloads.topics.insert(name, format)),
+                "topic" => drop(payloads.topics.insert(name.as_bytes(), format)),
                 "topic-id" => {
                     let id = URL_SAFE_NO_PAD.decode(name).ok().and_then(|bytes| bytes.try_into().ok());
                     payloads.topic_ids.extend(id.map(|id| (id, format)));
@@ -150,7 +150,7 @@ impl Payloads {
     }
 
     pub(super) fn topic(&self, name: &[u8]) -> Option<TopicFormat> {
-        self.topics.get(std::str::from_utf8(name).ok()?).copied()
+        self.topics.get(name).copied()
     }
 
     pub(super) fn topic_id(&self, id: [u8; 16]) -> Option<TopicFormat> {

@@ -172,6 +172,8 @@ pub struct ElementId(u32);
 /// The encoding of a value in one version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[allow(missing_docs, reason = "named as in Kafka's protocol guide")]
+// A separate tag is faster to match on.
+#[repr(u8)]
 pub enum Type {
     Bool,
     Int8,

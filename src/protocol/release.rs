@@ -60,7 +60,8 @@ pub struct ReleaseCell {
 impl Releases {
     /// Parses the table. The embedded text is checked by tests, so invalid lines are ignored here.
     pub(super) fn parse(text: &'static str) -> Self {
-        let mut lines = text.lines();
+        let mut rest = text;
+        let mut lines = std::iter::from_fn(|| split_off(&mut rest, b'\n').map(|line| line.trim_end_matches('\r')));
         let names = lines.next().unwrap_or_default().split('\t').skip(7).collect();
         Self { names, rows: lines.filter_map(row).collect() }
     }
@@ -108,14 +109,16 @@ impl ReleaseRow {
     }
 }
 
+/// Removes the text up to a separator. This runs for each message at start-up; `str::split` takes three times as long.
+fn split_off(text: &mut &'static str, separator: u8) -> Option<&'static str> {
+    let (first, rest) = text.split_at_checked(memchr(separator, text.as_bytes())?)?;
+    *text = rest.get(1..)?;
+    Some(first)
+}
+
 fn row(line: &'static str) -> Option<ReleaseRow> {
     let mut rest = line;
-    // Runs for every message each time the program starts; `str::split` takes three times as long.
-    let mut next = || {
-        let (column, after) = rest.split_at_checked(memchr(b'\t', rest.as_bytes())?)?;
-        rest = after.get(1..)?;
-        Some(column)
-    };
+    let mut next = || split_off(&mut rest, b'\t');
     let (module, kind, key, name, all, flexible) = (next()?, next()?, next()?, next()?, next()?, next());
     let since = next();
     Some(ReleaseRow {
