@@ -3,9 +3,9 @@
 mod responses;
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use self::responses::EarlyResponse;
+use super::client_id::{ClientId, ClientIds};
 use super::context::{ConnectionContext, leading_int};
 use super::detect::{Detection, frame_size};
 use super::in_flight::{Call, InFlightRequest, InFlightRequests, correlation_id};
@@ -31,8 +31,7 @@ pub(super) struct KafkaConnection {
     /// Whether bare SASL tokens may follow.
     expects_tokens: bool,
     context: ConnectionContext,
-    /// The latest client id, shared by the requests that have it.
-    client_id: Option<Arc<[u8]>>,
+    client_ids: ClientIds,
     /// Whether the streams are complete from their first byte.
     has_start: bool,
     /// When the first bytes of a request were captured.
@@ -109,7 +108,7 @@ impl Frame<'_> {
 /// What a frame was identified as.
 struct Identity<'a, 'p> {
     kind: MessageKind,
-    fit: LayoutMatch<'p>,
+    fit: &'a LayoutMatch<'p>,
     client_id: Option<&'a [u8]>,
 }
 
@@ -142,7 +141,7 @@ impl KafkaConnection {
             early: VecDeque::new(),
             expects_tokens: false,
             context,
-            client_id: None,
+            client_ids: ClientIds::default(),
             has_start,
             first_request: None,
             first_correlation: None,
@@ -548,24 +547,29 @@ impl KafkaConnection {
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
             let mut fit = header_only(catalog, Side::Request, missing);
             fit.layout.flag_possible_secrets(catalog, None);
-            self.complete_from = self.message(shared, frame, &Identity { kind, fit, client_id: None }, None);
+            self.complete_from = self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
             return;
         };
         let RequestHead { key, version, correlation, client_id } = head;
         let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
         let (known, wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
         fit.layout.context = known;
-        if key == ApiKey::FETCH {
-            let Shared { fetch_sessions, topics, .. } = shared;
-            fit.layout.context.session_topics =
-                fetch_sessions.request(self.connection.id, topics, &fit.layout, frame.bytes);
-        }
+        let reads_metadata_log = match key {
+            ApiKey::FETCH => {
+                let Shared { fetch_sessions, topics, .. } = shared;
+                let fetched = fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes);
+                fit.layout.context.session_topics = fetched.list;
+                frame.gap > 0 || fetched.has_metadata_log
+            }
+            ApiKey::FETCH_SNAPSHOT => frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes),
+            _ => false,
+        };
         let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
         let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let index = self.message(shared, frame, &Identity { kind, fit, client_id }, None);
+        let index = self.message(shared, frame, &Identity { kind, fit: &fit, client_id }, None);
         if frame.resynced {
             self.complete_from = index;
         }
@@ -575,13 +579,8 @@ impl KafkaConnection {
             return;
         }
         self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
-        if self.client_id.as_deref() != client_id {
-            self.client_id = client_id.map(Arc::from);
-        }
         self.first_correlation.get_or_insert(correlation);
-        let (call, client_id) = (Call::Api { key, version, correlation }, self.client_id.clone());
-        let reads_metadata_log = matches!(key, ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT)
-            && (frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes));
+        let (call, client_id) = (Call::Api { key, version, correlation }, self.client_ids.store(client_id));
         let tag = shared.sink.request_tag();
         let request = InFlightRequest {
             index,
@@ -604,12 +603,11 @@ impl KafkaConnection {
 
     fn token_request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         let known = self.context.token();
-        let token = sasl_token(shared.catalog, Side::Request, frame.missing(), known);
         let request = InFlightRequest {
-            index: self.message(shared, frame, &token, None),
+            index: self.token(shared, frame, Side::Request, known, None),
             time: frame.time,
             call: Call::SaslToken,
-            client_id: None,
+            client_id: ClientId::Null,
             known,
             tag: shared.sink.request_tag(),
             wait: None,
@@ -621,6 +619,21 @@ impl KafkaConnection {
         self.in_flight.push(request, &mut shared.spare.in_flight);
     }
 
+    /// Passes a bare SASL token to the sink and returns its number.
+    fn token<'p, S: MessageSink<'p> + ?Sized>(
+        &self,
+        shared: &mut Shared<'p, S>,
+        frame: Frame<'_>,
+        side: Side,
+        context: DecodeContext,
+        request: Option<&InFlightRequest>,
+    ) -> u64 {
+        let body = shared.catalog.plan("SaslToken", 0);
+        let layout = MessageLayout { body, truncated: frame.missing(), context, ..MessageLayout::unknown(side) };
+        let fit = &LayoutMatch { layout, assumed_version: None };
+        self.message(shared, frame, &Identity { kind: MessageKind::SaslToken, fit, client_id: None }, request)
+    }
+
     /// Passes a message to the sink and returns its number.
     fn message<'p, S: MessageSink<'p> + ?Sized>(
         &self,
@@ -629,7 +642,7 @@ impl KafkaConnection {
         identity: &Identity<'_, 'p>,
         request: Option<&InFlightRequest>,
     ) -> u64 {
-        let Identity { kind, ref fit, client_id } = *identity;
+        let Identity { kind, fit, client_id } = *identity;
         shared.counters.messages += 1;
         // Topic names are learned only from complete messages whose API is certain.
         if frame.gap == 0 && (fit.layout.side == Side::Request || request.is_some()) {
@@ -681,12 +694,6 @@ impl FrameStream {
         let needed = self.truncated.as_ref().map_or(start, |frame| frame.start.min(start));
         self.buffered.drop_before(needed, &mut shared.spare.chunks);
     }
-}
-
-fn sasl_token(catalog: &Catalog, side: Side, missing: u32, known: DecodeContext) -> Identity<'static, '_> {
-    let body = catalog.plan("SaslToken", 0);
-    let layout = MessageLayout { body, truncated: missing, context: known, ..MessageLayout::unknown(side) };
-    Identity { kind: MessageKind::SaslToken, fit: LayoutMatch { layout, assumed_version: None }, client_id: None }
 }
 
 /// The layout of a frame of an unknown API.

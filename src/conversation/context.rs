@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use super::message::Wait;
 use crate::dissect::{
     DecodeContext, Member, MessageLayout, NullVisitor, RequestHead, Scope, ShortName, Span, Value, Visitor, dissect,
-    short_name,
+    leading_ints, short_name,
 };
 use crate::protocol::ApiKey;
 
@@ -202,42 +202,6 @@ impl FetchSession {
 pub(super) fn leading_int(layout: &MessageLayout<'_>, frame: &[u8], name: &'static str) -> Option<i64> {
     let [value] = leading_ints(layout, frame, [name]);
     value
-}
-
-/// Reads integer fields that come before the first array of a message, in this order.
-fn leading_ints<const N: usize>(
-    layout: &MessageLayout<'_>,
-    frame: &[u8],
-    names: [&'static str; N],
-) -> [Option<i64>; N] {
-    struct Fields<const N: usize> {
-        names: [&'static str; N],
-        values: [Option<i64>; N],
-        /// Position of the next field to find.
-        next: usize,
-    }
-    impl<'p, const N: usize> Visitor<'p> for Fields<N> {
-        #[inline]
-        fn checks_only(&self) -> bool {
-            true
-        }
-
-        fn value(&mut self, place: Member<'p>, value: Value<'_>, _: Span) {
-            if let (Member::Field(field), Value::Int(value)) = (place, value)
-                && self.names.get(self.next).is_some_and(|name| *name == &*field.name)
-            {
-                self.values.iter_mut().skip(self.next).take(1).for_each(|found| *found = Some(value));
-                self.next += 1;
-            }
-        }
-
-        fn is_full(&self) -> bool {
-            self.next == N
-        }
-    }
-    let mut fields = Fields { names, values: [None; N], next: 0 };
-    dissect::<dyn Visitor>(layout, frame, &mut fields);
-    fields.values
 }
 
 /// The fields that later messages depend on.

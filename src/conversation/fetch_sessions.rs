@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
+use super::topics::{is_metadata_log, names_metadata_log};
 use crate::dissect::{Member, MessageLayout, Span, TopicList, TopicNames, Value, Visitor, dissect, topic_name};
+use crate::protocol::Catalog;
 use crate::stream::ConnectionId;
 
 /// The sessions of all connections. A session that started before the capture has the topics named since then.
@@ -31,15 +33,24 @@ const MAX_LISTS: usize = 1 << 10;
 /// Sessions with more topics aren't listed.
 const MAX_TOPICS: usize = 128;
 
+/// The topics of a Fetch request.
+pub(super) struct FetchedTopics {
+    /// The number of the session's list of topics, unless the request names them all.
+    pub(super) list: Option<u16>,
+    /// See [`names_metadata_log`].
+    pub(super) has_metadata_log: bool,
+}
+
 impl FetchSessions {
-    /// Applies a Fetch request. Returns the number of the session's list of topics, unless the request names them all.
+    /// Applies a Fetch request.
     pub(super) fn request(
         &mut self,
+        catalog: &Catalog,
         connection: ConnectionId,
         names: &TopicNames,
         layout: &MessageLayout<'_>,
         frame: &[u8],
-    ) -> Option<u16> {
+    ) -> FetchedTopics {
         let session = self.remove(connection);
         let mut changes = Changes {
             session,
@@ -48,13 +59,21 @@ impl FetchSessions {
             topic: None,
             is_in_session: false,
             named: 0,
+            catalog,
+            has_metadata_log: false,
         };
         let is_exact = dissect::<dyn Visitor>(layout, frame, &mut changes).is_exact();
-        let Changes { session, is_in_session, named, .. } = changes;
-        if !is_exact || !is_in_session {
-            return None;
+        let Changes { session, is_in_session, named, has_metadata_log, .. } = changes;
+        FetchedTopics {
+            list: if is_exact && is_in_session { self.insert(connection, session, names, named) } else { None },
+            // Decoding has stopped at the first fault.
+            has_metadata_log: has_metadata_log || !is_exact && names_metadata_log(catalog, layout, frame),
         }
-        let is_listed = (named + 1..=MAX_TOPICS).contains(&session.topics.len());
+    }
+
+    /// Stores a session. Returns the number of its list of topics, if it has more than were `given` in the request.
+    fn insert(&mut self, connection: ConnectionId, session: Session, names: &TopicNames, given: usize) -> Option<u16> {
+        let is_listed = (given + 1..=MAX_TOPICS).contains(&session.topics.len());
         let list: Option<TopicList> = is_listed.then(|| session.topics.keys().cloned().collect());
         self.partitions += session.partitions;
         self.sessions.insert(connection, session);
@@ -86,6 +105,8 @@ struct Changes<'n> {
     topic: Option<Arc<str>>,
     /// Number of topics with added or changed partitions.
     named: usize,
+    catalog: &'n Catalog,
+    has_metadata_log: bool,
 }
 
 impl<'p> Visitor<'p> for Changes<'_> {
@@ -94,6 +115,7 @@ impl<'p> Visitor<'p> for Changes<'_> {
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        self.has_metadata_log |= is_metadata_log(self.catalog, member, value);
         let session = &mut self.session;
         match (member.field().map(|field| &*field.name), value, &self.topic) {
             (Some("SessionEpoch"), Value::Int(epoch), _) => {
@@ -132,7 +154,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::protocol::{Catalog, Side};
+    use crate::protocol::Side;
 
     #[test]
     fn follows_added_and_forgotten_partitions() {
@@ -149,7 +171,7 @@ mod tests {
                 "forgottenTopicsData": forgotten.iter().map(forget).collect::<Vec<_>>(),
             });
             let frame = crate::encode_request("Fetch", 12, &json!({ "body": body })).unwrap();
-            let list = sessions.request(ConnectionId(1), &names, &layout, &frame);
+            let list = sessions.request(&catalog, ConnectionId(1), &names, &layout, &frame).list;
             list.map(|list| names.list(list).unwrap().join(" ")).unwrap_or_default()
         };
         assert_eq!(fetch(0, &[("b", 0), ("a", 0)], &[]), "");

@@ -1,10 +1,10 @@
 //! Requests that have no response yet, and those that may never have one.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt};
 
+use super::client_id::ClientId;
 use super::message::{Unanswered, Wait};
 use super::pool::Pool;
 use crate::capture::Time;
@@ -58,7 +58,7 @@ pub(super) struct InFlightRequest {
     pub(super) index: u64,
     pub(super) time: Time,
     pub(super) call: Call,
-    pub(super) client_id: Option<Arc<[u8]>>,
+    pub(super) client_id: ClientId,
     /// Facts from earlier messages that determine how the response is decoded.
     pub(super) known: DecodeContext,
     /// The sink's note for the response.
@@ -90,6 +90,7 @@ impl InFlightRequest {
 }
 
 impl InFlightRequests {
+    #[inline]
     pub(super) fn push(&mut self, request: InFlightRequest, spare: &mut Pool<VecDeque<InFlightRequest>>) {
         if self.requests.capacity() == 0 {
             self.requests = spare.take();
@@ -104,6 +105,7 @@ impl InFlightRequests {
 
     /// Removes and returns the request that a response answers: the one with its correlation id, or else the oldest one
     /// if that is a SASL token. Brokers answer in order, so older requests are skipped.
+    #[inline]
     pub(super) fn take(
         &mut self,
         response: &[u8],
@@ -228,8 +230,9 @@ impl InFlightRequests {
         }
     }
 
+    #[inline]
     fn remove_first(&mut self) -> Option<InFlightRequest> {
-        let first = self.requests.pop_front()?;
+        let first = self.requests.front()?;
         if self.removed < self.indexed
             && let Some(correlation) = first.correlation()
             && self.by_correlation.get(&correlation) == Some(&self.removed)
@@ -237,7 +240,7 @@ impl InFlightRequests {
             self.by_correlation.remove(&correlation);
         }
         self.removed += 1;
-        Some(first)
+        self.requests.pop_front()
     }
 }
 

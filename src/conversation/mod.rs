@@ -25,6 +25,7 @@
 //! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request.
 
 mod assembler;
+mod client_id;
 mod connection;
 mod connection_event;
 mod context;

@@ -137,8 +137,8 @@ impl DynamicReader<'_, '_> {
         self.tls_stage().sink_mut().set_time(packet.time);
         let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
-        if let Ok(segment) = outcome {
-            self.reassembler.push(&segment, &mut self.streams);
+        if let Ok(segment) = &outcome {
+            self.reassembler.push(segment, &mut self.streams);
         }
     }
 

@@ -99,6 +99,14 @@ impl BufferedStream {
         let Origins { chunks, packets } = origins;
         chunks.clear();
         packets.clear();
+        if let [chunk] = &*self.chunks
+            && chunk.start < end
+            && start < chunk.end
+        {
+            chunks.push(chunk.within(start, end));
+            packets.push(chunk.packet);
+            return chunk.time;
+        }
         let first = self.chunks.partition_point(|chunk| chunk.end <= start);
         let mut time = None;
         for chunk in self.chunks.iter().skip(first).take_while(|chunk| chunk.start < end) {

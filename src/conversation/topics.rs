@@ -103,14 +103,18 @@ impl<'p> Visitor<'p> for MetadataLog<'p> {
     }
 
     fn value(&mut self, place: Member<'p>, value: Value<'_>, _: Span) {
-        let Member::Field(field) = place else { return };
-        let format = match (field.role, value) {
-            (FieldRole::Topic, Value::String(Some(name))) => self.catalog.topic_format(name),
-            (FieldRole::TopicId, Value::Uuid(id)) => self.catalog.topic_id_format(id),
-            _ => None,
-        };
-        self.is_found |= format == Some(TopicFormat::Metadata("metadata"));
+        self.is_found |= is_metadata_log(self.catalog, place, value);
     }
+}
+
+/// Whether a value is the name or id of the metadata log's topic.
+pub(super) fn is_metadata_log(catalog: &Catalog, member: Member<'_>, value: Value<'_>) -> bool {
+    let format = match (member.field().map(|field| field.role), value) {
+        (Some(FieldRole::Topic), Value::String(Some(name))) => catalog.topic_format(name),
+        (Some(FieldRole::TopicId), Value::Uuid(id)) => catalog.topic_id_format(id),
+        _ => None,
+    };
+    format == Some(TopicFormat::Metadata("metadata"))
 }
 
 /// Collects ids and names.

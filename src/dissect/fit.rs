@@ -61,6 +61,7 @@ pub struct LayoutMatch<'p> {
 }
 
 /// Chooses the layout of a request.
+#[inline]
 pub fn fit_request<'p>(
     catalog: &'p Catalog,
     key: ApiKey,
@@ -73,6 +74,7 @@ pub fn fit_request<'p>(
 }
 
 /// Chooses the layout of a response to a request of this API and version.
+#[inline]
 pub fn fit_response<'p>(
     catalog: &'p Catalog,
     key: ApiKey,

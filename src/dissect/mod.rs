@@ -4,7 +4,8 @@
 //! visitors.
 //!
 //! The spans passed to [`Visitor::value`] and [`Visitor::part`] cover every byte of the frame exactly once and in
-//! order, even if the message is damaged.
+//! order, even if the message is damaged. Visitors can opt out of this with [`Visitor::interest`] and
+//! [`Visitor::takes_plain_records`].
 
 mod array;
 mod context;
@@ -28,6 +29,7 @@ mod tree;
 mod walk;
 
 pub use context::{DecodeContext, ShortName, short_name};
+pub(crate) use decode::leading_ints;
 pub use decode::{dissect, dissect_payload, dissect_records};
 pub use decoders::{Decoded, DecodedValue, DecoderError, Decoders, Format};
 pub use fault::{Fault, FaultKind, FaultSummary};
@@ -42,7 +44,7 @@ pub use overview::{RecordsOverview, producer_ids};
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::value_of;
 pub use protobuf::WireType;
-pub use records::BatchInfo;
+pub use records::{BatchInfo, PlainRecord};
 pub use secrets::is_client_id;
 pub use text::{display_bytes, display_text, is_unsafe, uuid_text};
 pub use token::{jwt_json, sasl_name};
@@ -348,8 +350,8 @@ pub trait Visitor<'p> {
         let _ = (scope, end);
     }
 
-    /// How much the visitor needs of the struct, array or header that was just entered. Contents that it doesn't need
-    /// are only reported if they have faults.
+    /// How much the visitor needs of the struct, array, header or body that was just entered. Contents that it doesn't
+    /// need are only reported if they have faults.
     #[inline]
     fn interest(&self) -> Interest {
         Interest::All
@@ -402,6 +404,18 @@ pub trait Visitor<'p> {
     #[inline]
     fn record(&mut self, offset: i64, timestamp: i64) {
         let _ = (offset, timestamp);
+    }
+
+    /// Whether the next record may be passed to [`Visitor::plain_record`], which is much faster.
+    #[inline]
+    fn takes_plain_records(&self) -> bool {
+        false
+    }
+
+    /// A whole record. No other method is called for it.
+    #[inline]
+    fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        let _ = record;
     }
 
     /// Returns true to stop decoding further array elements, tagged fields and records. They are reported as a fault

@@ -16,6 +16,7 @@ use crate::wire::{self, Bytes};
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Updates the state from a field with a special role, or decodes the field's payload. Returns whether the value
     /// was reported to the visitor.
+    #[inline(never)]
     pub(super) fn apply_role(
         &mut self,
         field: &'p Field,

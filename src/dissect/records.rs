@@ -4,6 +4,7 @@ mod batch;
 mod batch_info;
 pub(super) mod framing;
 mod message;
+mod plain;
 
 use std::cell::RefCell;
 
@@ -15,6 +16,7 @@ use crate::wire::{self, Bytes, WireErrorKind};
 use framing::{LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
 
 pub use batch_info::BatchInfo;
+pub use plain::PlainRecord;
 
 /// How data is compressed.
 #[derive(Debug, Clone, Copy)]
@@ -54,6 +56,7 @@ impl<'p> BatchLayout<'p> {
 
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Decodes a records field.
+    #[inline(never)]
     pub(super) fn records(
         &mut self,
         input: &mut Bytes<'_>,

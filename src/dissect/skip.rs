@@ -32,11 +32,21 @@ impl Skipper<'_> {
 
     /// Runs the steps `count` times.
     fn repeat<'b>(self, mut input: &'b [u8], steps: &[Skip], count: u32) -> Option<&'b [u8]> {
-        if let [Skip::Bytes(size)] = steps {
-            return forward(input, count, *size);
+        match *steps {
+            [Skip::Bytes(size)] => return forward(input, count, size),
+            // The same in flexible versions, unless there are tagged fields.
+            [Skip::Bytes(size), Skip::TaggedFields] => {
+                return (0..count).try_fold(input, |input, _| input.get(size as usize..)?.strip_prefix(&[0]));
+            }
+            _ => {}
         }
         for _ in 0..count {
             for step in steps {
+                // Short strings and arrays are the most frequent steps.
+                if let (Skip::Sized(size, LengthType::Compact, _), [plus_one @ 1..0x80, rest @ ..]) = (step, input) {
+                    input = forward(rest, u32::from(*plus_one) - 1, *size)?;
+                    continue;
+                }
                 input = match *step {
                     Skip::Bytes(size) => input.get(size as usize..)?,
                     Skip::ErrorCode => match input.split_first_chunk()? {

@@ -1,4 +1,5 @@
 //! The decoder: reads frames, payloads and records according to their plans.
+#![allow(clippy::inline_always, reason = "a call would take as long as decoding a value")]
 
 use std::fmt::Write;
 
@@ -224,7 +225,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
 
     pub(super) fn body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) {
         self.visitor.enter(Scope::Body(plan), input.offset());
-        if self.contents(input, plan).is_err() {
+        let is_skipped = plan.kind != SchemaKind::Token
+            && self.skip(input, plan, |skipper, input| skipper.structure(input, plan.top()));
+        if !is_skipped && self.contents(input, plan).is_err() {
             self.emit_rest(input, Part::Undecoded);
         }
         self.visitor.leave(Scope::Body(plan), input.offset());
@@ -261,11 +264,20 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         for field in plan.untagged(structure) {
             self.member(input, plan, Member::Field(field), field.nullable)?;
         }
-        if structure.flexible { self.tagged_fields(input, plan, structure) } else { Ok(()) }
+        match input.as_slice() {
+            _ if !structure.flexible => {}
+            // Most structs have no tagged fields.
+            [0, ..] => {
+                let start = input.offset();
+                *input = input.split(1).1;
+                self.visitor.part(Part::TaggedCount { count: 0, header: self.in_header }, self.span(start, *input));
+            }
+            _ => self.tagged_fields(input, plan, structure)?,
+        }
+        Ok(())
     }
 
     /// Like [`value`](Self::value), but faster for integers, which most values are.
-    #[allow(clippy::inline_always, reason = "a call would take as long as an integer")]
     #[inline(always)]
     fn member(
         &mut self,
@@ -284,7 +296,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         self.value(input, plan, member, nullable)
     }
 
-    #[inline(never)]
+    #[inline(always)]
     pub(super) fn value(
         &mut self,
         input: &mut Bytes<'_>,
@@ -293,15 +305,20 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         nullable: bool,
     ) -> Result<(), Halt> {
         match member.ty() {
-            Type::Struct(id) => return self.structure(input, plan, plan.structure(id), member, nullable),
-            Type::Array(id) => return self.array(input, plan, plan.element(id), member, nullable, false),
-            Type::CompactArray(id) => return self.array(input, plan, plan.element(id), member, nullable, true),
-            Type::Records | Type::CompactRecords => {
-                if let Some(options) = self.visitor.options().filter(|options| self.state.decodes_records(options)) {
-                    return self.records(input, member, nullable, options);
-                }
-            }
-            _ => {}
+            Type::Struct(id) => self.structure(input, plan, plan.structure(id), member, nullable),
+            Type::Array(id) => self.array(input, plan, plan.element(id), member, nullable, false),
+            Type::CompactArray(id) => self.array(input, plan, plan.element(id), member, nullable, true),
+            _ => self.leaf(input, member, nullable),
+        }
+    }
+
+    /// Decodes a value that isn't a struct or array.
+    #[inline(never)]
+    fn leaf(&mut self, input: &mut Bytes<'_>, member: Member<'p>, nullable: bool) -> Result<(), Halt> {
+        if matches!(member.ty(), Type::Records | Type::CompactRecords)
+            && let Some(options) = self.visitor.options().filter(|options| self.state.decodes_records(options))
+        {
+            return self.records(input, member, nullable, options);
         }
         let start = input.offset();
         let value = self.read(input, |bytes| primitive(member.ty(), bytes), member)?;
@@ -321,6 +338,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         Ok(())
     }
 
+    #[inline(never)]
     fn structure(
         &mut self,
         input: &mut Bytes<'_>,
@@ -367,6 +385,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         Ok(self.read(input, wire::int8, member)? >= 0)
     }
 
+    #[inline(never)]
     fn array(
         &mut self,
         input: &mut Bytes<'_>,
@@ -441,6 +460,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         !self.complete || self.may_end_early || u64::from(count) * u64::from(element.min_size) <= input.len() as u64
     }
 
+    #[inline(never)]
     fn tagged_fields(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, structure: &'p Struct) -> Result<(), Halt> {
         let start = input.offset();
         let count = self.read_part(input, wire::uvarint, "tagged_fields", "uvarint")?;
@@ -553,7 +573,6 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         Halt
     }
 
-    #[allow(clippy::inline_always, reason = "with `primitive`, whose result goes through memory otherwise")]
     #[inline(always)]
     pub(super) fn read<'b, T>(
         &mut self,

@@ -17,7 +17,9 @@ use self::repeated::merge_repeated;
 pub use self::text::close_bracket;
 pub(crate) use self::text::{base64, float, integer, lossy_string, member, string, withheld};
 use super::token_text::{TokenText, is_token_text, token_text};
-use crate::dissect::{BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, Scope, Span, Value, Visitor};
+use crate::dissect::{
+    BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, Scope, Span, Value, Visitor,
+};
 use crate::protocol::{EnumerationId, Field, Plan, Struct, TopicField};
 
 /// A visitor that appends the members `"header":{…},"body":{…},` and undecoded bytes to an open object.
@@ -519,6 +521,19 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
             self.level.batch = Some(BatchLevel::Fields);
             self.batch_info = Some(info);
         }
+    }
+
+    #[inline]
+    fn takes_plain_records(&self) -> bool {
+        // Close to the limit, the line may have to end between the headers of a record.
+        self.out.len() + self.buffers.deferred.len() < MAX_LINE / 2
+    }
+
+    fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        self.out.push(b'{');
+        self.record(record.offset, record.timestamp);
+        self.record_contents(record);
+        self.out.extend_from_slice(b"},");
     }
 
     fn record(&mut self, offset: i64, timestamp: i64) {

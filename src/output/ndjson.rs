@@ -1,4 +1,5 @@
 //! One line of JSON per message.
+#![allow(clippy::inline_always, reason = "keys are constants, which are copied without a function call")]
 
 use std::net::SocketAddr;
 
@@ -286,6 +287,7 @@ fn write_location(out: &mut Vec<u8>, fault: &Fault) {
 }
 
 /// Appends a key, a number and a comma.
+#[inline(always)]
 fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
     out.extend_from_slice(key);
     integer(out, number);
@@ -301,6 +303,7 @@ fn numbers(out: &mut Vec<u8>, key: &[u8], elements: impl Iterator<Item = u64>) {
 }
 
 /// Appends a key and a number or null, without a comma.
+#[inline(always)]
 fn optional(out: &mut Vec<u8>, key: &[u8], number: Option<i64>) {
     out.extend_from_slice(key);
     match number {

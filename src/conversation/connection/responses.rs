@@ -1,6 +1,6 @@
 //! Pairs responses with their requests.
 
-use super::{Frame, Identity, KafkaConnection, Position, header_only, sasl_token};
+use super::{Frame, Identity, KafkaConnection, Position, header_only};
 use crate::capture::Time;
 use crate::conversation::in_flight::{Call, InFlightRequest, correlation_id};
 use crate::conversation::message::MessageKind;
@@ -41,9 +41,9 @@ impl KafkaConnection {
 
     pub(super) fn response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         if self.early.is_empty()
-            && let Some(request) = self.take_request(shared, &frame, frame.bytes)
+            && let Some(request) = &self.take_request(shared, &frame, frame.bytes)
         {
-            self.matched_response(shared, frame, &request);
+            self.matched_response(shared, frame, request);
             return;
         }
         // If the connection is older than the capture, its request most likely is as well. It can only come late if the
@@ -79,11 +79,19 @@ impl KafkaConnection {
     }
 
     /// Emits early responses whose request has arrived or timed out; without a time, all of them.
+    #[inline]
     pub(super) fn release_early<'p, S: MessageSink<'p> + ?Sized>(
         &mut self,
         shared: &mut Shared<'p, S>,
         now: Option<Time>,
     ) {
+        if !self.early.is_empty() {
+            self.retry_early(shared, now);
+        }
+    }
+
+    #[cold]
+    fn retry_early<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, now: Option<Time>) {
         while let Some(early) = self.early.pop_front() {
             let request = self.take_request(shared, &early.frame, &early.bytes);
             let is_late = |(segments, time)| {
@@ -122,8 +130,7 @@ impl KafkaConnection {
             self.report_unanswered(shared);
         }
         let Call::Api { key, version, correlation } = request.call else {
-            let token = sasl_token(shared.catalog, Side::Response, frame.missing(), request.known);
-            self.message(shared, frame, &token, Some(request));
+            self.token(shared, frame, Side::Response, request.known, Some(request));
             return;
         };
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
@@ -137,7 +144,7 @@ impl KafkaConnection {
         // Unsupported versions of ApiVersions are answered with version 0.
         let version = fit.layout.body.filter(|_| fit.assumed_version.is_none()).map_or(version, |plan| plan.version);
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let identity = Identity { kind, fit, client_id: request.client_id.as_deref() };
+        let identity = Identity { kind, fit: &fit, client_id: self.client_ids.get(&request.client_id) };
         self.message(shared, frame, &identity, Some(request));
     }
 
@@ -147,8 +154,7 @@ impl KafkaConnection {
         shared.counters.unmatched += 1;
         let (catalog, missing) = (shared.catalog, frame.missing());
         if self.expects_tokens {
-            let token = sasl_token(catalog, Side::Response, missing, self.context.token());
-            self.message(shared, frame, &token, None);
+            self.token(shared, frame, Side::Response, self.context.token(), None);
             return;
         }
         let fetch = self.context.fetch_session().and_then(|session| {
@@ -166,7 +172,7 @@ impl KafkaConnection {
         fit.layout.flag_possible_secrets(catalog, key);
         let kind = MessageKind::Api { key, version, correlation: correlation_id(frame.bytes) };
         let frame = Frame { resynced: frame.resynced || body.is_some(), ..frame };
-        self.message(shared, frame, &Identity { kind, fit, client_id: None }, None);
+        self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
     }
 
     /// The correlation id that an unmatched response should have. `None` if its request may not have been captured.

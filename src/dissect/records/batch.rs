@@ -2,9 +2,10 @@
 
 use super::batch_info::checksum;
 use super::framing::read_array;
-use super::{BatchInfo, BatchLayout};
+use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
-use crate::dissect::state::ValueSchema;
+use crate::dissect::decoders::Formats;
+use crate::dissect::state::{SecretPolicy, ValueSchema};
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Field, Plan};
@@ -87,11 +88,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut result = self.push_path(Member::Field(field), start);
         if result.is_ok() {
             let (mut found, mut invalid) = (0, 0);
+            let are_plain = self.visitor.takes_plain_records() && self.are_plain(&list);
             while result.is_ok() && found < expected && !input.is_empty() && invalid < MAX_INVALID {
                 if self.visitor.is_full() {
                     break;
                 }
-                result = self.record(input, found, list).map(|is_valid| invalid += u32::from(!is_valid));
+                if are_plain
+                    && self.visitor.takes_plain_records()
+                    && let Some((record, size)) = PlainRecord::read(input.as_slice(), list.info, list.last_offset_delta)
+                {
+                    self.visitor.plain_record(&record);
+                    *input = input.split(size).1;
+                } else {
+                    result = self.record(input, found, list).map(|is_valid| invalid += u32::from(!is_valid));
+                }
                 found += 1;
             }
             self.path.pop();
@@ -108,6 +118,15 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         self.visitor.leave(scope, input.offset());
         result
+    }
+
+    /// Whether the valid records of a batch are [`PlainRecord`]s.
+    fn are_plain(&self, list: &RecordList<'p>) -> bool {
+        !list.info.is_control()
+            && self.state.topic.is_none()
+            && self.state.formats == Formats::default()
+            && self.secret_policy == SecretPolicy::ShowAll
+            && !list.options.catalog.is_overridden(&list.layout.name)
     }
 
     /// Decodes a record and returns whether it is valid. Faults don't affect the records after it.
@@ -158,9 +177,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             self.member_fault(Member::Field(offset_delta), self.span(start, *input), kind);
         }
         let info = list.info;
-        let timestamp =
-            if info.is_log_append_time() { info.max_timestamp } else { info.base_timestamp.wrapping_add(since) };
-        self.visitor.record(info.base_offset.wrapping_add(delta.into()), timestamp);
+        let (offset, timestamp) = info.absolute(delta, since);
+        self.visitor.record(offset, timestamp);
         let mut schema = ValueSchema::Unknown;
         self.sized(input, key_length, key, |walker, bytes, at| {
             schema = walker.record_key(key, bytes, at, info.is_control(), list.options);

@@ -113,6 +113,13 @@ impl BatchInfo {
         Compression { codec: self.codec(), magic: self.magic }
     }
 
+    /// Converts the deltas of a record to its offset and timestamp.
+    pub(super) fn absolute(self, offset_delta: i32, timestamp_delta: i64) -> (i64, i64) {
+        let created = self.base_timestamp.wrapping_add(timestamp_delta);
+        let timestamp = if self.is_log_append_time() { self.max_timestamp } else { created };
+        (self.base_offset.wrapping_add(offset_delta.into()), timestamp)
+    }
+
     /// Whether timestamps were assigned by the broker.
     pub fn is_log_append_time(self) -> bool {
         self.attributes & 0x8 != 0

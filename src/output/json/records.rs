@@ -1,8 +1,9 @@
 //! JSON of record batches: absolute offsets, decoded attributes, keys and values as text or base64.
 
 use super::level::BatchLevel;
-use super::{JsonWriter, base64, close_bracket, integer, string, withheld};
-use crate::dissect::{BatchInfo, DecodedValue, Format, Value};
+use super::text::try_string;
+use super::{JsonWriter, base64, close_bracket, integer, member, string, withheld};
+use crate::dissect::{BatchInfo, DecodedValue, Format, PlainRecord, Value};
 use crate::protocol::Field;
 
 /// A record's key and value, decoded in the formats of `--decode`. Written at the end of the record.
@@ -67,11 +68,7 @@ impl JsonWriter<'_, '_> {
                 integer(self.out, number);
                 self.out.push(b',');
             }
-            Value::Bytes(None) => {
-                self.out.extend_from_slice(field.json_key.as_bytes());
-                self.out.extend_from_slice(b"null,");
-            }
-            Value::Bytes(Some(bytes)) => self.text_or_base64(field, bytes),
+            Value::Bytes(bytes) => text_or_base64(self.out, field.json_key.as_bytes(), bytes),
             Value::Withheld(length) => {
                 self.out.extend_from_slice(field.json_key.as_bytes());
                 withheld(self.out, length);
@@ -84,18 +81,18 @@ impl JsonWriter<'_, '_> {
         }
     }
 
-    /// Writes text if the bytes are UTF-8, otherwise base64 with `Base64` appended to the key.
-    fn text_or_base64(&mut self, field: &Field, bytes: &[u8]) {
-        if let Ok(text) = simdutf8::basic::from_utf8(bytes) {
-            self.out.extend_from_slice(field.json_key.as_bytes());
-            string(self.out, text);
-        } else {
-            self.out.push(b'"');
-            self.out.extend_from_slice(field.key().as_bytes());
-            self.out.extend_from_slice(b"Base64\":");
-            base64(self.out, bytes);
+    /// Writes the members after a record's offset and timestamp. Must agree with `schemas/layouts/RecordBatch.json`.
+    pub(super) fn record_contents(&mut self, record: &PlainRecord<'_>) {
+        let out = &mut *self.out;
+        key_and_value(out, record.key, record.value);
+        out.extend_from_slice(b"\"headers\":[");
+        for (key, value) in record.headers() {
+            out.push(b'{');
+            key_and_value(out, Some(key), value);
+            close_bracket(out, b'}');
+            out.push(b',');
         }
-        self.out.push(b',');
+        close_bracket(out, b']');
     }
 
     /// Decodes a key or value in the format of its topic.
@@ -139,10 +136,11 @@ impl JsonWriter<'_, '_> {
             "Crc" => flag(self.out, b"\"_crcValid\":", info.crc_valid),
             "Attributes" => {
                 let time = if info.is_log_append_time() { "LogAppendTime" } else { "CreateTime" };
-                let codec = info.codec().name();
-                self.out.extend_from_slice(format!("\"_compression\":\"{codec}\",").as_bytes());
+                member(self.out, b"\"_compression\":", info.codec().name());
+                self.out.push(b',');
                 if info.magic > 0 {
-                    self.out.extend_from_slice(format!("\"_timestampType\":\"{time}\",").as_bytes());
+                    member(self.out, b"\"_timestampType\":", time);
+                    self.out.push(b',');
                 }
                 if info.magic >= 2 {
                     flag(self.out, b"\"_isTransactional\":", info.is_transactional());
@@ -155,4 +153,27 @@ impl JsonWriter<'_, '_> {
             _ => {}
         }
     }
+}
+
+fn key_and_value(out: &mut Vec<u8>, key: Option<&[u8]>, value: Option<&[u8]>) {
+    text_or_base64(out, b"\"key\":", key);
+    text_or_base64(out, b"\"value\":", value);
+}
+
+/// Writes a member as text if its bytes are UTF-8, otherwise as base64 with `Base64` appended to the key.
+#[allow(clippy::inline_always, reason = "most keys are constants")]
+#[inline(always)]
+fn text_or_base64(out: &mut Vec<u8>, json_key: &[u8], bytes: Option<&[u8]>) {
+    out.extend_from_slice(json_key);
+    match bytes {
+        None => out.extend_from_slice(b"null"),
+        Some(bytes) => {
+            if !try_string(out, bytes) {
+                out.truncate(out.len() - b"\":".len());
+                out.extend_from_slice(b"Base64\":");
+                base64(out, bytes);
+            }
+        }
+    }
+    out.push(b',');
 }

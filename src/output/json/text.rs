@@ -4,6 +4,7 @@ use std::io::Write;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use wide::u8x32;
 
 use crate::dissect::is_unsafe;
 
@@ -17,9 +18,7 @@ pub fn close_bracket(out: &mut Vec<u8>, bracket: u8) {
 
 /// Writes a string.
 pub(crate) fn string(out: &mut Vec<u8>, text: &str) {
-    out.push(b'"');
-    escape_into(out, text);
-    out.push(b'"');
+    try_string(out, text.as_bytes());
 }
 
 /// Writes a key, with its quotes and punctuation, and a string.
@@ -30,13 +29,12 @@ pub(crate) fn member(out: &mut Vec<u8>, key: &[u8], text: &str) {
 
 /// Writes a string, with U+FFFD in place of invalid UTF-8. Returns whether it was valid.
 pub(crate) fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
-    if let Ok(text) = simdutf8::basic::from_utf8(text) {
-        string(out, text);
+    if try_string(out, text) {
         return true;
     }
     out.push(b'"');
     for chunk in text.utf8_chunks() {
-        escape_into(out, chunk.valid());
+        escape_into(out, chunk.valid().as_bytes());
         if !chunk.invalid().is_empty() {
             out.extend_from_slice("\u{fffd}".as_bytes());
         }
@@ -45,105 +43,126 @@ pub(crate) fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
     false
 }
 
-/// Writes the contents of a string. Characters that need no escape are copied in runs, because keys and values of
-/// records are most of the output.
-fn escape_into(out: &mut Vec<u8>, text: &str) {
-    let mut run = 0;
-    let (blocks, rest) = text.as_bytes().as_chunks::<32>();
-    for (index, block) in blocks.iter().enumerate() {
-        let (words, _) = block.as_chunks();
-        // Compiles to vector instructions.
-        if words.iter().fold(0, |marks, word| marks | special_bytes(*word)) != 0 {
-            run = escape_words(out, text, run, index * 32, words);
-        }
+/// Writes bytes as a string if they are UTF-8, and otherwise nothing. Returns whether they are.
+pub(super) fn try_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
+    let start = out.len();
+    out.push(b'"');
+    let is_valid = escape_into(out, text);
+    if is_valid {
+        out.push(b'"');
+    } else {
+        out.truncate(start);
     }
-    let (words, last) = rest.as_chunks();
-    run = escape_words(out, text, run, text.len() - rest.len(), words);
-    let mut word = [b' '; 8];
-    if let Some(start) = word.get_mut(..last.len()) {
-        start.copy_from_slice(last);
-    }
-    run = escape_words(out, text, run, text.len() - last.len(), &[word]);
-    out.extend_from_slice(text.as_bytes().get(run..).unwrap_or_default());
+    is_valid
 }
 
-/// Escapes the characters that start in `words`, which are at `offset` in the text. The text from `run` on hasn't been
-/// copied yet. Returns the new start of that run.
+/// Strings are searched and copied in blocks of this size, because keys and values of records are most of the output.
+const BLOCK: usize = 32;
+
+/// A block and the bytes after it, so that a whole block can be copied from any position in the first one.
+type Window = [u8; 2 * BLOCK];
+
+/// Writes the contents of a string. Stops and returns false if it isn't UTF-8.
+fn escape_into(out: &mut Vec<u8>, text: &[u8]) -> bool {
+    // Windows that would extend beyond the text are taken from a padded copy of its end.
+    let (body, end) = text.split_at(text.len().saturating_sub(size_of::<Window>()));
+    let mut padded = [b' '; 2 * size_of::<Window>()];
+    padded.split_at_mut(end.len()).0.copy_from_slice(end);
+    let (mut position, mut is_validated) = (0, false);
+    while let Some(rest) = text.get(position..).filter(|rest| !rest.is_empty()) {
+        let Some(window) = rest.first_chunk().or_else(|| padded.get(position - body.len()..)?.first_chunk()) else {
+            return false;
+        };
+        let block = u8x32::from_array(block_at(window, 0));
+        if !is_validated && block.to_bitmask() != 0 {
+            if simdutf8::basic::from_utf8(rest).is_err() {
+                return false;
+            }
+            is_validated = true;
+        }
+        let is = |byte| block.simd_eq(u8x32::splat(byte));
+        let quotes = (is(b'"') | is(b'\\')).to_bitmask();
+        // The first bytes of all unsafe characters.
+        let mut suspects = block.min(u8x32::splat(0x1f)).simd_eq(block) | is(0x7f);
+        if is_validated {
+            suspects |= is(0xc2) | is(0xd8) | is(0xe1) | is(0xe2) | is(0xef) | is(0xf3);
+        }
+        let length = rest.len().min(BLOCK);
+        position += match suspects.to_bitmask() {
+            0 => escape_quotes(out, window, length, quotes),
+            suspects => escape_marked(out, window, length, quotes | suspects),
+        };
+    }
+    true
+}
+
 #[inline]
-fn escape_words(out: &mut Vec<u8>, text: &str, mut run: usize, offset: usize, words: &[[u8; 8]]) -> usize {
-    for (index, word) in words.iter().enumerate() {
-        let marks = special_bytes(*word);
-        if marks != 0 {
-            run = escape_marked(out, text, run, offset + index * 8, marks);
-        }
-    }
-    run
+fn block_at(window: &Window, position: usize) -> [u8; BLOCK] {
+    window.get(position..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default()
 }
 
-/// Escapes the marked characters of a word. See [`special_bytes`].
-fn escape_marked(out: &mut Vec<u8>, text: &str, mut run: usize, offset: usize, mut marks: u64) -> usize {
+/// Writes `length` bytes, with a backslash before each one whose bit is set in `quotes`. Returns the length.
+#[inline]
+fn escape_quotes(out: &mut Vec<u8>, window: &Window, length: usize, mut quotes: u32) -> usize {
+    let (end, mut added) = (out.len() + length, 0);
+    out.extend_from_slice(&block_at(window, 0));
+    if quotes != 0 {
+        out.extend_from_slice(&[0; 2 * BLOCK]);
+        let Some(target) = out.last_chunk_mut::<{ 3 * BLOCK }>() else { return length };
+        while quotes != 0 {
+            let position = quotes.trailing_zeros() as usize;
+            // The remainder changes nothing, but lets the compiler remove all bounds checks.
+            let start = position + added % BLOCK;
+            if let Some([backslash, rest @ ..]) = target.get_mut(start..=start + BLOCK) {
+                *backslash = b'\\';
+                rest.copy_from_slice(&block_at(window, position));
+            }
+            added += 1;
+            quotes &= quotes - 1;
+        }
+    }
+    out.truncate(end + added);
+    length
+}
+
+/// Writes `length` bytes, and escapes the characters that start at the bits of `marks` if necessary. Returns the number
+/// of bytes consumed, which is larger if the last escaped character continues in the next block.
+#[inline(never)]
+fn escape_marked(out: &mut Vec<u8>, window: &Window, length: usize, mut marks: u32) -> usize {
+    let mut copied = 0;
     while marks != 0 {
-        run = escape_at(out, text, run, offset + marks.trailing_zeros() as usize / 8);
+        let position = marks.trailing_zeros() as usize;
         marks &= marks - 1;
-    }
-    run
-}
-
-/// Escapes the character at `position`, if necessary.
-#[inline]
-fn escape_at(out: &mut Vec<u8>, text: &str, run: usize, position: usize) -> usize {
-    let before = text.as_bytes().get(run..position).unwrap_or_default();
-    match text.as_bytes().get(position) {
-        Some(b'"' | b'\\') => {
-            // Quotes in JSON are close together, and copying a fixed number of bytes needs no function call.
-            match text.as_bytes().get(run..).and_then(<[u8]>::first_chunk::<32>) {
-                Some(block) if before.len() <= block.len() => {
-                    let end = out.len() + before.len();
-                    out.extend_from_slice(block);
-                    out.truncate(end);
-                }
-                _ => out.extend_from_slice(before),
-            }
-            out.push(b'\\');
-            position
+        let character = first_char(block_at(window, position));
+        if matches!(character, '"' | '\\') || is_unsafe(character) {
+            let end = out.len() + position - copied;
+            out.extend_from_slice(&block_at(window, copied));
+            out.truncate(end);
+            escape(out, character);
+            copied = position + character.len_utf8();
         }
-        Some(byte) if starts_unsafe(*byte) => match text.get(position..).and_then(|text| text.chars().next()) {
-            Some(character) if is_unsafe(character) => {
-                out.extend_from_slice(before);
-                escape(out, character);
-                position + character.len_utf8()
-            }
-            _ => run,
-        },
-        _ => run,
     }
+    out.extend_from_slice(window.get(copied..length).unwrap_or_default());
+    length.max(copied)
 }
 
-/// A 1 in each byte of a word.
-const ONES: u64 = 0x0101_0101_0101_0101;
-
-/// Sets the highest bit of each quote, backslash, control character, and first byte of a character outside of ASCII.
-/// The sums carry into that bit, and never beyond it.
+/// Decodes the first character of valid UTF-8.
 #[inline]
-pub(super) fn special_bytes(word: [u8; 8]) -> u64 {
-    let word = u64::from_le_bytes(word);
-    let ascii = word & (ONES * 0x7f);
-    // The exclusive or moves the quote to the control characters, and the space out of the way.
-    let printable = (ascii ^ (ONES * 0x02)) + ONES * 0x5f;
-    let no_backslash = (ascii ^ (ONES * 0x5c)) + ONES * 0x7f;
-    let delete = ascii + ONES;
-    let special = (!(printable & no_backslash) | delete) & !word;
-    (special | (word & (word << 1))) & (ONES * 0x80)
-}
-
-/// Returns whether an unsafe character can start with this byte.
-fn starts_unsafe(byte: u8) -> bool {
-    matches!(byte, 0..0x20 | 0x7f | 0xc2 | 0xd8 | 0xe1 | 0xe2 | 0xef | 0xf3)
+fn first_char([first, second, third, fourth, ..]: [u8; BLOCK]) -> char {
+    let append = |code: u32, byte: u8| code << 6 | u32::from(byte & 0x3f);
+    let code = match first {
+        0..0x80 => first.into(),
+        0x80..0xe0 => append((first & 0x1f).into(), second),
+        0xe0..0xf0 => append(append((first & 0x0f).into(), second), third),
+        0xf0.. => append(append(append((first & 0x07).into(), second), third), fourth),
+    };
+    char::from_u32(code).unwrap_or_default()
 }
 
 /// Escapes a character. JSON doesn't require this for all unsafe characters, but terminals act on them.
 fn escape(out: &mut Vec<u8>, character: char) {
     match character {
+        '"' | '\\' => out.extend_from_slice(&[b'\\', character as u8]),
         '\n' => out.extend_from_slice(b"\\n"),
         '\r' => out.extend_from_slice(b"\\r"),
         '\t' => out.extend_from_slice(b"\\t"),

@@ -1,0 +1,54 @@
+//! Keeps the client ids of requests for their responses.
+
+use std::sync::Arc;
+
+/// The client id of a request in flight.
+#[derive(Debug, Clone)]
+pub(super) enum ClientId {
+    Null,
+    /// The first one of the connection, as nearly always. Counting references to it would stall the reading thread.
+    First,
+    Other(Arc<[u8]>),
+}
+
+/// The client ids of a connection.
+#[derive(Debug, Default)]
+pub(super) struct ClientIds {
+    first: Option<Box<[u8]>>,
+    /// The latest other one, shared by the requests that have it.
+    other: Option<Arc<[u8]>>,
+}
+
+impl ClientIds {
+    #[inline]
+    pub(super) fn store(&mut self, id: Option<&[u8]>) -> ClientId {
+        let Some(id) = id else { return ClientId::Null };
+        if **self.first.get_or_insert_with(|| id.into()) == *id {
+            return ClientId::First;
+        }
+        self.other.take_if(|other| **other != *id);
+        ClientId::Other(self.other.get_or_insert_with(|| id.into()).clone())
+    }
+
+    #[inline]
+    pub(super) fn get<'a>(&'a self, id: &'a ClientId) -> Option<&'a [u8]> {
+        match id {
+            ClientId::Null => None,
+            ClientId::First => self.first.as_deref(),
+            ClientId::Other(id) => Some(id),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_in_flight_keep_their_ids() {
+        let sent = [None, Some("a"), Some("b"), Some("b"), Some("a"), Some(""), None].map(|id| id.map(str::as_bytes));
+        let mut ids = ClientIds::default();
+        let stored = sent.map(|id| ids.store(id));
+        assert_eq!(stored.each_ref().map(|id| ids.get(id)), sent);
+    }
+}
