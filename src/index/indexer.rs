@@ -155,8 +155,8 @@ fn work(queue: &PageQueue, mut checker: Checker<'_, '_>, backlog: usize) {
 }
 
 /// Identifies a message type: side, addresses of the plans for header and body, presence of the length prefix, assumed
-/// version, whether it's a bare SASL token, and context, which is expensive to hash and mostly empty.
-type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Option<DecodeContext>);
+/// version, whether it's a bare SASL token, and context, which is large and mostly empty.
+type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Option<Box<DecodeContext>>);
 
 /// Captures have a few hundred message types. Beyond the limit, context is dropped, and with it the decoding of some
 /// payloads.
@@ -245,15 +245,16 @@ impl<'i, 'p> Writer<'i, 'p> {
     }
 
     fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
-        let MessageLayout { side, header, body, has_size: sized, truncated: _, context: known } = message.layout;
-        let known = if self.types.len() < MAX_TYPES { known } else { DecodeContext::default() };
+        let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context } = message.layout;
+        let context = Some(context).filter(|context| !context.is_empty() && self.types.len() < MAX_TYPES);
         let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
         let is_token = message.kind == MessageKind::SaslToken;
-        let context = Some(known).filter(|known| !known.is_empty());
-        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, context);
+        let boxed = context.map(|context| Box::new(*context));
+        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, boxed);
         let next = self.types.len() as u32;
         *self.types.entry(key).or_insert_with(|| {
-            let layout = MessageLayout { truncated: 0, context: known, ..message.layout };
+            let layout =
+                MessageLayout { truncated: 0, context: context.copied().unwrap_or_default(), ..message.layout };
             self.index.state_mut().types.push(MessageType { layout, assumed: message.assumed_version, is_token });
             next
         })
@@ -263,7 +264,8 @@ impl<'i, 'p> Writer<'i, 'p> {
 impl<'p> MessageSink<'p> for Writer<'_, 'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
         let Envelope { connection, client, broker, tls, .. } = message.envelope;
-        if self.connections.insert(connection) {
+        // The connection of an answered request is known.
+        if message.request.is_none() && self.connections.insert(connection) {
             self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
         }
         let entry = Entry {

@@ -1,14 +1,10 @@
 //! Locations of messages, in pages of consecutive messages.
 //!
 //! The last page isn't compressed. Full ones are [packed](PackedPage): each number becomes its difference to an
-//! expected one, which is mostly 0, and the result is deflated. A page can be unpacked without any other.
+//! expected one, which is mostly 0, and the result is compressed. A page can be unpacked without any other.
 
-use std::io::{Read, Write};
-
-use flate2::Compression;
-use flate2::bufread::DeflateDecoder;
-use flate2::write::DeflateEncoder;
 use foldhash::{HashMap, HashMapExt};
+use zstd::bulk::{Compressor, decompress};
 
 use super::entry::{Entry, MessageType, Record};
 use super::find::PageContents;
@@ -103,28 +99,35 @@ impl Page {
 }
 
 /// Compresses full pages.
-#[derive(Debug)]
 pub(super) struct Packer {
     encoder: Encoder,
-    deflate: DeflateEncoder<Vec<u8>>,
+    compressor: Compressor<'static>,
 }
 
 impl Packer {
     pub(super) fn new() -> Self {
-        // Higher levels save 5 % and take twice as long.
-        Self { encoder: Encoder(Vec::new()), deflate: DeflateEncoder::new(Vec::new(), Compression::new(2)) }
+        // The fastest level is the only one that every build has, see `.cargo/config.toml`.
+        Self { encoder: Encoder(Vec::new()), compressor: Compressor::new(1).unwrap_or_default() }
     }
 
     pub(super) fn pack(&mut self, page: &mut Page) -> PackedPage {
         self.encoder.0.clear();
         page.code(&mut self.encoder, &[]);
         // Writing to memory can't fail.
-        let written = self.deflate.write_all(&self.encoder.0);
-        debug_assert!(written.is_ok(), "{written:?}");
-        let deflated = self.deflate.reset(Vec::new()).unwrap_or_default().into();
+        let compressed = self.compressor.compress(&self.encoder.0);
+        debug_assert!(compressed.is_ok(), "{compressed:?}");
+        // Copied, because shrinking the buffer in place would leave a hole in the heap.
+        let (compressed, size) = (compressed.unwrap_or_default().as_slice().into(), self.encoder.0.len());
         let mut contents = PageContents::default();
         page.records.iter().for_each(|record| contents.add(&record.entry));
-        PackedPage { first: page.first, messages: page.records.len(), chunks: page.chunks.len(), contents, deflated }
+        PackedPage {
+            first: page.first,
+            messages: page.records.len(),
+            chunks: page.chunks.len(),
+            contents,
+            compressed,
+            size,
+        }
     }
 }
 
@@ -136,14 +139,16 @@ pub(super) struct PackedPage {
     messages: usize,
     chunks: usize,
     pub(super) contents: PageContents,
-    deflated: Box<[u8]>,
+    compressed: Box<[u8]>,
+    /// Size before compression.
+    size: usize,
 }
 
 impl PackedPage {
     pub(super) fn unpack(&self, types: &[MessageType<'_>]) -> Page {
-        let mut bytes = Vec::new();
-        let read = DeflateDecoder::new(&*self.deflated).read_to_end(&mut bytes);
-        debug_assert!(read.is_ok(), "{read:?}");
+        let bytes = decompress(&self.compressed, self.size);
+        debug_assert!(bytes.is_ok(), "{bytes:?}");
+        let bytes = bytes.unwrap_or_default();
         let (records, chunks) = (vec![EMPTY_RECORD; self.messages], vec![EMPTY_PIECE; self.chunks]);
         let mut page = Page { first: self.first, records, chunks };
         page.code(&mut Decoder(Bytes::new(&bytes)), types);
@@ -156,7 +161,7 @@ impl PackedPage {
     }
 
     pub(super) fn memory(&self) -> usize {
-        size_of::<Self>() + self.deflated.len()
+        size_of::<Self>() + self.compressed.len()
     }
 }
 
