@@ -142,7 +142,7 @@ impl Table {
     }
 
     fn row(&self, out: &mut Vec<u8>, row: &Row, time: &str) {
-        let mark = if row.get(Cell::Notes).is_empty() { " " } else { "!" };
+        let mark = if row.range(Cell::Notes).is_empty() { " " } else { "!" };
         if self.options.width.is_none() && !self.options.color {
             self.layout.write_plain(out, row, time, mark);
         } else {

@@ -34,6 +34,7 @@ impl<T> RepeatedMessages<T> {
 
     /// Hashes everything that the decoded message depends on, except for the correlation id. `None` if the message is
     /// unlikely to be repeated, or depends on earlier messages.
+    #[inline]
     pub(crate) fn hash(&self, message: &Message<'_, '_>) -> Option<u64> {
         let (layout, frame) = (&message.layout, message.frame);
         let plan = layout.body.filter(|_| layout.header.is_some())?;

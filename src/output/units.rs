@@ -19,6 +19,15 @@ pub(crate) fn byte_count(bytes: impl Into<u64>) -> String {
     counted(bytes.into(), "byte", "bytes")
 }
 
+/// Writes an integer.
+#[inline]
+pub(super) fn integer(out: &mut String, number: impl itoa::Integer + TryInto<u8>) {
+    match number.try_into() {
+        Ok(digit @ 0..10) => out.push(char::from(b'0' + digit)),
+        _ => out.push_str(Buffer::new().format(number)),
+    }
+}
+
 /// Writes a number with thousands separators: `1,024`.
 pub(super) fn grouped(out: &mut String, number: u64) {
     let mut buffer = Buffer::new();
@@ -143,32 +152,38 @@ pub(crate) fn latency(out: &mut String, nanoseconds: i64) {
         () if seconds < 6000 => (seconds, " s"),
         () => (minutes, " min"),
     };
-    out.push_str(if nanoseconds < 0 && number > 0 { "-" } else { "" });
-    out.push_str(Buffer::new().format(number / 10));
+    if nanoseconds < 0 && number > 0 {
+        out.push('-');
+    }
+    integer(out, number / 10);
     out.push('.');
     out.push(char::from(b'0' + (number % 10) as u8));
     out.push_str(unit);
 }
 
 /// Returns nanoseconds as seconds with six decimals.
+#[inline]
 pub(crate) fn seconds(nanoseconds: i64) -> ArrayString<24> {
-    with_decimals(nanoseconds / 1000, 1_000_000)
+    with_decimals::<6>(nanoseconds / 1000)
 }
 
 /// Returns nanoseconds as milliseconds with three decimals.
 pub(super) fn exact_milliseconds(nanoseconds: i64) -> ArrayString<24> {
-    with_decimals(nanoseconds / 1000, 1000)
+    with_decimals::<3>(nanoseconds / 1000)
 }
 
-/// Formats the quotient of a number and a power of ten.
+/// Formats a number with a decimal point before its last digits.
 #[inline]
-fn with_decimals(number: i64, divisor: u64) -> ArrayString<24> {
+fn with_decimals<const DECIMALS: usize>(number: i64) -> ArrayString<24> {
+    let divisor = 10_u64.pow(DECIMALS as u32);
     let digits = number.unsigned_abs();
     let mut text = ArrayString::new();
-    text.push_str(if number < 0 { "-" } else { "" });
+    if number < 0 {
+        text.push('-');
+    }
     text.push_str(Buffer::new().format(digits / divisor));
     text.push('.');
     // The leading 1 keeps the zeros after it.
-    text.push_str(Buffer::new().format(digits % divisor + divisor).get(1..).unwrap_or_default());
+    text.push_str(Buffer::new().format(digits % divisor + divisor).get(1..=DECIMALS).unwrap_or_default());
     text
 }

@@ -1,4 +1,5 @@
 //! Selected fields of one message version, and the visitor that reads them.
+#![allow(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
 
 use std::ptr;
 
@@ -148,6 +149,7 @@ impl<'p, T> Selection<'p, T> {
     }
 
     #[cfg(test)]
+    #[inline(always)]
     pub(crate) fn targets(&self) -> impl Iterator<Item = &T> {
         let fields = self.scopes.iter().flat_map(|scope| &scope.fields);
         fields.flat_map(|field| field.targets.iter().chain(&field.element_targets))
@@ -240,7 +242,7 @@ impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
     }
 
     /// A field of the current struct, if it is selected.
-    #[inline]
+    #[inline(always)]
     fn selected(&mut self, field: &'p Field) -> Option<&'s SelectedField<'p, T>> {
         let Some(Open::Struct(structure, next)) = self.open.last_mut() else { return None };
         let is_field = |selected: &&SelectedField<'p, T>| ptr::eq(selected.field, field);
@@ -263,7 +265,7 @@ impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn emit(&mut self, member: Member<'p>, value: FieldValue<'_>, span: Span) {
         for target in self.targets(member) {
             self.consumer.field(target, member, value, span);
@@ -271,6 +273,7 @@ impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
     }
 
     /// The scope that a struct or array opens, if there are selected fields in it.
+    #[inline(always)]
     fn open(&mut self, scope: Scope<'p>, offset: u32) -> Option<Open<'s, 'p, T>> {
         match scope {
             Scope::Message => Some(Open::Message),
@@ -319,7 +322,7 @@ impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
 }
 
 impl<'p, T, C: FieldConsumer<'p, T>> Visitor<'p> for Selector<'_, 'p, T, C> {
-    #[inline]
+    #[inline(always)]
     fn enter(&mut self, scope: Scope<'p>, offset: u32) {
         let open = if self.skipping == 0 { self.open(scope, offset) } else { None };
         if open.is_none_or(|open| self.open.try_push(open).is_err()) {
@@ -366,7 +369,7 @@ impl<'p, T, C: FieldConsumer<'p, T>> Visitor<'p> for Selector<'_, 'p, T, C> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         if self.skipping == 0 {
             self.emit(member, FieldValue::Value(value), span);

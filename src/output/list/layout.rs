@@ -1,6 +1,8 @@
 //! The columns of the message list, on any kind of display.
+#![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -83,51 +85,65 @@ pub(crate) trait Canvas {
 
     /// Keeps columns at the end of the line free until it is called again.
     fn reserve(&mut self, columns: usize);
-
-    /// Columns that a text of the row takes.
-    fn width(&self, text: &str) -> usize {
-        width(text)
-    }
 }
 
 /// A line for files and pipes, without colors or a limit. It is filled with spaces first, so padding costs nothing.
 struct PlainLine<'o> {
     bytes: &'o mut [u8],
     position: usize,
-    /// The row only has ASCII characters.
-    is_ascii: bool,
 }
 
-/// Cells up to this size are copied as a block, which needs no function call.
+/// Texts up to this size are copied as a block, which needs no function call.
 const BLOCK: usize = 16;
 
 impl PlainLine<'_> {
-    /// Writes a cell of a row.
-    #[allow(clippy::inline_always, reason = "the cell is a constant")]
     #[inline(always)]
-    fn cell(&mut self, row: &Row, cell: Cell) {
-        let range = row.range(cell);
-        let block = row.text().as_bytes().get(range.start..range.start + BLOCK);
-        match (block, self.bytes.get_mut(self.position..self.position + 2 * BLOCK)) {
-            (Some(block), Some(place)) if range.len() <= BLOCK => {
-                place.split_at_mut(BLOCK).0.copy_from_slice(block);
-                place.split_at_mut(range.len()).1.split_at_mut(BLOCK).0.fill(b' ');
-                self.position += range.len();
-            }
-            _ => self.put(row.get(cell), Ink::Plain),
+    fn write(&mut self, text: &[u8]) {
+        let end = self.position + text.len();
+        debug_assert!(end <= self.bytes.len());
+        if let Some(place) = self.bytes.get_mut(self.position..end) {
+            place.copy_from_slice(text);
+        }
+        self.position = end;
+    }
+
+    /// Writes a part of the text of a row.
+    #[inline(always)]
+    fn copy(&mut self, row: &Row, range: Range<usize>) {
+        let (text, length) = (row.text().as_bytes(), range.end.wrapping_sub(range.start));
+        if length <= BLOCK
+            && let Some(block) = text.get(range.start..range.start + BLOCK)
+            && let Some(place) = self.bytes.get_mut(self.position..self.position + 2 * BLOCK)
+        {
+            place.split_at_mut(BLOCK).0.copy_from_slice(block);
+            place.split_at_mut(length).1.split_at_mut(BLOCK).0.fill(b' ');
+            self.position += length;
+        } else {
+            self.write(text.get(range).unwrap_or_default());
         }
     }
+
+    /// Writes a cell so that it ends at `end`, unless a long API name pushes it further to the right.
+    #[inline(always)]
+    fn right_aligned(&mut self, row: &Row, cell: Cell, end: usize) {
+        let range = row.range(cell);
+        self.position = end.saturating_sub(range.len()).max(self.position + 1);
+        self.copy(row, range);
+    }
+}
+
+/// Like `<[u8]>::is_ascii`, which checks up to 31 bytes at the end one by one.
+fn is_ascii(text: &[u8]) -> bool {
+    let Some(last) = text.last_chunk() else { return text.is_ascii() };
+    let bits =
+        text.as_chunks().0.iter().fold(u128::from_ne_bytes(*last), |bits, block| bits | u128::from_ne_bytes(*block));
+    bits & u128::from_ne_bytes([0x80; 16]) == 0
 }
 
 impl Canvas for PlainLine<'_> {
     #[inline]
     fn put(&mut self, text: &str, _: Ink) {
-        let end = self.position + text.len();
-        debug_assert!(end <= self.bytes.len());
-        if let Some(place) = self.bytes.get_mut(self.position..end).filter(|_| !text.is_empty()) {
-            place.copy_from_slice(text.as_bytes());
-        }
-        self.position = end;
+        self.write(text.as_bytes());
     }
 
     fn blanks(&mut self, count: usize) {
@@ -139,11 +155,6 @@ impl Canvas for PlainLine<'_> {
     }
 
     fn reserve(&mut self, _: usize) {}
-
-    #[inline]
-    fn width(&self, text: &str) -> usize {
-        if self.is_ascii { text.len() } else { width(text) }
-    }
 }
 
 /// Widths of the columns: they grow with their content, so that columns don't jump.
@@ -174,6 +185,7 @@ impl Widths {
     }
 
     /// Makes room for the texts of a row; host names wider than `max` are truncated. Returns whether any has grown.
+    #[inline]
     pub(crate) fn grow_to(&mut self, row: &Row, max: usize) -> bool {
         const CELLS: [(Column, Cell); 6] = [
             (Column::Broker, Cell::Broker),
@@ -183,7 +195,7 @@ impl Widths {
             (Column::Size, Cell::Size),
             (Column::Latency, Cell::Latency),
         ];
-        let (id, address) = row.client();
+        let (id, address) = (row.range(Cell::ClientId), row.address_range());
         // A text has at least as many bytes as columns.
         if address.len() <= self.address
             && id.len() + address.len() < self.get(Column::Client)
@@ -191,10 +203,15 @@ impl Widths {
         {
             return false;
         }
-        let before = *self;
+        self.widen(row, max, &CELLS)
+    }
+
+    #[cold]
+    fn widen(&mut self, row: &Row, max: usize, cells: &[(Column, Cell)]) -> bool {
+        let (before, (id, address)) = (*self, row.client());
         self.address = self.address.max(width(address).min(max));
         self.grow(Column::Client, width(id) + 1 + width(address));
-        for (column, cell) in CELLS {
+        for &(column, cell) in cells {
             self.grow(column, width(row.get(cell)).min(max));
         }
         *self != before
@@ -304,53 +321,75 @@ impl Layout {
 
     /// Appends a row as a line of plain text. The layout must have all columns, grown to fit the row.
     pub(super) fn write_plain(&self, out: &mut Vec<u8>, row: &Row, time: &str, mark: &str) {
-        /// Bytes for the arrow, ellipses, and the separators of the summary.
-        const PUNCTUATION: usize = 32;
+        /// Bytes for the arrow, ellipses, spaces between columns, and the separators of the summary.
+        const PUNCTUATION: usize = 48;
         let start = out.len();
-        out.resize(start + self.total() + row.text().len() + PUNCTUATION, b' ');
+        out.resize(start + self.widths.columns.iter().sum::<usize>() + row.text().len() + PUNCTUATION, b' ');
         let bytes = out.get_mut(start..).unwrap_or_default();
-        let mut line = PlainLine { bytes, position: 0, is_ascii: row.text().is_ascii() };
-        if line.is_ascii && row.range(Cell::Notes).is_empty() && row.range(Cell::Errors).is_empty() {
+        let mut line = PlainLine { bytes, position: 0 };
+        let columns = row.text().as_bytes().get(..row.range(Cell::Latency).start);
+        if row.range(Cell::Notes).is_empty() && row.range(Cell::Errors).is_empty() && columns.is_some_and(is_ascii) {
             self.draw_ordinary(&mut line, row, time);
         } else {
-            self.draw(&mut line, row, time, mark);
+            // A separate line, so that the other one can stay in registers.
+            let mut other = PlainLine { bytes: line.bytes, position: 0 };
+            self.draw(&mut other, row, time, mark);
+            line.position = other.position;
         }
         let length = line.bytes.get(..line.position).unwrap_or(line.bytes).trim_ascii_end().len();
         out.truncate(start + length);
         out.push(b'\n');
     }
 
-    /// Like [`Layout::draw`], but faster, for an ASCII row without errors and notes.
+    /// Like [`Layout::draw`], but faster, for a row without errors and notes whose names are ASCII.
     fn draw_ordinary(&self, line: &mut PlainLine<'_>, row: &Row, time: &str) {
         let mut number = itoa::Buffer::new();
-        for (column, text, gap) in [(Column::Number, number.format(row.index), 2), (Column::Time, time, 1)] {
-            line.blanks(self.width(column).saturating_sub(text.len()));
-            line.put(text, Ink::Plain);
-            line.blanks(gap);
-        }
-        self.client(line, row);
+        let number = number.format(row.index);
+        line.blanks(self.width(Column::Number).saturating_sub(number.len()));
+        line.write(number.as_bytes());
+        line.blanks(2 + self.width(Column::Time).saturating_sub(time.len()));
+        line.write(time.as_bytes());
+        line.blanks(1);
+        self.ordinary_client(line, row);
         line.put(if row.side == Some(Side::Request) { "→ " } else { "← " }, Ink::Plain);
         let mut end = line.position + self.width(Column::Broker) + 1;
-        line.cell(row, Cell::Broker);
+        line.copy(row, row.range(Cell::Broker));
         line.position = end;
-        line.cell(row, Cell::Api);
+        line.copy(row, row.range(Cell::Api));
         end += self.width(Column::Api);
-        for (column, cell) in [
-            (Column::Version, Cell::Version),
-            (Column::Correlation, Cell::Correlation),
-            (Column::Size, Cell::Size),
-            (Column::Latency, Cell::Latency),
-        ] {
-            end += 1 + self.width(column);
-            // A long API name pushes the next cells to the right.
-            line.position = end.saturating_sub(row.range(cell).len()).max(line.position + 1);
-            line.cell(row, cell);
-        }
+        end += 1 + self.width(Column::Version);
+        line.right_aligned(row, Cell::Version, end);
+        end += 1 + self.width(Column::Correlation);
+        line.right_aligned(row, Cell::Correlation, end);
+        end += 1 + self.width(Column::Size);
+        line.right_aligned(row, Cell::Size, end);
+        // `µ` has one more byte than columns.
+        end += 1 + self.width(Column::Latency) + usize::from(row.bytes(Cell::Latency).ends_with("µs".as_bytes()));
+        line.right_aligned(row, Cell::Latency, end);
         line.blanks(2);
-        line.put(row.get(Cell::Summary), Ink::Plain);
+        line.write(row.bytes(Cell::Summary));
+    }
+
+    /// Like [`Layout::client`], for ASCII.
+    fn ordinary_client(&self, line: &mut PlainLine<'_>, row: &Row) {
+        let (id, address) = (row.range(Cell::ClientId), row.address_range());
+        let room = self.width(Column::Client).saturating_sub(address.len());
+        if id.len() < room {
+            line.copy(row, id.clone());
+            line.blanks(room - id.len());
+        } else if room > MIN_CLIENT_ID {
+            line.write("…".as_bytes());
+            line.copy(row, id.end + 2 - room..id.end);
+            line.blanks(1);
+        } else {
+            line.blanks(room);
+        }
+        line.copy(row, address);
+        line.blanks(1);
     }
 
     /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.
+    #[inline(never)]
     pub(crate) fn draw(&self, canvas: &mut impl Canvas, row: &Row, time: &str, marks: &str) {
         let (arrow, ink) = match row.side {
             Some(Side::Request) => ("→ ", Ink::Request),
@@ -362,7 +401,6 @@ impl Layout {
     }
 
     /// Draws everything but the summary.
-    #[allow(clippy::inline_always, reason = "most callers have constant arguments")]
     #[inline(always)]
     pub(crate) fn draw_columns(
         &self,
@@ -431,13 +469,6 @@ impl Layout {
             return;
         }
         let (id, address) = row.client();
-        if id.len() + address.len() < columns && canvas.width(id) + canvas.width(address) == id.len() + address.len() {
-            canvas.put(id, Ink::Plain);
-            canvas.blanks(columns - id.len() - address.len());
-            canvas.put(address, Ink::Plain);
-            canvas.blanks(1);
-            return;
-        }
         let address = end(address, columns);
         let room = columns - width(&address).min(columns);
         let id_room = room.saturating_sub(1);
@@ -449,7 +480,6 @@ impl Layout {
     }
 
     /// Draws a text in its column. `excess` is the number of columns that earlier texts took from later ones.
-    #[allow(clippy::inline_always, reason = "most of it depends on the column alone")]
     #[inline(always)]
     fn cell(&self, canvas: &mut impl Canvas, column: Column, text: &str, ink: Ink, excess: &mut usize) {
         let columns = self.widths.get(column);
@@ -457,7 +487,7 @@ impl Layout {
             return;
         }
         let cut;
-        let (mut text, mut used) = (text, canvas.width(text));
+        let (mut text, mut used) = (text, width(text));
         if used > columns && self.truncates && column != Column::Api {
             cut = if column == Column::Broker { end(text, columns) } else { start(text, columns) };
             (text, used) = (&cut, width(&cut));
@@ -481,7 +511,7 @@ fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     let (errors, summary) = (row.get(Cell::Errors), row.get(Cell::Summary));
     let (notes, comment) = (row.get(Cell::Notes), row.get(Cell::Comment));
     let room = canvas.room();
-    let both = canvas.width(errors) + canvas.width(summary);
+    let both = width(errors) + width(summary);
     let mut left = room;
     if !notes.is_empty() {
         left = room.saturating_sub(width(notes).saturating_add(2 * GAP));
@@ -559,6 +589,40 @@ mod tests {
         assert_eq!(end("10.0.0.2:9092", 13), "10.0.0.2:9092");
         assert_eq!(end("192.168.10.2:9092", 13), "…68.10.2:9092");
         assert_eq!(end("日本語", 5), "…本語");
+    }
+
+    #[test]
+    fn plain_lines_equal_drawn_ones() {
+        use crate::output::list::{Line, ListOptions};
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..5000 {
+            let mut row = Row::default();
+            (row.index, row.side) = (rng.u64(1..99_999), rng.choice([Side::Request, Side::Response]));
+            for (cell, lengths) in [
+                (Cell::Client, 1..30),
+                (Cell::ClientId, 0..30),
+                (Cell::Broker, 1..30),
+                (Cell::Api, 1..35),
+                (Cell::Version, 0..5),
+                (Cell::Correlation, 0..11),
+                (Cell::Size, 1..7),
+            ] {
+                let length = rng.usize(lengths);
+                let letter = |_| if rng.u8(..) == 0 { 'ä' } else { rng.alphabetic() };
+                row.set(cell, |text| text.extend((0..length).map(letter)));
+            }
+            row.set(Cell::Latency, |text| text.extend(rng.choice(["", "5 µs", "-100 µs", "203.0 ms"])));
+            row.set(Cell::Summary, |text| text.extend(rng.choice(["", "ok", "größe[0-2] at 1,024…"])));
+            let mut widths = Widths::PIPE;
+            widths.grow_to(&row, usize::MAX);
+            let layout = Layout::new(None, &widths, |_| true);
+            let (mut plain, mut drawn) = (Vec::new(), Vec::new());
+            layout.write_plain(&mut plain, &row, "1.000000", " ");
+            let mut line = Line::new(&mut drawn, &ListOptions::default());
+            layout.draw(&mut line, &row, "1.000000", " ");
+            line.end();
+            assert_eq!(String::from_utf8(plain), String::from_utf8(drawn));
+        }
     }
 
     /// The summary gets its minimum width where other columns can be narrowed.

@@ -75,6 +75,15 @@ impl Row {
         self.ends.iter_mut().skip(cell as usize).for_each(|end| *end = self.text.len() as u32);
     }
 
+    /// Like [`Row::set`], if the next cell is appended as well.
+    #[inline]
+    fn push(&mut self, cell: Cell, write: impl FnOnce(&mut String)) {
+        write(&mut self.text);
+        if let Some(end) = self.ends.get_mut(cell as usize) {
+            *end = self.text.len() as u32;
+        }
+    }
+
     /// Adds something that became known later to [`Cell::Notes`].
     pub(crate) fn add_note(&mut self, note: &str) {
         let Range { start, end } = self.range(Cell::Notes);
@@ -108,8 +117,19 @@ impl Row {
 
     /// Id and address of the client, as shown.
     pub(crate) fn client(&self) -> (&str, &str) {
-        let address = self.get(Cell::Client).get(usize::from(self.address_start)..);
-        (self.get(Cell::ClientId), address.unwrap_or_default())
+        (self.get(Cell::ClientId), self.text.get(self.address_range()).unwrap_or_default())
+    }
+
+    /// Where the shown part of the client's address is in the text of the row.
+    #[inline]
+    pub(super) fn address_range(&self) -> Range<usize> {
+        usize::from(self.address_start)..self.range(Cell::Client).end
+    }
+
+    /// Like [`Row::get`], without checking character boundaries.
+    #[inline]
+    pub(super) fn bytes(&self, cell: Cell) -> &[u8] {
+        self.text.as_bytes().get(self.range(cell)).unwrap_or_default()
     }
 
     /// Where a cell is in the text of the row.
@@ -183,53 +203,44 @@ impl<'p> RowBuilder<'p> {
         row.is_truncated = message.missing > 0;
         row.text.clear();
         row.text.reserve(TYPICAL_ROW);
-        let endpoints = self.endpoints(message);
-        row.set(Cell::Client, |text| text.push_str(&endpoints.client));
-        let id = message.client_id.unwrap_or_default();
-        if endpoints.client_id.0 != id {
-            endpoints.client_id = (id.to_vec(), String::new());
-            // With a wrong length, it may be a part of the message and include a secret.
-            let shown = if is_client_id(id) { id } else { b"<withheld>" };
-            write_text(&mut endpoints.client_id.1, shown, MAX_CLIENT_ID);
-        }
-        row.address_start = if id.is_empty() { 0 } else { endpoints.port_start };
-        row.set(Cell::ClientId, |text| text.push_str(&endpoints.client_id.1));
-        row.set(Cell::Broker, |text| text.push_str(&endpoints.broker));
+        let start = &self.endpoints(message).row;
+        row.text.push_str(&start.text);
+        (row.ends, row.address_start) = (start.ends, start.address_start);
         let api = match (message.kind, message.key()) {
             (MessageKind::SaslToken, _) => "SaslToken",
             (_, Some(key)) => self.catalog.api(key).map_or("", |api| api.name.as_str()),
             (_, None) => "",
         };
-        row.set(Cell::Api, |text| text.push_str(if api.is_empty() { "?" } else { api }));
+        row.push(Cell::Api, |text| text.push_str(if api.is_empty() { "?" } else { api }));
         // For an unknown API, the key says more than the version.
         let version = match (message.key().filter(|_| api.is_empty()), message.version()) {
             (Some(key), _) => Some(('#', key.0)),
             (None, Some(version)) => Some(('v', version)),
             (None, None) => None,
         };
-        row.set(Cell::Version, |text| {
+        row.push(Cell::Version, |text| {
             if let Some((sign, version)) = version {
                 text.push(sign);
-                text.push_str(Buffer::new().format(version));
+                units::integer(text, version);
             }
         });
-        row.set(Cell::Correlation, |text| {
+        row.push(Cell::Correlation, |text| {
             if let Some(correlation) = message.correlation() {
                 text.push_str(Buffer::new().format(correlation));
             }
         });
-        row.set(Cell::Size, |text| units::short_bytes(text, message.size()));
-        row.set(Cell::Latency, |text| {
+        row.push(Cell::Size, |text| units::short_bytes(text, message.size()));
+        row.push(Cell::Latency, |text| {
             if let Some(exchange) = message.request {
                 units::latency(text, exchange.latency);
             }
         });
         let summary = self.summarizer.summarize(message);
-        row.set(Cell::Errors, |text| text.push_str(summary.errors));
+        row.push(Cell::Errors, |text| text.push_str(summary.errors));
         // Brokers report errors without waiting.
         let waited = waited(message).filter(|waited| *waited > 0 && summary.errors.is_empty());
         row.has_waited = waited.is_some();
-        row.set(Cell::Summary, |text| {
+        row.push(Cell::Summary, |text| {
             text.push_str(summary.text);
             if let Some(waited) = waited {
                 text.push_str(if summary.text.is_empty() { "" } else { ", " });
@@ -240,33 +251,52 @@ impl<'p> RowBuilder<'p> {
         row.is_faulty = summary.is_faulty;
     }
 
-    fn endpoints(&mut self, message: &Message<'_, 'p>) -> &mut Endpoints {
+    fn endpoints(&mut self, message: &Message<'_, 'p>) -> &Endpoints {
         let named = message.names.hosts();
         if self.endpoints.len() >= MAX_ENDPOINTS || named != self.named_hosts {
             self.endpoints.clear();
             self.named_hosts = named;
         }
-        self.endpoints.entry(message.connection).or_insert_with(|| Endpoints::new(message))
+        let endpoints = self.endpoints.entry(message.connection).or_insert_with(|| Endpoints::new(message));
+        let id = message.client_id.unwrap_or_default();
+        if endpoints.client_id != id {
+            endpoints.set_client_id(id);
+        }
+        endpoints
     }
 }
 
 /// Client and broker of a connection, as text.
 #[derive(Debug)]
 struct Endpoints {
-    client: String,
+    /// The cells up to the broker, which all rows of the connection start with.
+    row: Row,
     /// Where the port of a loopback address starts, from the colon; 0 for other addresses.
     port_start: u8,
-    broker: String,
-    /// The last client id, as sent and as text.
-    client_id: (Vec<u8>, String),
+    /// The last client id, as sent.
+    client_id: Vec<u8>,
 }
 
 impl Endpoints {
+    #[cold]
     fn new(message: &Message<'_, '_>) -> Self {
         let client = endpoint(message.names, message.client);
         let port = client.rfind(':').filter(|_| message.client.ip().is_loopback());
         let port_start = port.and_then(|at| u8::try_from(at).ok()).unwrap_or(0);
-        Self { client, port_start, broker: broker(message), client_id: Default::default() }
+        let mut row = Row::default();
+        row.set(Cell::Client, |text| text.push_str(&client));
+        row.set(Cell::Broker, |text| text.push_str(&broker(message)));
+        Self { row, port_start, client_id: Vec::new() }
+    }
+
+    #[cold]
+    fn set_client_id(&mut self, id: &[u8]) {
+        id.clone_into(&mut self.client_id);
+        let mut text = String::new();
+        // With a wrong length, it may be a part of the message and include a secret.
+        write_text(&mut text, if is_client_id(id) { id } else { b"<withheld>" }, MAX_CLIENT_ID);
+        self.row.replace(Cell::ClientId, &text);
+        self.row.address_start = if id.is_empty() { 0 } else { self.port_start };
     }
 }
 

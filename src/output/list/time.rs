@@ -20,6 +20,7 @@ pub enum TimeFormat {
 
 impl TimeFormat {
     /// Formats the time of a message. `start` is the time of the first packet, `previous` that of the previous message.
+    #[inline]
     pub(crate) fn text(self, time: Time, start: Time, previous: Option<Time>, zone: &Zone) -> ArrayString<24> {
         match self {
             Self::Absolute => {

@@ -1,4 +1,5 @@
 //! Collects the values that a rule needs, and writes the summary.
+#![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
 
 use super::errors::{Errors, Role, StructLabels};
 use super::payload::{PayloadSummarizer, side_of};
@@ -42,6 +43,8 @@ struct OpenFrame {
     plan: u16,
     /// Position of its first slot.
     base: usize,
+    /// Position after its last slot.
+    end: usize,
     /// It contains an error code other than 0.
     has_failed: bool,
     /// Its text won't be shown, only whether there is one.
@@ -116,15 +119,15 @@ impl<'s> Collector<'s, '_> {
         self.program.frames.get(usize::from(frame.plan))
     }
 
+    #[inline(always)]
     fn open_frame(&mut self, plan: u16, muted: bool) {
-        let slots = |frame: u16| self.program.frames.get(usize::from(frame)).map_or(0, |frame| frame.slots.len());
-        let base = self.collected.frames.last().map_or(0, |outer| outer.base + slots(outer.plan));
-        let end = base + slots(plan);
+        let base = self.collected.frames.last().map_or(0, |outer| outer.end);
+        let end = base + self.program.frames.get(usize::from(plan)).map_or(0, |frame| frame.slots.len());
         if self.collected.slots.len() < end {
             self.collected.slots.resize_with(end, Slot::default);
         }
-        self.collected.slots.get_mut(base..end).into_iter().flatten().for_each(Slot::clear);
-        self.collected.frames.push(OpenFrame { plan, base, has_failed: false, muted });
+        self.collected.slots.get_mut(base..end).unwrap_or_default().iter_mut().for_each(Slot::clear);
+        self.collected.frames.push(OpenFrame { plan, base, end, has_failed: false, muted });
     }
 
     /// Ends the frame of an element and passes its text to the slot of the block.
@@ -135,9 +138,9 @@ impl<'s> Collector<'s, '_> {
         if !own.has_failed && !own.muted {
             self.write_frame(own, &mut text);
         }
-        let pieces = self.plan(own).map_or(&[][..], |plan| &plan.pieces);
+        let pieces = || self.plan(own).map_or(&[][..], |plan| &plan.pieces);
         let has_text =
-            !own.has_failed && (!text.is_empty() || pieces.iter().flatten().any(|ops| self.is_filled(ops, own)));
+            !own.has_failed && (!text.is_empty() || pieces().iter().flatten().any(|ops| self.is_filled(ops, own)));
         self.collected.frames.pop();
         if has_text && let Some((slot, _)) = self.slot(target) {
             slot.next_text(own.muted, |out| out.push_str(&text));
@@ -153,7 +156,7 @@ impl<'s> Collector<'s, '_> {
 
     #[inline(never)]
     fn fill(&mut self, target: Target, value: &FieldValue<'_>) {
-        let names = Names { codes: self.catalog.enumerations(), topics: self.topics };
+        let names = Names { catalog: self.catalog, topics: self.topics };
         let program = self.program;
         if let Some((slot, frame)) = self.slot(target)
             && let Some(plan) = program.frames.get(usize::from(frame.plan))
@@ -176,16 +179,10 @@ impl<'s> Collector<'s, '_> {
 
     /// Whether all slots of a text are filled.
     fn is_filled(&self, ops: &[Op], frame: OpenFrame) -> bool {
+        let slots = self.collected.slots.get(frame.base..).unwrap_or_default();
         ops.iter().all(|op| match op {
             Op::Literal(_) | Op::Optional(_) => true,
-            Op::Slot(slots) => self.first_filled(slots, frame).is_some(),
-        })
-    }
-
-    fn first_filled(&self, slots: &[u16], frame: OpenFrame) -> Option<(&Slot, u16)> {
-        slots.iter().find_map(|&index| {
-            let slot = self.collected.slots.get(frame.base + usize::from(index))?;
-            slot.is_filled().then_some((slot, index))
+            Op::Slot(candidates) => first_filled(candidates, slots).is_some(),
         })
     }
 
@@ -196,44 +193,51 @@ impl<'s> Collector<'s, '_> {
         }
     }
 
+    #[inline(always)]
     fn write_frame(&self, frame: OpenFrame, out: &mut String) {
+        let (Some(plan), Some(slots)) = (self.plan(frame), self.collected.slots.get(frame.base..)) else { return };
         let start = out.len();
         // Alternatives such as `no records` are wrong if the message reports an error instead, or is incomplete.
         let is_complete = self.collected.errors.is_empty() && !self.collected.anomalies.is_incomplete;
-        for piece in self.plan(frame).into_iter().flat_map(|plan| &plan.pieces) {
+        for piece in &plan.pieces {
             let usable = if is_complete { piece.as_slice() } else { piece.get(..1).unwrap_or_default() };
             let before = out.len();
             if before > start {
                 out.push_str(", ");
             }
             let begin = out.len();
-            if !usable.iter().any(|ops| self.write_ops(ops, frame, out)) || out.len() == begin {
+            if !usable.iter().any(|ops| write_ops(ops, plan, slots, out)) || out.len() == begin {
                 out.truncate(before);
             }
         }
     }
+}
 
-    /// Writes a text if all its slots are filled, and returns whether they are.
-    fn write_ops(&self, ops: &[Op], frame: OpenFrame, out: &mut String) -> bool {
-        let start = out.len();
-        for op in ops {
-            match op {
-                Op::Literal(text) => out.push_str(text),
-                // Left out if a slot is empty.
-                Op::Optional(inner) => drop(self.write_ops(inner, frame, out)),
-                Op::Slot(slots) => {
-                    let Some((slot, index)) = self.first_filled(slots, frame) else {
-                        out.truncate(start);
-                        return false;
-                    };
-                    if let Some(plan) = self.plan(frame).and_then(|plan| plan.slots.get(usize::from(index))) {
-                        slot.write(plan, out);
-                    }
+/// Writes a text if all its slots are filled, and returns whether they are.
+fn write_ops(ops: &[Op], plan: &FramePlan, slots: &[Slot], out: &mut String) -> bool {
+    let start = out.len();
+    for op in ops {
+        match op {
+            Op::Literal(text) => out.push_str(text),
+            // Left out if a slot is empty.
+            Op::Optional(inner) => drop(write_ops(inner, plan, slots, out)),
+            Op::Slot(candidates) => {
+                let Some((slot, index)) = first_filled(candidates, slots) else {
+                    out.truncate(start);
+                    return false;
+                };
+                if let Some(plan) = plan.slots.get(index) {
+                    slot.write(plan, out);
                 }
             }
         }
-        true
     }
+    true
+}
+
+fn first_filled<'s>(candidates: &[u16], slots: &'s [Slot]) -> Option<(&'s Slot, usize)> {
+    let mut indices = candidates.iter().map(|index| usize::from(*index));
+    indices.find_map(|index| Some((slots.get(index).filter(|slot| slot.is_filled())?, index)))
 }
 
 impl<'p> FieldConsumer<'p, Action> for Collector<'_, 'p> {

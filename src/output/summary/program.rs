@@ -27,6 +27,8 @@ pub(super) struct FramePlan {
 
 /// A part of a text.
 #[derive(Debug)]
+// A separate tag is faster to match on.
+#[repr(u8)]
 pub(super) enum Op {
     Literal(Box<str>),
     Optional(Vec<Op>),

@@ -1,11 +1,12 @@
 //! The values of one placeholder, and how they are written.
+#![allow(clippy::inline_always, reason = "these run for each value, and do little")]
 
 use std::fmt::Write;
 
 use super::rule::{Condition, Format};
 use crate::dissect::{Codec, RecordsOverview, TopicNames, Value, display_text, is_unsafe};
 use crate::output::units;
-use crate::protocol::{Enumeration, EnumerationId, Enumerations};
+use crate::protocol::{Catalog, Enumeration, EnumerationId};
 use crate::query::FieldValue;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -45,7 +46,7 @@ pub(super) struct Slot {
 /// Names for codes and topic ids.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Names<'n> {
-    pub(super) codes: &'n Enumerations,
+    pub(super) catalog: &'n Catalog,
     pub(super) topics: &'n TopicNames,
 }
 
@@ -66,11 +67,12 @@ impl Slot {
             return;
         }
         self.count = 0;
-        self.total = 0;
-        self.kind = Kind::Texts;
         self.text.clear();
-        self.numbers.clear();
-        self.records = RecordsOverview::default();
+        if std::mem::take(&mut self.kind) != Kind::Texts {
+            self.total = 0;
+            self.numbers.clear();
+            self.records = RecordsOverview::default();
+        }
     }
 
     /// Whether there is anything to write.
@@ -88,6 +90,7 @@ impl Slot {
     }
 
     /// Adds a value. If `muted`, the text won't be shown, only whether there is one.
+    #[inline]
     pub(super) fn add(&mut self, plan: &SlotPlan, value: &FieldValue<'_>, muted: bool, names: Names<'_>) {
         if !meets(plan.condition, value) {
             return;
@@ -124,6 +127,7 @@ impl Slot {
         self.total = self.total.saturating_add(number);
     }
 
+    #[inline(always)]
     fn add_text(&mut self, plan: &SlotPlan, value: &Value<'_>, muted: bool, names: Names<'_>) {
         let is_empty = match value {
             Value::String(text) => text.is_none_or(<[u8]>::is_empty),
@@ -138,6 +142,7 @@ impl Slot {
     }
 
     /// Counts a text, and writes it if it will be shown.
+    #[inline(always)]
     pub(super) fn next_text(&mut self, muted: bool, write: impl FnOnce(&mut String)) {
         if !muted && !self.is_full() {
             if self.count > 0 {
@@ -149,7 +154,17 @@ impl Slot {
     }
 
     /// Writes the values.
+    #[inline]
     pub(super) fn write(&self, plan: &SlotPlan, out: &mut String) {
+        if self.kind == Kind::Texts && self.count <= MAX_TEXTS && matches!(plan.format, Format::Plain) {
+            out.push_str(&self.text);
+        } else {
+            self.write_formatted(plan, out);
+        }
+    }
+
+    #[inline(never)]
+    fn write_formatted(&self, plan: &SlotPlan, out: &mut String) {
         match (&plan.format, self.kind) {
             (Format::Text(text), _) => out.push_str(text),
             (_, Kind::Records) => write_records(out, &self.records),
@@ -235,16 +250,16 @@ fn meets(condition: Condition, value: &FieldValue<'_>) -> bool {
 
 fn write_value(out: &mut String, plan: &SlotPlan, value: &Value<'_>, names: Names<'_>) {
     let name = |code: i64| {
-        let enumeration = plan.enumeration.and_then(|id| names.codes.get(id))?;
+        let enumeration = plan.enumeration.and_then(|id| names.catalog.enumerations().get(id))?;
         enumeration.code(code).map(|code| code.name.as_str()).filter(|_| !is_set(enumeration))
     };
     // Writing into a string can't fail.
     match (value, &plan.format) {
-        (Value::Int(number), _) if name(*number).is_some() => out.push_str(name(*number).unwrap_or_default()),
+        (Value::Int(number), _) if let Some(name) = name(*number) => out.push_str(name),
         (Value::Int(number), Format::Milliseconds) => units::milliseconds(out, *number),
         (Value::Int(number), Format::Time) => units::time(out, *number),
-        (Value::Int(number), _) => out.push_str(itoa::Buffer::new().format(*number)),
-        (Value::Uint(number), _) => out.push_str(itoa::Buffer::new().format(*number)),
+        (Value::Int(number), _) => units::integer(out, *number),
+        (Value::Uint(number), _) => units::integer(out, *number),
         (Value::Bool(flag), _) => match name(i64::from(*flag)) {
             Some(name) => out.push_str(name),
             None => out.push_str(if *flag { "true" } else { "false" }),
@@ -263,13 +278,18 @@ fn is_set(enumeration: &Enumeration) -> bool {
 
 /// Writes text from the wire, escaped and truncated to `limit` characters.
 pub(crate) fn write_text(out: &mut String, text: &[u8], limit: usize) {
-    // Without an early exit, this compiles to vector instructions. The backslash is missing from the ranges.
-    let is_plain = |text: &[u8]| text.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'[' | b']'..=b'~'));
-    if text.len() <= limit
-        && is_plain(text)
-        && let Ok(plain) = str::from_utf8(text)
-    {
-        out.push_str(plain);
+    // Checking a padded block without an early exit takes a few vector instructions.
+    let mut block = [b' '; MAX_TEXT];
+    if let Some(start) = block.get_mut(..text.len()).filter(|_| text.len() <= limit) {
+        start.copy_from_slice(text);
+        if block.iter().fold(true, |all, byte| all & is_plain(*byte))
+            && let Some(plain) = simdutf8::basic::from_utf8(&block).ok().and_then(|block| block.get(..text.len()))
+        {
+            out.push_str(plain);
+            return;
+        }
+    } else if text.len() <= limit && text.iter().copied().all(is_plain) {
+        out.extend(text.iter().copied().map(char::from));
         return;
     }
     // Each character has at most 4 bytes, so the rest of the text can't be shown.
@@ -284,6 +304,11 @@ pub(crate) fn write_text(out: &mut String, text: &[u8], limit: usize) {
     if is_cut {
         out.push('…');
     }
+}
+
+/// Whether a byte is printable ASCII other than a backslash.
+fn is_plain(byte: u8) -> bool {
+    matches!(byte, b' '..=b'[' | b']'..=b'~')
 }
 
 /// Numbers of a list, combined into runs: `0-2,5`.
@@ -350,9 +375,11 @@ impl Numbers {
 }
 
 fn write_run(out: &mut String, (first, last): (i64, i64)) {
-    let separator = if last.abs_diff(first) == 1 { ',' } else { '-' };
-    // Writing into a string can't fail.
-    let _ = if first == last { write!(out, "{first}") } else { write!(out, "{first}{separator}{last}") };
+    units::integer(out, first);
+    if first != last {
+        out.push(if last.abs_diff(first) == 1 { ',' } else { '-' });
+        units::integer(out, last);
+    }
 }
 
 /// Writes the name of a topic, or its id if the name is unknown.
