@@ -14,8 +14,8 @@ const MAX_DEPTH: usize = 2;
 const MAX_READ: usize = 2 * 1024;
 
 const MAX_MAGIC_LENGTH: usize = 4;
-/// Bytes to read for detecting the format.
-const PEEK_LENGTH: usize = 4096;
+/// Bytes to read for detecting the format. zstd and lz4 can only be told apart after any skippable frames.
+const PEEK_LENGTH: usize = 64 * 1024;
 
 /// An input that may be decompressed.
 pub(super) type Input = Box<dyn Read + Send>;

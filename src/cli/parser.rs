@@ -76,7 +76,7 @@ fn parser(arguments: &[OsString]) -> clap::Command {
     root.mut_subcommands(|command| command.defer(show_options))
 }
 
-/// Returns the first argument after separate options and their values, as in `-q --jobs 1 list`.
+/// Returns the first argument after options, as in `-q --jobs 1 list`. Gives up at other forms, such as `-j1`.
 fn after_options<'a>(root: &clap::Command, arguments: &'a [OsString]) -> Option<&'a str> {
     let mut arguments = arguments.iter().skip(1);
     loop {
@@ -86,8 +86,8 @@ fn after_options<'a>(root: &clap::Command, arguments: &'a [OsString]) -> Option<
             Some(long) => option.get_long() == Some(long),
             None => option.get_short().is_some_and(|short| name.chars().eq([short])),
         })?;
-        if option.get_action().takes_values() {
-            arguments.next();
+        if option.get_action().takes_values() && arguments.next()?.as_encoded_bytes().starts_with(b"-") {
+            return None;
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone)]
 pub(super) enum ClientId {
     Null,
-    /// The first one of the connection, as nearly always. Counting references to it would stall the reading thread.
+    /// The connection's first client id. This common case needs no atomic reference count.
     First,
     Other(Arc<[u8]>),
 }

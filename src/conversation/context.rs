@@ -198,7 +198,7 @@ impl FetchSession {
     }
 }
 
-/// Reads an integer field that comes before the first array of a message.
+/// Reads an integer field at the top level of a message.
 pub(super) fn leading_int(layout: &MessageLayout<'_>, frame: &[u8], name: &'static str) -> Option<i64> {
     let [value] = leading_ints(layout, frame, [name]);
     value

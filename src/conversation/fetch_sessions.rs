@@ -67,7 +67,7 @@ impl FetchSessions {
         FetchedTopics {
             list: if is_exact && is_in_session { self.insert(connection, session, names, named) } else { None },
             // Decoding has stopped at the first fault.
-            has_metadata_log: has_metadata_log || !is_exact && names_metadata_log(catalog, layout, frame),
+            has_metadata_log: has_metadata_log || (!is_exact && names_metadata_log(catalog, layout, frame)),
         }
     }
 

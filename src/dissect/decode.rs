@@ -1,11 +1,10 @@
 //! Entry points of the decoder.
 
 use super::context::DecodeContext;
-use super::primitive::primitive;
-use super::skip::Skipper;
+use super::primitive::integer;
 use super::state::SecretPolicy;
 use super::walk::{DecodeOutcome, MessageLayout, Walker};
-use super::{Interest, NullVisitor, Part, Scope, Value, Visitor};
+use super::{Interest, Member, Part, Scope, Visitor};
 use crate::protocol::Plan;
 use crate::wire::Bytes;
 
@@ -46,34 +45,40 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     walker.outcome
 }
 
-/// Reads integer fields that come before the first array or struct of a message, without decoding the rest. `names`
+/// Reads integer fields at the top level of a message, without decoding what follows them. `names`
 /// must be in wire order.
 pub(crate) fn leading_ints<const N: usize>(
     layout: &MessageLayout<'_>,
     frame: &[u8],
     names: [&str; N],
 ) -> [Option<i64>; N] {
-    let Some((plan, mut input)) = layout.body.zip(after_header(layout, frame)) else { return [None; N] };
+    let mut visitor = Skipping;
+    let mut walker = Walker::<dyn Visitor>::new(&mut visitor, layout.truncated, DecodeContext::default());
+    let (_, mut input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });
+    let has_header = layout.header.is_some_and(|header| walker.header(&mut input, layout.side, header).is_ok());
+    let Some(plan) = layout.body.filter(|_| has_header) else { return [None; N] };
     let values = plan.untagged(plan.top()).iter().map_while(|field| {
-        let (rest, value) = primitive(field.ty, input).ok().filter(|(_, value)| !matches!(value, Value::NullStruct))?;
-        input = rest;
-        Some((field, value))
+        if let Some((rest, number)) = integer(field.ty, input) {
+            input = rest;
+            return Some((field, Some(number)));
+        }
+        walker.value(&mut input, plan, Member::Field(field), field.nullable).ok().map(|()| (field, None))
     });
     let mut values = values.fuse();
-    names.map(|name| match values.find(|(field, _)| *field.name == *name)? {
-        (_, Value::Int(number)) => Some(number),
-        _ => None,
-    })
+    names.map(|name| values.find(|(field, _)| *field.name == *name)?.1)
 }
 
-fn after_header<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> Option<Bytes<'b>> {
-    let (plan, bytes) = (layout.header?, frame.get(if layout.has_size { 4 } else { 0 }..)?);
-    Skipper { plan, interest: Interest::None }.structure(bytes, plan.top()).map(Bytes::new).or_else(|| {
-        // The header has tagged fields or faults.
-        let mut input = Bytes::new(bytes);
-        Walker::new(&mut NullVisitor, layout.truncated, layout.context).header(&mut input, layout.side, plan).ok()?;
-        Some(input)
-    })
+/// Passes over values.
+struct Skipping;
+
+impl Visitor<'_> for Skipping {
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    fn interest(&self) -> Interest {
+        Interest::None
+    }
 }
 
 #[cfg(test)]

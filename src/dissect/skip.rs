@@ -34,7 +34,7 @@ impl Skipper<'_> {
     fn repeat<'b>(self, mut input: &'b [u8], steps: &[Skip], count: u32) -> Option<&'b [u8]> {
         match *steps {
             [Skip::Bytes(size)] => return forward(input, count, size),
-            // The same in flexible versions, unless there are tagged fields.
+            // Flexible structs have a fixed size too, unless they have tagged fields.
             [Skip::Bytes(size), Skip::TaggedFields] => {
                 return (0..count).try_fold(input, |input, _| input.get(size as usize..)?.strip_prefix(&[0]));
             }
@@ -42,7 +42,7 @@ impl Skipper<'_> {
         }
         for _ in 0..count {
             for step in steps {
-                // Short strings and arrays are the most frequent steps.
+                // Short strings and arrays are the most frequent steps. This saves them the jump table.
                 if let (Skip::Sized(size, LengthType::Compact, _), [plus_one @ 1..0x80, rest @ ..]) = (step, input) {
                     input = forward(rest, u32::from(*plus_one) - 1, *size)?;
                     continue;

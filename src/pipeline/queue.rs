@@ -8,14 +8,14 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 #[derive(Debug)]
 pub(crate) struct Queue<B, P> {
     state: Mutex<State<B, P>>,
-    // Each reason to wait is separate, because a thread that wakes up in vain takes the core from a busy one.
+    // Separate condition variables avoid needless wake-ups.
     /// There is another batch, or the queue was closed.
     work: Condvar,
     /// There is another result, or one was taken.
     results: Condvar,
     /// Batches in flight at most.
     limit: usize,
-    /// A worker panicked: its result will never arrive. Read without the lock, because that happens for every packet.
+    /// A worker panicked: its result will never arrive. Outside the lock, since it is checked for every packet.
     has_failed: AtomicBool,
 }
 

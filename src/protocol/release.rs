@@ -58,7 +58,7 @@ pub struct ReleaseCell {
 }
 
 impl Releases {
-    /// Parses the table. The embedded text is checked by tests, so invalid lines are ignored here.
+    /// Parses the table. The embedded text is checked by tests, so invalid or unterminated lines are ignored here.
     pub(super) fn parse(text: &'static str) -> Self {
         let mut rest = text;
         let mut lines = std::iter::from_fn(|| split_off(&mut rest, b'\n').map(|line| line.trim_end_matches('\r')));

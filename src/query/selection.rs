@@ -149,7 +149,6 @@ impl<'p, T> Selection<'p, T> {
     }
 
     #[cfg(test)]
-    #[inline(always)]
     pub(crate) fn targets(&self) -> impl Iterator<Item = &T> {
         let fields = self.scopes.iter().flat_map(|scope| &scope.fields);
         fields.flat_map(|field| field.targets.iter().chain(&field.element_targets))
@@ -256,7 +255,7 @@ impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
         selected
     }
 
-    #[inline]
+    #[inline(always)]
     fn targets(&mut self, member: Member<'p>) -> &'s [T] {
         match (member, self.open.last()) {
             (Member::Field(field), _) => self.selected(field).map_or(&[], |selected| &selected.targets),

@@ -62,29 +62,29 @@ const BLOCK: usize = 32;
 /// A block and the bytes after it, so that a whole block can be copied from any position in the first one.
 type Window = [u8; 2 * BLOCK];
 
-/// Writes the contents of a string. Stops and returns false if it isn't UTF-8.
+/// Writes the contents of a string. Returns false instead if it isn't UTF-8.
 fn escape_into(out: &mut Vec<u8>, text: &[u8]) -> bool {
     // Windows that would extend beyond the text are taken from a padded copy of its end.
     let (body, end) = text.split_at(text.len().saturating_sub(size_of::<Window>()));
     let mut padded = [b' '; 2 * size_of::<Window>()];
     padded.split_at_mut(end.len()).0.copy_from_slice(end);
-    let (mut position, mut is_validated) = (0, false);
+    // Short texts would be validated byte by byte.
+    if simdutf8::basic::from_utf8(if body.is_empty() { padded.split_at(size_of::<Window>()).0 } else { text }).is_err()
+    {
+        return false;
+    }
+    let (mut position, mut is_ascii) = (0, true);
     while let Some(rest) = text.get(position..).filter(|rest| !rest.is_empty()) {
         let Some(window) = rest.first_chunk().or_else(|| padded.get(position - body.len()..)?.first_chunk()) else {
             return false;
         };
         let block = u8x32::from_array(block_at(window, 0));
-        if !is_validated && block.to_bitmask() != 0 {
-            if simdutf8::basic::from_utf8(rest).is_err() {
-                return false;
-            }
-            is_validated = true;
-        }
+        is_ascii &= block.to_bitmask() == 0;
         let is = |byte| block.simd_eq(u8x32::splat(byte));
         let quotes = (is(b'"') | is(b'\\')).to_bitmask();
         // The first bytes of all unsafe characters.
         let mut suspects = block.min(u8x32::splat(0x1f)).simd_eq(block) | is(0x7f);
-        if is_validated {
+        if !is_ascii {
             suspects |= is(0xc2) | is(0xd8) | is(0xe1) | is(0xe2) | is(0xef) | is(0xf3);
         }
         let length = rest.len().min(BLOCK);
@@ -168,8 +168,9 @@ fn escape(out: &mut Vec<u8>, character: char) {
         '\t' => out.extend_from_slice(b"\\t"),
         _ => {
             for unit in character.encode_utf16(&mut [0; 2]) {
-                // Writing into a vector cannot fail.
-                let _ = write!(out, "\\u{unit:04x}");
+                let digit =
+                    |shift: u16| b"0123456789abcdef".get(usize::from(*unit >> shift & 0xf)).copied().unwrap_or(0);
+                out.extend_from_slice(&[b'\\', b'u', digit(12), digit(8), digit(4), digit(0)]);
             }
         }
     }

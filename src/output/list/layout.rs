@@ -132,7 +132,7 @@ impl PlainLine<'_> {
     }
 }
 
-/// Like `<[u8]>::is_ascii`, which checks up to 31 bytes at the end one by one.
+/// Faster than `<[u8]>::is_ascii`, which checks up to 31 bytes at the end one by one.
 fn is_ascii(text: &[u8]) -> bool {
     let Some(last) = text.last_chunk() else { return text.is_ascii() };
     let bits =

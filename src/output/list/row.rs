@@ -75,7 +75,7 @@ impl Row {
         self.ends.iter_mut().skip(cell as usize).for_each(|end| *end = self.text.len() as u32);
     }
 
-    /// Like [`Row::set`], if the next cell is appended as well.
+    /// Like [`Row::set`], but the caller must also append the next cell.
     #[inline]
     fn push(&mut self, cell: Cell, write: impl FnOnce(&mut String)) {
         write(&mut self.text);

@@ -68,6 +68,7 @@ impl Slot {
         }
         self.count = 0;
         self.text.clear();
+        // Texts use none of the other fields.
         if std::mem::take(&mut self.kind) != Kind::Texts {
             self.total = 0;
             self.numbers.clear();
