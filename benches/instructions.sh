@@ -14,8 +14,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 readonly SIZE=3MB TOLERANCE=5 COUNTS=benches/instructions.tsv
-# `changing` is like `metadata`, without repeated messages.
-readonly MIXES=(produce fetch metadata changing small mixed) COMMANDS=(export list)
+# `changing` is like `metadata`, without repeated messages. `binary` is like `produce`, without text values.
+readonly MIXES=(produce binary fetch metadata changing small mixed) COMMANDS=(export list)
 # Size of record values and codec.
 readonly RECORDS=(100-none 100-zstd 1024-none 1024-zstd)
 
@@ -53,6 +53,7 @@ printf '\xd4\xc3\xb2\xa1\2\0\4\0\0\0\0\0\0\0\0\0\0\0\4\0\1\0\0\0' >"$folder/empt
 for mix in "${MIXES[@]}"; do
     options=(--mix "$mix")
     [ "$mix" != changing ] || options=(--mix metadata --changing-metadata)
+    [ "$mix" != binary ] || options=(--mix produce --binary)
     "$target/examples/big_capture" --size "$SIZE" --seed 1 "${options[@]}" "$folder/$mix.pcap" 2>/dev/null
 done
 

@@ -24,6 +24,9 @@ pub(crate) struct Options {
     /// Size of record values in bytes
     #[arg(long, default_value_t = 256)]
     pub(crate) record_size: usize,
+    /// Write binary record values instead of JSON
+    #[arg(long)]
+    pub(crate) binary: bool,
     /// Records per batch
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) records: u32,
@@ -57,7 +60,12 @@ pub(crate) struct Options {
 pub(crate) fn generate<W: Write>(options: &Options, out: W) -> anyhow::Result<u64> {
     let catalog = Catalog::builtin();
     let mut rng = Rng::with_seed(options.seed);
-    let batches = Batches { records: options.records, record_size: options.record_size, codec: options.codec };
+    let batches = Batches {
+        records: options.records,
+        record_size: options.record_size,
+        binary: options.binary,
+        codec: options.codec,
+    };
     let mut traffic = Traffic::new(&catalog, rng.fork(), batches, options.old_versions)?;
     traffic.changes_metadata = options.changing_metadata;
     let faults = Faults { lost: options.loss, late: options.reorder };

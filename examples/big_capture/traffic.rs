@@ -60,6 +60,8 @@ pub(crate) struct Batches {
     pub(crate) records: u32,
     /// Size of record values in bytes.
     pub(crate) record_size: usize,
+    /// Values aren't text.
+    pub(crate) binary: bool,
     /// Compression codec.
     pub(crate) codec: Codec,
 }
@@ -343,6 +345,13 @@ impl<'p> Traffic<'p> {
         }
         value.extend_from_slice(b"\"}");
         value.truncate(size);
+        if self.batches.binary
+            && let Some((last, text)) = value.split_last_mut()
+        {
+            // Like Avro: text between small numbers, which may be valid UTF-8 until the very end.
+            text.iter_mut().filter(|byte| !byte.is_ascii_alphabetic()).for_each(|byte| *byte &= 0x0f);
+            *last = 0xff;
+        }
         let headers = if rng.u8(0..4) == 0 {
             vec![(b"trace-id".to_vec(), Some(format!("{:016x}", rng.u64(..)).into_bytes()))]
         } else {

@@ -94,6 +94,9 @@ fn decompresses_concatenated_and_nested_data() {
         let (packets, error) = read(pieces.concat(), Reread::No).unwrap();
         assert!(error.is_none(), "{container:?}: {error:?}");
         assert!(packets == expected, "{container:?}");
+        let long =
+            [&[0x50, 0x2a, 0x4d, 0x18], &60_000_u32.to_le_bytes()[..], &vec![0; 60_000], &pieces.concat()].concat();
+        assert!(read(long, Reread::No).unwrap().0 == expected, "{container:?}");
         let truncated = pieces.concat();
         let error = read(truncated[..truncated.len() - 2].to_vec(), Reread::No).unwrap().1.unwrap();
         assert!(error.to_string().contains("data is truncated"), "{container:?}: {error}");
