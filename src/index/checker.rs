@@ -34,6 +34,15 @@ impl UncheckedPage {
         self.page.push(record, message.chunks);
     }
 
+    /// Moves the messages to another page. Both keep their allocations.
+    pub(super) fn move_to(&mut self, other: &mut Self) {
+        other.restart(self.page.first());
+        other.page.extend_from(&self.page);
+        other.unchecked.append(&mut self.unchecked);
+        other.frames.append(&mut self.frames);
+        other.problems = std::mem::take(&mut self.problems);
+    }
+
     /// Starts another page. Keeps the allocations.
     pub(super) fn restart(&mut self, first: u64) {
         self.page.restart(first);

@@ -106,10 +106,10 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 self.update_status(false);
             }
             packets += 1;
-            match self.captures.next() {
+            match &self.captures.next() {
                 Ok(Some(packet)) => {
-                    self.session.sink().packet(&packet);
-                    self.session.packet(&packet);
+                    self.session.sink().packet(packet);
+                    self.session.packet(packet);
                 }
                 Ok(None) => break,
                 Err(damage) => self.session.sink().index.state_mut().status.errors.push(damage.to_string()),
@@ -167,6 +167,8 @@ struct Writer<'i, 'p> {
     index: &'i MessageIndex<'p>,
     /// The last page, including messages that readers can't see yet.
     current: UncheckedPage,
+    /// Carries the next full page to another thread.
+    spare: UncheckedPage,
     /// Checks messages that aren't left to other threads.
     checker: Checker<'i, 'p>,
     /// Full pages, if there are other threads.
@@ -181,7 +183,15 @@ impl<'i, 'p> Writer<'i, 'p> {
         let mut current = UncheckedPage::default();
         current.restart(1);
         let (types, connections) = (HashMap::new(), HashSet::new());
-        Self { index, current, checker: Checker::new(index), queue: None, types, connections }
+        Self {
+            index,
+            current,
+            spare: UncheckedPage::default(),
+            checker: Checker::new(index),
+            queue: None,
+            types,
+            connections,
+        }
     }
 
     /// Handles a packet before its messages.
@@ -220,7 +230,9 @@ impl<'i, 'p> Writer<'i, 'p> {
             while queue.is_full() && !queue.has_failed() {
                 self.add(queue.pop(true));
             }
-            self.current = queue.push(std::mem::take(&mut self.current));
+            // A page that another core has used is slow to write to in small steps, so `current` stays on this thread.
+            self.current.move_to(&mut self.spare);
+            self.spare = queue.push(std::mem::take(&mut self.spare));
             self.add(queue.pop(false));
         } else {
             let page = self.checker.pack(&mut self.current);

@@ -406,10 +406,10 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
                 self.sink().settle();
                 self.sink().flush();
             }
-            match self.captures.next() {
-                Ok(Some(packet)) => self.session.packet(&packet),
+            match &self.captures.next() {
+                Ok(Some(packet)) => self.session.packet(packet),
                 Ok(None) => break,
-                Err(damage) => (self.on_damage)(&damage),
+                Err(damage) => (self.on_damage)(damage),
             }
         }
         for secrets in self.captures.last_secrets() {
