@@ -41,7 +41,7 @@ const MIXES: [&str; 4] = ["produce", "fetch", "metadata", "small"];
 
 /// A frame and the corresponding message.
 fn message(kind: Kind) -> (Vec<u8>, Message<'static, 'static>) {
-    let batches = Batches { records: 100, record_size: 256, codec: Codec::None };
+    let batches = Batches { records: 100, record_size: 256, binary: false, codec: Codec::None };
     let mut traffic = Traffic::new(&CATALOG, Rng::with_seed(1), batches, false).expect("traffic");
     let (call, request) = traffic.request(kind, 7, "client-1").expect("a request");
     let response = traffic.response(&call).expect("a response");
