@@ -86,6 +86,7 @@ mod pipeline;
 pub mod protocol;
 #[cfg(feature = "cli")]
 mod query;
+mod saved_text;
 #[cfg(feature = "cli")]
 mod signals;
 #[cfg(feature = "cli")]

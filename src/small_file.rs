@@ -41,5 +41,5 @@ fn read_up_to(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
 
 /// [Reads](read) a text file of at most 16 MiB.
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
-    String::from_utf8(read(path, 16 << 20)?).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "not UTF-8 text"))
+    crate::saved_text::decode(&read(path, 16 << 20)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }

@@ -103,7 +103,7 @@ fn limits_the_size_of_small_files() {
     assert_eq!(read(&path, 3 << 20).unwrap().len(), 3 << 20);
     assert_eq!(read(&path, 2 << 20).unwrap_err().to_string(), "larger than 2 MiB");
     fs::write(&path, b"\xff").unwrap();
-    assert_eq!(read_text(&path).unwrap_err().to_string(), "not UTF-8 text");
+    assert_eq!(read_text(&path).unwrap_err().to_string(), "line 1 isn't valid UTF-8 or UTF-16; save the file as UTF-8");
     fs::write(&path, b"").unwrap();
     assert_eq!(read_text(&path).unwrap(), "");
 }
