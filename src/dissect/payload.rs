@@ -13,6 +13,9 @@ use super::{DecodeOptions, Member, NullVisitor, Part, Scope, Span, Value, Visito
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, SchemaKind, Side, TopicFormat, Type};
 use crate::wire::{self, Bytes};
 
+/// The `ConfigResourceType` of log levels.
+const BROKER_LOGGER: i64 = 8;
+
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Updates the state from a field with a special role, or decodes the field's payload. Returns whether the value
     /// was reported to the visitor.
@@ -40,8 +43,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 self.state.assignor = name.map_or(self.context.protocol_name, short_name);
             }
             (FieldRole::Configuration, Value::String(name)) => {
-                self.state.is_sensitive = name.is_some_and(|name| catalog.is_sensitive(name));
+                self.state.sensitivity = catalog.sensitivity(name.unwrap_or_default());
             }
+            (FieldRole::ConfigResource, Value::Int(resource)) => self.state.in_loggers = resource == BROKER_LOGGER,
             (FieldRole::Codec, Value::Int(code)) => self.state.codec = Codec(u8::try_from(code).unwrap_or(u8::MAX)),
             (FieldRole::Payload, Value::Bytes(Some(bytes))) if !bytes.is_empty() => {
                 return self.find_content(field, bytes, options).is_some_and(|content| {

@@ -22,7 +22,7 @@
 use super::state::SecretPolicy;
 use super::walk::{MessageLayout, Walker};
 use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Span, Value, Visitor};
-use crate::protocol::{ApiKey, Catalog, Plan, Secret};
+use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity};
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
@@ -78,6 +78,12 @@ pub fn is_client_id(text: &[u8]) -> bool {
     !text.iter().any(u8::is_ascii_control)
 }
 
+/// Any other value for a logger may be a password that was sent with the wrong resource type.
+fn is_log_level(value: Value<'_>) -> bool {
+    const LEVELS: [&str; 8] = ["ALL", "TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
+    matches!(value, Value::String(Some(text)) if LEVELS.iter().any(|level| text.eq_ignore_ascii_case(level.as_bytes())))
+}
+
 impl MessageLayout<'_> {
     /// Marks a message without a layout if it may hold secrets: other versions of its API do, or its API is unknown.
     pub fn flag_possible_secrets(&mut self, catalog: &Catalog, key: Option<ApiKey>) {
@@ -111,7 +117,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             _ if self.secret_policy != SecretPolicy::HideSecrets => self.secret_policy == SecretPolicy::HideAll,
             None | Some(Secret::No) => false,
             Some(Secret::Always) => true,
-            Some(Secret::Configuration) => self.state.is_sensitive,
+            Some(_) if self.state.in_loggers && is_log_level(value) => false,
+            Some(Secret::Configuration) => self.state.sensitivity > Sensitivity::Public,
+            Some(Secret::ByName) => self.state.sensitivity == Sensitivity::Sensitive,
         };
         match value {
             Value::Int(_) | Value::Uint(_) | Value::Float(_) if is_secret && span.len >= MIN_SECRET_NUMBER => {

@@ -4,7 +4,7 @@ use super::DecodeOptions;
 use super::context::{DecodeContext, ShortName};
 use super::decoders::Formats;
 use super::inflate::Codec;
-use crate::protocol::{PayloadCondition, TopicFormat};
+use crate::protocol::{PayloadCondition, Sensitivity, TopicFormat};
 
 /// Facts from earlier fields of the message that determine how later ones are decoded.
 #[derive(Debug, Clone, Copy, Default)]
@@ -21,8 +21,10 @@ pub(super) struct DecodeState {
     pub(super) codec: Codec,
     /// The message is enclosed in an Envelope message.
     pub(super) in_envelope: bool,
-    /// The current configuration holds a secret.
-    pub(super) is_sensitive: bool,
+    /// Whether the current configuration holds a secret.
+    pub(super) sensitivity: Sensitivity,
+    /// The current configurations are log levels, named by their loggers.
+    pub(super) in_loggers: bool,
 }
 
 impl DecodeState {

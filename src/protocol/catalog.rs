@@ -6,7 +6,6 @@ use std::sync::{LazyLock, OnceLock};
 use std::{fs, io};
 
 use foldhash::{HashMap, HashMapExt};
-use memchr::memmem::Finder;
 use thiserror::Error;
 
 use super::ApiKey;
@@ -17,6 +16,7 @@ use super::payload::{FieldRole, PayloadSchema, Payloads, TopicFormat};
 use super::plan::Plan;
 use super::release::{ReleaseRow, Releases};
 use super::schema::{Schema, SchemaError, SchemaKind, TypeName, VersionRange};
+use super::secrets::{Secrets, Sensitivity};
 use super::traits::{EnumerationId, FieldTraits, Secret};
 use crate::small_file::read_text;
 
@@ -28,7 +28,6 @@ static ENUMERATIONS: &str = include_str!("../../schemas/enumerations.json");
 static ABOUT: &str = include_str!("../../schemas/about.json");
 static VERSIONS: &str = include_str!("../../schemas/versions.tsv");
 static PAYLOADS: &str = include_str!("../../schemas/payloads.tsv");
-static SECRETS: &str = include_str!("../../schemas/secrets.tsv");
 
 /// The highest API key and the highest version of any embedded request, to tell request headers from other bytes.
 pub(crate) static REQUEST_LIMITS: LazyLock<(i16, i16)> = LazyLock::new(|| Releases::parse(VERSIONS).request_limits());
@@ -135,7 +134,7 @@ impl Catalog {
             releases: Releases::default(),
             enumerations: OnceLock::new(),
             glossary: OnceLock::new(),
-            secrets: Secrets::parse(SECRETS),
+            secrets: Secrets::builtin(),
             payloads: Payloads::parse(PAYLOADS),
             unknown_attributes: Vec::new(),
         };
@@ -402,10 +401,14 @@ impl Catalog {
         self.plan(self.payloads.token(mechanism, token)?, 0)
     }
 
-    /// Whether the configuration with this name has a secret value.
+    /// Whether the name is that of a password or another secret. The values of unknown names may be secret as well.
     pub fn is_sensitive(&self, name: &[u8]) -> bool {
-        let name = name.to_ascii_lowercase();
-        self.secrets.names.iter().any(|part| part.find(&name).is_some())
+        self.sensitivity(name) == Sensitivity::Sensitive
+    }
+
+    /// What the name of a configuration says about its value.
+    pub(crate) fn sensitivity(&self, name: &[u8]) -> Sensitivity {
+        self.secrets.configuration(name)
     }
 
     /// Descriptions of fields and messages.
@@ -451,7 +454,7 @@ impl FieldTraits for Catalog {
     }
 
     fn secret(&self, path: &str) -> Secret {
-        self.secrets.fields.get(path).copied().unwrap_or_default()
+        self.secrets.field(path)
     }
 
     fn role(&self, path: &str) -> FieldRole {
@@ -538,28 +541,4 @@ fn json_files(folder: &Path, files: &mut Vec<PathBuf>, depth: u32, entries: &mut
         }
     }
     Ok(())
-}
-
-/// The contents of `schemas/secrets.tsv`.
-#[derive(Debug, Default)]
-struct Secrets {
-    fields: HashMap<&'static str, Secret>,
-    /// Substrings of the names of secret configurations, in lower case.
-    names: Vec<Finder<'static>>,
-}
-
-impl Secrets {
-    /// Lines of a path and `always` or `configuration`, or of a part of a name and `name`.
-    fn parse(text: &'static str) -> Self {
-        let mut secrets = Self::default();
-        let lines = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'));
-        for (subject, when) in lines {
-            match when {
-                "name" => secrets.names.push(Finder::new(&subject.to_ascii_lowercase()).into_owned()),
-                "configuration" => drop(secrets.fields.insert(subject, Secret::Configuration)),
-                _ => drop(secrets.fields.insert(subject, Secret::Always)),
-            }
-        }
-        secrets
-    }
 }

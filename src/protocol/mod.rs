@@ -15,6 +15,7 @@ mod payload;
 mod plan;
 mod release;
 mod schema;
+mod secrets;
 mod traits;
 
 pub use about::Glossary;
@@ -29,6 +30,7 @@ pub use plan::{
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
+pub(crate) use secrets::Sensitivity;
 pub use traits::{EnumerationId, Secret};
 
 /// The number that identifies an API in a request header.

@@ -24,6 +24,8 @@ pub enum FieldRole {
     Configuration,
     /// Its bytes have a separate schema: [`Catalog::payloads`](super::Catalog::payloads) says which.
     Payload,
+    /// Type of the resource whose configurations follow.
+    ConfigResource,
 }
 
 /// A schema that applies to the contents of a bytes field under a condition.

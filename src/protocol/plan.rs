@@ -477,6 +477,7 @@ impl<T: FieldTraits> Builder<'_, T> {
             return role;
         }
         match (&field.ty, field.entity.as_deref()) {
+            _ if &*field.name == "ResourceType" && self.schema.name.contains("Config") => FieldRole::ConfigResource,
             (TypeName::Primitive(Primitive::String), Some("topicName")) => FieldRole::Topic,
             (TypeName::Primitive(Primitive::Uuid), _) if &*field.name == "TopicId" => FieldRole::TopicId,
             (TypeName::Primitive(Primitive::String), _) if field.name.eq_ignore_ascii_case("ProtocolType") => {
@@ -590,7 +591,7 @@ fn mark_topic_fields(fields: &mut [Field]) -> bool {
 
 /// Marks the name that decides whether a configuration's value is secret: the last string before the value.
 fn mark_configuration_name(fields: &mut [Field]) {
-    let value = fields.iter().position(|field| field.secret == Secret::Configuration);
+    let value = fields.iter().position(|field| matches!(field.secret, Secret::Configuration | Secret::ByName));
     let before = value.and_then(|value| fields.get_mut(..value)).unwrap_or_default();
     let is_text = |field: &&mut Field| matches!(field.ty, Type::String | Type::CompactString);
     if let Some(name) = before.iter_mut().rev().find(is_text) {

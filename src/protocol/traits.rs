@@ -15,8 +15,10 @@ pub enum Secret {
     No,
     /// It is withheld.
     Always,
-    /// It is withheld if the name before it in its struct is that of a sensitive configuration.
+    /// It is withheld unless the name before it in its struct is that of a configuration that isn't sensitive.
     Configuration,
+    /// It is withheld if the name before it in its struct is that of a sensitive configuration.
+    ByName,
 }
 
 /// Source of the field properties when a plan is built. By default, fields have none.

@@ -164,3 +164,53 @@ fn withholds_undecoded_envelopes() {
         assert!(!output.contains(&STANDARD.encode(&inner)) && !output.contains(&hex(&inner)), "{output}");
     }
 }
+
+/// The expected results are those of `loggableValue` in Kafka 4.4, unless a comment says otherwise.
+#[test]
+fn withholds_configurations_unless_known_to_be_public() {
+    let (topic, broker, logger, metrics, group) = (2, 4, 8, 16, 32);
+    for (resource, name, value, is_shown) in [
+        (broker, "log.retention.ms", "86400000", true),
+        (broker, "leader.replication.throttled.rate", "1000000", true),
+        (broker, "sasl.oauthbearer.client.credentials.client.id", "billing", true),
+        (broker, "listener.name.internal.ssl.keystore.location", "/etc/kafka.jks", true),
+        (broker, "listener.name.internal.plain.sasl.login.class", "org.example.Login", true),
+        (broker, "listener.name.internal.plain.sasl.jaas.config", "hunter2", false),
+        (broker, "listener.name.internal.plugin.log.dir", "hunter2", false),
+        (broker, "sasl.oauthbearer.assertion.private.key.passphrase", "hunter2", false),
+        (broker, "delegation.token.master.key", "hunter2", false),
+        (broker, "rsm.config.storage.azure.account.key", "hunter2", false),
+        (topic, "cleanup.policy", "compact,delete", true),
+        (topic, "vendor.encryption", "hunter2", false),
+        (group, "consumer.session.timeout.ms", "45000", true),
+        (metrics, "interval.ms", "30000", true),
+        (logger, "kafka.security.CredentialProvider", "DEBUG", true),
+        // Kafka would log this one.
+        (logger, "rsm.config.key", "hunter2", false),
+    ] {
+        let resources =
+            serde_json::json!([{ "resourceType": resource, "configs": [{ "name": name, "value": value }] }]);
+        for (api, version) in [("AlterConfigs", 0), ("AlterConfigs", 2), ("IncrementalAlterConfigs", 1)] {
+            let request = serde_json::json!({ "body": { "resources": resources } });
+            let frame = kafkascope::encode_request(api, version, &request).unwrap();
+            let tree = kafkascope::decode_request(&frame).unwrap().to_string();
+            assert_eq!(tree.contains(value), is_shown, "{tree}");
+        }
+    }
+}
+
+#[test]
+fn withholds_configurations_in_envelopes_and_the_metadata_log() {
+    let capture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/defects/config-secrets.pcapng");
+    // In the request, its envelope and the record.
+    assert_eq!(stdout(&["show", "--show-secrets", capture]).matches("CANARY-azurekey").count(), 3);
+    for command in [&["show"][..], &["export"], &["export", "--table", "records"], &["slice"]] {
+        let output = crate::kafkascope(command).arg(capture).assert().success().get_output().stdout.clone();
+        let output = String::from_utf8_lossy(&output);
+        assert!(output.len() > 1000, "{command:?}");
+        // As text, and in base64 at each alignment.
+        for canary in ["CANARY", "Q0FOQVJZ", "NBTkFSW", "DQU5BUl"] {
+            assert!(!output.contains(canary), "{command:?} has {canary}");
+        }
+    }
+}
