@@ -42,7 +42,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         baseline: baseline.transpose()?.unwrap_or_default(),
         all: arguments.all,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
-        source: common.capture.files.first().map(|path| path.display().to_string()).unwrap_or_default(),
+        source: common.capture.files.first().cloned().unwrap_or_default(),
         worst: Cell::new(None),
     };
     let end = input::read(&[], &|input, options, out| findings::write(input, &check, options, out), common)?;

@@ -5,6 +5,8 @@ pub mod colors;
 #[cfg(feature = "cli")]
 pub(crate) mod encoding;
 #[cfg(feature = "cli")]
+pub(crate) mod escape;
+#[cfg(feature = "cli")]
 pub(crate) mod exchanges;
 #[cfg(feature = "cli")]
 pub(crate) mod findings;

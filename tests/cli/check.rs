@@ -145,3 +145,22 @@ fn hidden_heartbeats_are_not_missing() {
     let text = stdout(&["check", "-q", "-f", "api=JoinGroup", &capture("cooperative-churn.near.pcap")]);
     assert!(!text.contains("heartbeat-gap"), "{text}");
 }
+
+fn defect(name: &str) -> String {
+    project_path("tests/data/defects").join(name).to_str().unwrap().to_owned()
+}
+
+#[test]
+fn names_stay_text_in_reports() {
+    let mut options = markdown::Options::gfm();
+    options.compile.allow_dangerous_html = true;
+    for command in ["check", "stats"] {
+        let source = stdout(&[command, "-q", "--format", "markdown", &defect("wire-text.pcap")]);
+        let html = markdown::to_html_with_options(&source, &options).unwrap();
+        assert!(html.contains("&lt;h1&gt;hi"), "{html}");
+        assert!(["<h1>", "<a ", "<del>", "<em>", "<strong>orders"].iter().all(|tag| !html.contains(tag)), "{html}");
+    }
+    let junit = stdout(&["check", "-q", "--format", "junit", &defect("xml-nonchar.pcap")]);
+    let document = roxmltree::Document::parse(&junit).unwrap();
+    assert!(document.descendants().filter_map(|node| node.attribute("message")).any(|text| text.contains("\\uffff")));
+}

@@ -1,11 +1,12 @@
 //! Findings for programs and services.
 
 use std::fmt::Write;
+use std::path::Path;
 
 use serde_json::{Value, json};
 
 use crate::capture::Time;
-use crate::output::stats::markdown_text;
+use crate::output::escape::{self, xml};
 use crate::query::findings::{Evidence, Finding, Severity, infos};
 
 /// One object per line, in an array.
@@ -44,7 +45,8 @@ fn evidence(evidence: &Evidence) -> String {
 }
 
 /// SARIF 2.1.0. Lines are message numbers, as `list` prints them.
-pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
+pub(super) fn sarif(findings: &[Finding], source: &Path) -> String {
+    let source = escape::uri(source);
     let rules: Vec<Value> = infos()
         .iter()
         .map(|info| {
@@ -77,7 +79,7 @@ pub(super) fn sarif(findings: &[Finding], source: &str) -> String {
             json!({
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
-                "message": { "text": format!("{}. {}", finding.summary, finding.remedy) },
+                "message": { "text": escape::sarif_message(&format!("{}. {}", finding.summary, finding.remedy)) },
                 "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
                 "partialFingerprints": { "filter/v1": finding.filter },
@@ -114,13 +116,13 @@ pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
             text.push_str(if has_messages { "/>\n" } else { "><skipped message=\"no Kafka messages\"/></testcase>\n" });
             continue;
         };
-        let details: Vec<String> = failures.iter().map(|finding| details(finding)).collect();
+        let details: Vec<String> = failures.iter().map(|finding| xml(&details(finding))).collect();
         let _ = write!(
             text,
             ">\n    <failure type=\"{}\" message=\"{}\">{}</failure>\n  </testcase>\n",
             first.severity.name(),
             xml(&first.summary),
-            xml(&details.join("\n"))
+            details.join("\n")
         );
     }
     text + "</testsuite>\n"
@@ -129,10 +131,6 @@ pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
 fn details(finding: &Finding) -> String {
     let numbers: Vec<String> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
     format!("{} (messages {}; filter: {})", finding.summary, numbers.join(", "), finding.filter)
-}
-
-fn xml(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// A list of findings, and what was examined.
@@ -144,11 +142,12 @@ pub(super) fn markdown(findings: &[Finding], closing: &[String]) -> String {
             "- **{}** `{}`: {}  \n  {}",
             finding.severity.name(),
             finding.info.name,
-            markdown_text(&finding.summary),
-            finding.remedy,
+            escape::markdown(&finding.summary),
+            escape::markdown(finding.remedy),
         );
         let numbers: Vec<String> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
-        let _ = writeln!(text, "  <br>messages {}, filter `{}`", numbers.join(", "), finding.filter);
+        let _ =
+            writeln!(text, "  <br>messages {}, filter {}", numbers.join(", "), escape::markdown_code(&finding.filter));
     }
     format!("{text}{}{}.\n", if text.is_empty() { "" } else { "\n" }, closing.join(". "))
 }

@@ -7,6 +7,7 @@ mod text;
 
 use std::cell::Cell;
 use std::io::{self, Write};
+use std::path::PathBuf;
 
 use clap::ValueEnum;
 
@@ -44,7 +45,7 @@ pub(crate) struct CheckOptions {
     /// Lines of the screen.
     pub(crate) height: usize,
     /// Name of the capture.
-    pub(crate) source: String,
+    pub(crate) source: PathBuf,
     /// Set to the highest severity that was found.
     pub(crate) worst: Cell<Option<Severity>>,
 }

@@ -8,14 +8,13 @@ use std::ops::Range;
 
 use clap::ValueEnum;
 
-pub(super) use self::sheet::markdown_text;
 use self::sheet::{Cell, Sheet};
 use self::tables::Tables;
 use super::colors::Colors;
 use super::format::FormatOptions;
 use super::json::{close_bracket, integer, string};
-use super::units;
 use super::zone::Zone;
+use super::{escape, units};
 use crate::capture::Time;
 use crate::dissect::DecodeOptions;
 use crate::files::Output;
@@ -115,7 +114,7 @@ pub(crate) fn write<'p>(
             text.push(b'\n');
             out.write_all(&text)?;
         }
-        StatsFormat::Csv => out.write_all(sheet.csv().as_bytes())?,
+        StatsFormat::Csv => out.write_all(&sheet.csv())?,
         StatsFormat::Markdown => out.write_all(sheet.markdown().as_bytes())?,
     }
     Ok(summary)
@@ -146,7 +145,7 @@ fn overview(
         return out.write_all(&text);
     }
     for line in totals(tables, summary) {
-        writeln!(out, "{line}")?;
+        writeln!(out, "{}", if format == StatsFormat::Markdown { escape::markdown(&line) } else { line })?;
     }
     for ((_, rows), sheet) in ROWS.iter().zip(&sheets).filter(|(_, sheet)| !sheet.rows.is_empty()) {
         writeln!(out)?;

@@ -1,13 +1,12 @@
 //! Writes tables as text, JSON, CSV and Markdown.
 
 use std::borrow::Cow;
-use std::iter;
 
 use super::super::colors::Colors;
 use super::super::json::{close_bracket, integer, string};
 use super::super::list::layout::{start, width};
 use super::super::names::escaped;
-use super::super::units;
+use super::super::{escape, units};
 
 /// A column.
 #[derive(Debug, Clone, Copy)]
@@ -201,41 +200,38 @@ impl Sheet {
     }
 
     /// Lines of comma-separated values, with a header.
-    pub(super) fn csv(&self) -> String {
-        let mut out = String::new();
-        let quoted = |text: String| {
-            if text.contains(['"', ',', ';']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
-        };
-        for line in self.plain(|column| column.key, csv_text) {
-            out.push_str(&line.into_iter().map(quoted).collect::<Vec<_>>().join(","));
-            out.push('\n');
+    pub(super) fn csv(&self) -> Vec<u8> {
+        let mut out = self.columns.iter().map(|column| column.key).collect::<Vec<_>>().join(",").into_bytes();
+        for row in self.rows.iter().chain(&self.others) {
+            for (number, cell) in row.iter().take(self.columns.len()).enumerate() {
+                out.push(if number == 0 { b'\n' } else { b',' });
+                // A spreadsheet may split a list into cells.
+                let plain = || cell.plain(|item| escape::without_formula(item).into_owned());
+                match cell {
+                    Cell::Text(text) => escape::csv(&mut out, text),
+                    Cell::List(..) if !cell.is_empty() => escape::csv(&mut out, &plain()),
+                    _ => out.extend_from_slice(plain().as_bytes()),
+                }
+            }
         }
+        out.push(b'\n');
         out
     }
 
     /// A table in Markdown.
     pub(super) fn markdown(&self) -> String {
         let mut out = String::new();
-        let mut lines = self.plain(|column| column.title, markdown_text);
         let is_text =
             |column: usize| column == 0 || self.rows.iter().any(|row| row.get(column).is_some_and(Cell::is_text));
-        let titles = lines.next().unwrap_or_default();
+        let titles = self.columns.iter().map(|column| column.title.to_owned()).collect::<Vec<_>>();
         let rule = |column| if is_text(column) { "---" } else { "---:" }.to_owned();
         markdown_line(&mut out, &titles);
         markdown_line(&mut out, &(0..titles.len()).map(rule).collect::<Vec<_>>());
-        lines.for_each(|line| markdown_line(&mut out, &line));
+        for row in self.rows.iter().chain(&self.others) {
+            let cells = row.iter().take(titles.len()).map(|cell| cell.plain(escape::markdown));
+            markdown_line(&mut out, &cells.collect::<Vec<_>>());
+        }
         out
-    }
-
-    /// The header and all rows as text.
-    fn plain(&self, name: fn(&Column) -> &'static str, text: fn(&str) -> String) -> impl Iterator<Item = Vec<String>> {
-        let header = self.columns.iter().map(|column| name(column).to_owned()).collect();
-        iter::once(header).chain(
-            self.rows
-                .iter()
-                .chain(&self.others)
-                .map(move |row| self.columns.iter().zip(row).map(|(_, cell)| cell.plain(text)).collect()),
-        )
     }
 }
 
@@ -265,23 +261,6 @@ fn fit(shown: &mut Vec<Shown>, room: usize) {
         let Some(widest) = texts.max_by_key(|shown| shown.width) else { break };
         widest.width -= 1;
     }
-}
-
-/// Escapes a text for CSV. Spreadsheets run texts that look like formulas, unless they start with an apostrophe.
-fn csv_text(text: &str) -> String {
-    let text = escaped(text);
-    let is_formula = text.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) && text != "-";
-    if is_formula { format!("'{text}") } else { text }
-}
-
-/// Escapes a text for Markdown, so that it can't contain HTML, links, images, code or further cells.
-pub(in crate::output) fn markdown_text(text: &str) -> String {
-    let mut out = String::new();
-    for character in escaped(text).chars() {
-        out.extend(matches!(character, '<' | '[' | '`' | '|').then_some('\\'));
-        out.push(character);
-    }
-    out
 }
 
 fn markdown_line(out: &mut String, cells: &[String]) {

@@ -1,10 +1,8 @@
 //! Rows as CSV and as lines of JSON.
 
-use std::fmt::Write;
-
 use super::cell::{Cell, Header};
 use crate::capture::Time;
-use crate::dissect::is_unsafe;
+use crate::output::escape;
 use crate::output::json::{base64, close_bracket, float, integer, string};
 
 /// Appends a row as comma-separated values (RFC 4180).
@@ -19,50 +17,18 @@ pub(super) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = &'c Cell>) 
         }
         match cell {
             Cell::Null => {}
-            Cell::Text(text) => csv_text(out, text),
+            Cell::Text(text) => escape::csv(out, text),
             Cell::Flag(_) | Cell::Int(_) | Cell::Float(_) => write_json(out, cell),
             Cell::Time(_) | Cell::Bytes(_) | Cell::Texts(_) | Cell::Headers(_) => {
                 json.clear();
                 write_json(&mut json, cell);
                 let text = std::str::from_utf8(&json).unwrap_or_default();
                 let is_string = matches!(cell, Cell::Time(_) | Cell::Bytes(_));
-                csv_text(out, if is_string { text.trim_matches('"') } else { text });
+                escape::csv(out, if is_string { text.trim_matches('"') } else { text });
             }
         }
     }
     out.push(b'\n');
-}
-
-/// Appends text as a CSV field. Empty text is quoted; null isn't.
-pub(super) fn csv_text(out: &mut Vec<u8>, text: &str) {
-    let is_formula = text.trim_start_matches(' ').starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    let is_plain = !text.is_empty() && !is_formula && !text.chars().any(|c| matches!(c, '"' | ',') || is_unsafe(c));
-    if is_plain {
-        out.extend_from_slice(text.as_bytes());
-        return;
-    }
-    out.extend_from_slice(if is_formula { b"\"'" } else { b"\"" });
-    let mut escaped = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '"' => escaped.push_str("\"\""),
-            // As in JSON.
-            _ if is_unsafe(character) => {
-                for unit in character.encode_utf16(&mut [0; 2]) {
-                    // Writing to a string cannot fail.
-                    let _ = match character {
-                        '\n' => escaped.write_str("\\n"),
-                        '\r' => escaped.write_str("\\r"),
-                        '\t' => escaped.write_str("\\t"),
-                        _ => write!(escaped, "\\u{unit:04x}"),
-                    };
-                }
-            }
-            _ => escaped.push(character),
-        }
-    }
-    out.extend_from_slice(escaped.as_bytes());
-    out.push(b'"');
 }
 
 /// Appends a row as a JSON object.
