@@ -536,7 +536,8 @@ pub(crate) struct CheckArgs {
     pub(crate) format: CheckFormat,
     /// Exit with code 1 if a finding has this severity: note, warning or error
     ///
-    /// A higher severity counts as well.
+    /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no Kafka messages, or only one
+    /// direction.
     #[arg(long, value_name = "LEVEL", hide_possible_values = true)]
     pub(crate) fail_on: Option<Severity>,
     /// Ignore known findings: FILE has the output of `check --format json`

@@ -43,11 +43,21 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         all: arguments.all,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
         source: common.capture.files.first().cloned().unwrap_or_default(),
-        worst: Cell::new(None),
+        verdict: Cell::new(None),
     };
-    let end = input::read(&[], &|input, options, out| findings::write(input, &check, options, out), common)?;
-    let has_failed = arguments.fail_on.is_some_and(|level| check.worst.get() >= Some(level));
-    Ok(if has_failed { End::Found } else { end })
+    let outcome = input::read(&[], &|input, options, out| findings::write(input, &check, options, out), common);
+    let Some(level) = arguments.fail_on else { return outcome };
+    // The exit code must not depend on whether the report is read, as in `check | head`.
+    if outcome.as_ref().is_err_and(|error| !common::is_broken_pipe(error)) {
+        return outcome;
+    }
+    let verdict = check.verdict.get().context("the capture wasn't examined")?;
+    match verdict.inconclusive {
+        _ if verdict.worst >= Some(level) => Ok(End::Found),
+        _ if verdict.is_damaged => Ok(End::Damaged),
+        Some(reason) => bail!("--fail-on cannot judge this capture: {reason}"),
+        None => Ok(End::Done),
+    }
 }
 
 /// The thresholds in the settings file.

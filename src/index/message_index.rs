@@ -15,6 +15,7 @@ use super::unanswered::UnansweredRequests;
 use crate::capture::{CommentsAt, Names, PacketCounters, Source, Time};
 use crate::conversation::{self, Message, Unanswered};
 use crate::dissect::TopicNames;
+use crate::pipeline::Summary;
 use crate::protocol::{Catalog, Side};
 use crate::stream::{self, ConnectionId};
 
@@ -93,6 +94,19 @@ pub struct Status {
 }
 
 impl Status {
+    /// The totals so far, as the pipeline would report them.
+    pub(crate) fn summary(&self) -> Summary {
+        Summary {
+            packets: self.packets,
+            streams: self.streams,
+            messages: self.conversation,
+            tls: self.tls.clone(),
+            drops: self.drops,
+            input_errors: self.errors.len() as u64,
+            ..Summary::default()
+        }
+    }
+
     pub(super) fn add(&mut self, problems: Problems) {
         self.faulty += problems.faulty;
         self.failed += problems.failed;

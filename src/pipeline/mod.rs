@@ -6,6 +6,7 @@
 //! is in flight, and a large result waits for its turn before it grows further.
 
 mod batch;
+mod coverage;
 mod filtering;
 pub(crate) mod queue;
 mod selection;
@@ -179,6 +180,8 @@ pub(crate) struct Summary {
     pub(crate) proxies: ProxyCounters,
     /// Packets that the capturing program dropped.
     pub(crate) drops: u64,
+    /// Reports of damaged or truncated captures.
+    pub(crate) input_errors: u64,
     /// Messages with faults.
     pub(crate) faulty: u64,
     /// Messages that were rendered in part because of a limit.
@@ -375,16 +378,19 @@ struct Collector<'q, 'p, R: Report<'p>> {
 impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
     fn new(input: CaptureInput<'p>, report: &'q mut R, out: &'q mut Output, queue: &'q QueueOf<'p, R>) -> Self {
         let CaptureInput { mut captures, catalog, options, keys, selection, filter, jobs, mut on_damage } = input;
+        let mut input_errors = 0;
         let start = loop {
             match captures.peek_time() {
                 Ok(start) => break start,
                 Err(damage) => on_damage(&damage),
             }
+            input_errors += 1;
         };
         if let Some(start) = start {
             report.start(start);
         }
-        let collector = Collector::new(report, out, queue, selection, filter, jobs.get() > 1);
+        let mut collector = Collector::new(report, out, queue, selection, filter, jobs.get() > 1);
+        collector.summary.input_errors = input_errors;
         let mut session = MessageReader::new(catalog, options, collector);
         session.use_names(captures.names().clone());
         session.use_keys(keys);
@@ -409,7 +415,10 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
             match &self.captures.next() {
                 Ok(Some(packet)) => self.session.packet(packet),
                 Ok(None) => break,
-                Err(damage) => (self.on_damage)(damage),
+                Err(damage) => {
+                    (self.on_damage)(damage);
+                    self.session.sink().summary.input_errors += 1;
+                }
             }
         }
         for secrets in self.captures.last_secrets() {

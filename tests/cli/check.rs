@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Stdio;
 
 use tempfile::TempDir;
 
@@ -32,6 +33,7 @@ fn evidence_can_be_looked_up() {
         fs::read_dir(project_path("tests/data/findings")).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.retain(|path| path.extension().is_some_and(|extension| extension == "pcap"));
     files.push(project_path("captures/44-java-errors-part.pcap"));
+    files.push(defect("crc.pcap").into());
     let mut checked = 0;
     for file in files {
         let file = file.to_str().unwrap();
@@ -163,4 +165,45 @@ fn names_stay_text_in_reports() {
     let junit = stdout(&["check", "-q", "--format", "junit", &defect("xml-nonchar.pcap")]);
     let document = roxmltree::Document::parse(&junit).unwrap();
     assert!(document.descendants().filter_map(|node| node.attribute("message")).any(|text| text.contains("\\uffff")));
+}
+
+#[test]
+fn closed_pipes_keep_the_exit_code() {
+    for (file, code) in [("metadata-storm.pcap", 1), ("metadata-storm.near.pcap", 0)] {
+        // A reader that is dropped here could live on in a process that another test is starting.
+        let mut reader = std::process::Command::new(env!("CARGO_BIN_EXE_kafkascope"));
+        let mut reader = reader.arg("-V").stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+        let pipe = reader.stdin.take().unwrap();
+        reader.wait().unwrap();
+        let mut check = std::process::Command::new(env!("CARGO_BIN_EXE_kafkascope"));
+        check.args(["check", "-q", "--fail-on", "warning", &capture(file)]).stdout(pipe);
+        assert_eq!(check.status().unwrap().code(), Some(code), "{file}");
+    }
+}
+
+#[test]
+fn gates_fail_without_messages() {
+    let encrypted = project_path("captures/44-sarama-tls12-aes256gcm-rsa.pcap");
+    let (encrypted, healthy) = (encrypted.to_str().unwrap(), capture("metadata-storm.near.pcap"));
+    for (arguments, reason) in
+        [(&[encrypted][..], "no Kafka messages"), (&[&healthy, "-f", "topic=typo"], "no message matches the filter")]
+    {
+        let error = crate::stderr_of_usage_error(&[&["check", "-q", "--fail-on", "error"], arguments].concat());
+        assert_eq!(error, format!("kafkascope: --fail-on cannot judge this capture: {reason}\n"));
+    }
+    // Next to readable traffic, it passes and says what it hasn't seen.
+    for format in ["text", "markdown", "junit", "sarif"] {
+        let report = stdout(&["check", "-q", "--fail-on", "error", "--format", format, encrypted, &healthy]);
+        assert!(report.contains("Incomplete: 4 TLS connections not decrypted"), "{report}");
+    }
+}
+
+#[test]
+fn agrees_with_export_about_corrupt_batches() {
+    let file = defect("crc.pcap");
+    kafkascope(&["check", "-q", "--fail-on", "error", &file]).assert().code(1);
+    for command in ["check", "export"] {
+        let summary = kafkascope(&[command, "-q", "--summary", "json", &file]).output().unwrap().stderr;
+        assert_eq!(Json::read(&summary).unwrap().at("faulty").int(), Some(3), "{command}");
+    }
 }

@@ -3,6 +3,7 @@
 use super::Compression;
 use super::framing::{ATTRIBUTES_OFFSET, LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
 use crate::dissect::Codec;
+use crate::protocol::Side;
 use crate::wire::Bytes;
 
 /// Header information of a record batch or a legacy message.
@@ -81,6 +82,23 @@ impl BatchInfo {
             rest = after;
             Some((Self::peek(batch)?, batch))
         })
+    }
+
+    /// Verifies the batches of a records field without decompressing them. Returns the number of wrong checksums, and
+    /// whether they end at an invalid header. Only responses may end with a partial batch.
+    pub(crate) fn verify(mut records: &[u8], side: Side) -> (u32, bool) {
+        let mut wrong = 0;
+        loop {
+            match next_batch(records) {
+                NextBatch::Complete { total, .. } => {
+                    let (batch, rest) = records.split_at(total);
+                    wrong += u32::from(Self::read(batch).is_none_or(|info| !info.crc_valid));
+                    records = rest;
+                }
+                NextBatch::Partial => return (wrong, side == Side::Request && !records.is_empty()),
+                NextBatch::UnknownMagic(_) | NextBatch::InvalidLength { .. } => return (wrong, true),
+            }
+        }
     }
 
     /// Whether the bytes start with a complete batch that has a valid checksum.

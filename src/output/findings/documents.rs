@@ -5,6 +5,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::Results;
+use super::text::closing;
 use crate::capture::Time;
 use crate::output::escape::{self, xml};
 use crate::query::findings::{Evidence, Finding, Severity, infos};
@@ -45,7 +47,13 @@ fn evidence(evidence: &Evidence) -> String {
 }
 
 /// SARIF 2.1.0. Lines are message numbers, as `list` prints them.
-pub(super) fn sarif(findings: &[Finding], source: &Path) -> String {
+pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
+    let findings = &results.findings;
+    let notification = |level: &str, text: &str| json!({ "level": level, "message": { "text": text } });
+    let mut notifications = Vec::from_iter(results.inconclusive().map(|reason| notification("error", reason)));
+    notifications.extend(results.caveats().iter().map(|caveat| notification("warning", caveat)));
+    let invocation =
+        json!({ "executionSuccessful": results.inconclusive().is_none(), "toolExecutionNotifications": notifications });
     let source = escape::uri(source);
     let rules: Vec<Value> = infos()
         .iter()
@@ -90,13 +98,16 @@ pub(super) fn sarif(findings: &[Finding], source: &Path) -> String {
     let log = json!({
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
-        "runs": [{ "tool": { "driver": driver }, "results": results }],
+        "runs": [{ "tool": { "driver": driver }, "invocations": [invocation], "results": results }],
     });
     format!("{log:#}\n")
 }
 
-/// A test case for each kind of finding. Warnings and errors are failures. Without messages, cases are skipped.
-pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
+/// A test case for each kind of finding. Warnings and errors are failures. If the capture is inconclusive, the other
+/// cases are skipped.
+pub(super) fn junit(results: &Results<'_, '_>) -> String {
+    let findings = &results.findings;
+    let skipped = results.inconclusive().map(|reason| format!("><skipped message=\"{reason}\"/></testcase>\n"));
     let infos = infos();
     let failures = |name: &str| -> Vec<&Finding> {
         let serious = findings.iter().filter(|finding| finding.severity > Severity::Note);
@@ -113,7 +124,7 @@ pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
         let _ = write!(text, "  <testcase classname=\"{}\" name=\"{}\"", info.area.name(), info.name);
         let failures = failures(info.name);
         let Some(first) = failures.first() else {
-            text.push_str(if has_messages { "/>\n" } else { "><skipped message=\"no Kafka messages\"/></testcase>\n" });
+            text.push_str(skipped.as_deref().unwrap_or("/>\n"));
             continue;
         };
         let details: Vec<String> = failures.iter().map(|finding| xml(&details(finding))).collect();
@@ -125,7 +136,7 @@ pub(super) fn junit(findings: &[Finding], has_messages: bool) -> String {
             details.join("\n")
         );
     }
-    text + "</testsuite>\n"
+    format!("{text}  <system-out>{}</system-out>\n</testsuite>\n", xml(&closing(results).join(". ")))
 }
 
 fn details(finding: &Finding) -> String {

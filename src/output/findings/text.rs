@@ -14,7 +14,7 @@ const MAX_SAME: usize = 3;
 /// Width of texts in files and pipes.
 const WIDTH: usize = 100;
 /// Lines that are always left for the closing lines.
-const CLOSING: usize = 7;
+const CLOSING: usize = 8;
 
 /// Writes the findings, the most important first, and what was examined.
 pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &FormatOptions<'_>) -> String {
@@ -68,7 +68,9 @@ fn kinds(findings: &[&Finding]) -> String {
 /// What was examined, and what is healthy.
 pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let examined = &results.checker.examined;
-    let Some((first, last)) = examined.times else { return vec!["No Kafka messages to examine".to_owned()] };
+    let Some((first, last)) = examined.times else {
+        return [vec!["No Kafka messages to examine".to_owned()], results.caveats()].concat();
+    };
     let mut text = "Examined ".to_owned();
     units::grouped(&mut text, examined.messages);
     text.push_str(if examined.messages == 1 { " message" } else { " messages" });
@@ -93,7 +95,9 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let areas = [Area::Groups, Area::Producing, Area::Fetching, Area::Connections];
     let healthy: Vec<&str> = areas.into_iter().filter(is_healthy).map(Area::name).collect();
     let is_quiet = serious().next().is_none();
-    if is_quiet {
+    if let Some(reason) = results.inconclusive() {
+        text.extend(["; inconclusive: ", reason]);
+    } else if is_quiet {
         text.push_str("; no problems found");
     } else if !healthy.is_empty() {
         text.extend(["; no problems with ", &healthy.join(", ")]);
@@ -107,11 +111,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
         lines
             .push(format!("{} of the baseline not shown", units::counted(results.known as u64, "finding", "findings")));
     }
-    if results.is_limited {
-        lines.push(
-            "There may be more: not all clients, topics or groups were tracked; use -f to examine fewer".to_owned(),
-        );
-    }
+    lines.extend(results.caveats());
     lines
 }
 

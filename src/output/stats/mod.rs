@@ -207,13 +207,6 @@ pub(crate) fn overview_tables<'p>(
         is_filtered,
         has_all_versions: !is_filtered,
     };
-    let summary = Summary {
-        packets: status.packets,
-        streams: status.streams,
-        messages: status.conversation,
-        drops: status.drops,
-        ..Summary::default()
-    };
     let sheets = [
         (tables.clients(), "client_id"),
         (tables.apis(), "api"),
@@ -224,7 +217,7 @@ pub(crate) fn overview_tables<'p>(
         (tables.connections(), "connection"),
     ];
     let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
-    (totals(tables, &summary), sheets.map(|(sheet, field)| OverviewTable { sheet, field }).collect())
+    (totals(tables, &status.summary()), sheets.map(|(sheet, field)| OverviewTable { sheet, field }).collect())
 }
 
 /// Time, size and completeness of a capture.
@@ -240,11 +233,7 @@ fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
     units::bytes(&mut size, total.bytes);
     size.extend([", ", &counted(connections(tables, summary), "connection", "connections"), ", ", &packets]);
     let mut lines = vec![span(tables.zone, first, last), size];
-    let losses: Vec<String> = losses(summary)
-        .into_iter()
-        .filter(|(_, _, count)| *count > 0)
-        .map(|(_, (one, many), count)| counted(count, one, many))
-        .collect();
+    let losses = summary.missing();
     let refused = tables.refused_clients();
     if !refused.is_empty() {
         lines.push(format!("Refused by Kafka 4: {refused}"));
@@ -264,16 +253,6 @@ fn counted(count: u64, one: &str, many: &str) -> String {
 fn connections(tables: Tables<'_, '_>, summary: &Summary) -> u64 {
     let connections = &tables.statistics.connections;
     connections.others().map_or(connections.rows().len() as u64, |_| summary.messages.connections)
-}
-
-/// What is missing from the capture: key in JSON, singular and plural, count.
-fn losses(summary: &Summary) -> [(&'static str, (&'static str, &'static str), u64); 4] {
-    [
-        ("dropped_packets", ("packet dropped during capture", "packets dropped during capture"), summary.drops),
-        ("gaps", ("gap", "gaps"), summary.streams.gaps),
-        ("truncated", ("truncated message", "truncated messages"), summary.messages.truncated),
-        ("unmatched", ("unmatched response", "unmatched responses"), summary.messages.unmatched),
-    ]
 }
 
 /// `2026-11-29 10:00:00 to 10:05:02 UTC (5 min 2 s)`.
@@ -315,7 +294,7 @@ fn json_totals(text: &mut Vec<u8>, tables: Tables<'_, '_>, summary: &Summary) {
         ("connections", connections(tables, summary)),
         ("packets", summary.packets.packets),
     ];
-    for (key, count) in counts.into_iter().chain(losses(summary).map(|(key, _, count)| (key, count))) {
+    for (key, count) in counts.into_iter().chain(summary.losses().map(|loss| (loss.key, loss.count))) {
         string(text, key);
         text.push(b':');
         integer(text, count);

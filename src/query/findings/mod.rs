@@ -130,6 +130,8 @@ pub(crate) struct Checker<'p> {
 #[derive(Debug, Default)]
 pub(crate) struct Examined {
     pub(crate) messages: u64,
+    /// Messages with missing bytes or an unknown layout, and responses with faults that no finding is about.
+    pub(crate) undecoded: u64,
     /// Responses with error codes.
     pub(crate) errors: u64,
     /// Areas with any traffic.
@@ -250,6 +252,8 @@ impl Checker<'_> {
 impl Examined {
     fn add(&mut self, message: &Observation<'_>, has_error: bool) {
         self.messages += 1;
+        let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
+        self.undecoded += u64::from(!message.is_decoded || is_faulty);
         self.errors += u64::from(has_error);
         self.areas.add(message.key.and_then(Area::of).unwrap_or(Area::Connections));
         // Some responses are only passed on when their connection ends.
@@ -338,7 +342,8 @@ impl<'p> Renderer<'p> for Observer<'p> {
         _: &mut dyn FnMut(&mut Part<'p>),
     ) -> FaultSummary {
         let observation = self.reader.read(message, &mut part.names, &mut part.versions, &mut part.spare);
-        let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
+        let mut faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
+        faults.faulty |= observation.has_corrupt_batch;
         part.size += observation.size();
         part.events.push(Event::Message(observation));
         faults

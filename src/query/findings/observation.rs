@@ -57,6 +57,10 @@ pub(crate) enum Field {
     RecordBytes,
     /// Number of batches.
     Batches,
+    /// Number of batches with a wrong checksum; not 0.
+    WrongCrcs,
+    /// The batches end at one with an invalid length or magic byte: 1.
+    InvalidBatch,
     /// The batches are compressed: 0 or 1.
     Compressed,
     /// Percentage of printable characters in a sample of an uncompressed batch.
@@ -143,6 +147,8 @@ static FIELDS: &[(&str, &str, Field)] = &[
     ("FetchResponse", "responses.partitions.logStartOffset", Field::LogStartOffset),
     ("FetchResponse", "responses.partitions.preferredReadReplica", Field::PreferredReplica),
     ("FetchResponse", "responses.partitions.records", Field::Records),
+    ("ShareFetchResponse", "responses.topicId", Field::Topic),
+    ("ShareFetchResponse", "responses.partitions.records", Field::Records),
     ("FindCoordinatorRequest", "key", Field::CoordinatorKey),
     ("FindCoordinatorRequest", "keyType", Field::CoordinatorType),
     ("FindCoordinatorResponse", "coordinators.key", Field::CoordinatorKey),
@@ -172,6 +178,7 @@ static FIELDS: &[(&str, &str, Field)] = &[
 
 /// A message, reduced to what findings need.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct Observation<'p> {
     /// Number of the message.
     pub(crate) index: u64,
@@ -190,6 +197,9 @@ pub(crate) struct Observation<'p> {
     pub(crate) is_removed: bool,
     /// Bytes are missing, or the start was inferred, or the version is unknown. Absent values mean nothing then.
     pub(crate) is_incomplete: bool,
+    /// Its layout is known, and all of its bytes were captured.
+    pub(crate) is_decoded: bool,
+    pub(crate) has_corrupt_batch: bool,
     /// For a response: the request that it answers, and the latency.
     pub(crate) answers: Option<AnsweredRequest>,
     /// The first fault that isn't due to missing bytes.
@@ -440,6 +450,8 @@ impl<'p> ObservationReader<'p> {
             version: message.version().unwrap_or(-1),
             is_removed: self.is_removed(message),
             is_incomplete: message.missing > 0 || message.inferred || message.assumed_version.is_some(),
+            is_decoded: message.layout.body.is_some() && message.missing == 0,
+            has_corrupt_batch: false,
             answers: message.request,
             fault: None,
             rows,
@@ -579,6 +591,13 @@ impl<'p> Collector<'_, '_, 'p> {
         add(Field::RecordBytes, overview.bytes);
         add(Field::Batches, overview.batches.into());
         add(Field::Compressed, is_compressed.into());
+        let (wrong_crcs, is_invalid) = BatchInfo::verify(records, self.message.side());
+        for (field, count) in [(Field::WrongCrcs, wrong_crcs), (Field::InvalidBatch, is_invalid.into())] {
+            if count > 0 {
+                self.observation.has_corrupt_batch = true;
+                self.add(field, member, FactValue::Int(count.into()), span);
+            }
+        }
         if self.message.side() == Side::Response {
             return;
         }

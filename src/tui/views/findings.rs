@@ -10,6 +10,7 @@ use crate::output::findings::closing;
 use crate::output::regions::Region;
 use crate::output::table::{columns, wrap};
 use crate::output::units::counted;
+use crate::pipeline::Summary;
 use crate::query::findings::{Checker, Finding, Severity, Thresholds};
 use crate::tui::theme::Theme;
 use crate::tui::worker::JobContext;
@@ -36,13 +37,15 @@ pub(in crate::tui) fn find<'p>(
 ) {
     let is_filtered = subset.is_some();
     let mut checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered);
-    examine(index, subset, &mut checker, context, |checker, examined| Box::new(Findings::new(checker, examined)));
+    examine(index, subset, &mut checker, context, |checker, examined| {
+        Box::new(Findings::new(checker, examined, &index.status().summary()))
+    });
 }
 
 impl Findings {
-    fn new(checker: &Checker<'_>, examined: &Examined) -> Self {
+    fn new(checker: &Checker<'_>, examined: &Examined, summary: &Summary) -> Self {
         let (mut findings, is_limited) = checker.findings();
-        let mut closing = closing(checker, &findings, is_limited || examined.is_limited);
+        let mut closing = closing(checker, &findings, is_limited || examined.is_limited, summary);
         if findings.len() > MAX_LISTED {
             closing.insert(0, format!("{} more; filter the messages to see them", findings.len() - MAX_LISTED));
             findings.truncate(MAX_LISTED);

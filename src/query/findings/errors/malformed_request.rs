@@ -56,7 +56,7 @@ impl Default for MalformedRequest {
 impl MalformedRequest {
     fn add(&mut self, request: &Observation<'_>, outcome: Outcome) {
         let Some(fault) = request.fault.as_deref() else { return };
-        if request.is_incomplete || fault.kind.is_limit() {
+        if request.is_incomplete || request.has_corrupt_batch || fault.kind.is_limit() {
             return;
         }
         let case = self.cases.row((request.sender(), request.key)).1;
@@ -73,6 +73,12 @@ impl<'p> Detector<'p> for MalformedRequest {
 
     fn interest(&self) -> Interest {
         Interest::All
+    }
+
+    fn request(&mut self, request: &Observation<'p>) {
+        if request.fault.is_some() && !request.expects_response() {
+            self.add(request, Outcome::Unknown);
+        }
     }
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {

@@ -1,6 +1,7 @@
 //! Findings about errors that brokers return.
 
 mod authorization_failed;
+mod corrupt_batch;
 mod malformed_request;
 mod message_too_large;
 mod offset_out_of_range;
@@ -12,6 +13,7 @@ use super::Detector;
 
 pub(super) fn detectors<'p>() -> Vec<Box<dyn Detector<'p>>> {
     vec![
+        Box::new(corrupt_batch::CorruptBatch::default()),
         Box::new(message_too_large::MessageTooLarge::default()),
         Box::new(authorization_failed::detector()),
         Box::new(rejected_request::detector()),

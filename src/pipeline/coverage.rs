@@ -1,0 +1,51 @@
+//! What a capture can't show. That no problem was found is only evidence for the rest.
+
+use super::Summary;
+use crate::output::units::counted;
+
+/// Something that is missing from a capture, or can't be read.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Loss {
+    /// Name in JSON.
+    pub(crate) key: &'static str,
+    pub(crate) count: u64,
+    /// With `(s)` for the plural.
+    text: &'static str,
+}
+
+impl Summary {
+    /// All kinds of losses, also those that didn't occur.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = Loss> {
+        let Self { packets, streams, messages, tls, .. } = self;
+        let unreadable = packets.lost_fragments
+            + packets.tunnels
+            + packets.invalid_headers
+            + packets.wrong_checksums
+            + packets.unknown_link;
+        let losses = [
+            ("dropped_packets", self.drops, "packet(s) dropped during capture"),
+            ("gaps", streams.gaps, "gap(s)"),
+            ("truncated", messages.truncated, "truncated message(s)"),
+            ("unmatched", messages.unmatched, "unmatched response(s)"),
+            ("tls_not_decrypted", tls.undecrypted(), "TLS connection(s) not decrypted"),
+            ("tls_partly_decrypted", tls.partly_decrypted, "TLS connection(s) only partly decrypted"),
+            ("invalid_lengths", messages.invalid_lengths, "invalid frame length(s)"),
+            ("dropped_connections", streams.evicted, "idle connection(s) dropped"),
+            ("unreadable_packets", unreadable, "unreadable packet(s)"),
+            ("input_errors", self.input_errors, "error(s) in the input"),
+        ];
+        losses.into_iter().map(|(key, count, text)| Loss { key, count, text })
+    }
+
+    /// Describes the losses that occurred: `2 gaps`.
+    pub(crate) fn missing(&self) -> Vec<String> {
+        let describe = |Loss { count, text, .. }| counted(count, &text.replace("(s)", ""), &text.replace("(s)", "s"));
+        let losses = self.losses().filter(|loss| loss.count > 0).map(describe);
+        losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).collect()
+    }
+
+    /// Whether no Kafka connection was captured in both directions.
+    pub(crate) fn is_one_way(&self) -> bool {
+        self.messages.connections == u64::MAX
+    }
+}
