@@ -237,8 +237,6 @@ pub(crate) enum Command {
     /// Browse captures interactively (default on a terminal)
     Open(Files),
     /// Capture from a network interface; without one, list interfaces
-    // `kafkascope -i eth0` works as in other tools.
-    #[command(short_flag_alias = 'i', long_flag_alias = "interface")]
     Live(LiveArgs),
     /// Print one line per message (default when output is piped)
     List(ListArgs),

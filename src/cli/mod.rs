@@ -13,6 +13,7 @@ mod input;
 mod layout;
 mod live;
 mod manual;
+mod normalize;
 mod open;
 mod parser;
 mod requests;

@@ -1,17 +1,17 @@
 //! Parses the command line, and decides which options each command's help shows.
 
 use std::ffi::OsString;
-use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches};
+use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches};
 
 use super::args::{
-    Arguments, CaptureOptions, Command, Common, ExportArgs, Files, HELP_WIDTH, ListArgs, SchemaCommand, ShowArgs,
-    SliceArgs, StatsArgs, USAGE,
+    Arguments, CaptureOptions, Command, Common, ExportArgs, Files, ListArgs, SchemaCommand, ShowArgs, SliceArgs,
+    StatsArgs,
 };
+use super::normalize::normalize;
 use crate::protocol::schema_files;
 use crate::suggest::did_you_mean;
 use crate::tui::Config;
@@ -21,10 +21,14 @@ pub(crate) fn parse(
     arguments: impl Iterator<Item = OsString>,
     default_command: fn(Files) -> Command,
 ) -> Result<(Command, Common), clap::Error> {
-    let arguments: Vec<OsString> = arguments.collect();
-    // Freeing the parser would take longer than parsing.
-    let parser = Box::leak(Box::new(parser(&arguments)));
-    let mut matches = parser.try_get_matches_from_mut(arguments)?;
+    let parser = &mut parser();
+    let arguments = normalize(parser, arguments);
+    let mut matches = parser.try_get_matches_from_mut(&arguments).or_else(|error| {
+        // `-f help` needs no file.
+        let lenient = self::parser().ignore_errors(true).try_get_matches_from(&arguments).ok();
+        let is_help = |matches: &ArgMatches| matches.get_one::<String>("filter").is_some_and(|filter| filter == "help");
+        lenient.filter(|matches| error.kind() == ErrorKind::MissingRequiredArgument && is_help(matches)).ok_or(error)
+    })?;
     if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
         let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
         // `explain` defines its own `--read`.
@@ -61,35 +65,15 @@ pub(crate) fn parse(
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
 /// those that have an effect.
-fn parser(arguments: &[OsString]) -> clap::Command {
-    let mut all = Arguments::command();
-    let share = |arg: clap::Arg| if arg.is_positional() { arg } else { arg.global(true).hide(true) };
-    // Copying the options to all other commands would take a third of the start-up time.
-    let root = if let Some(command) = after_options(&all, arguments).and_then(|name| all.find_subcommand_mut(name)) {
-        let root = clap::Command::new("kafkascope").max_term_width(HELP_WIDTH).subcommand_negates_reqs(true);
-        let root = root.disable_help_subcommand(!command.has_subcommands()).subcommand(std::mem::take(command));
-        root.override_usage(USAGE).args(ManuallyDrop::new(all).get_arguments().cloned().map(share))
-    } else {
-        all.mut_args(share)
+fn parser() -> clap::Command {
+    let share = |arg: clap::Arg| {
+        let id = arg.get_id().clone();
+        // The last one applies, as after an alias. A filter must not get lost that way.
+        let is_single = !matches!(arg.get_action(), ArgAction::Append) && id != "filter";
+        if arg.is_positional() { arg } else { arg.global(true).hide(true).overrides_with_all(is_single.then_some(id)) }
     };
     // Only the command that is used gets here.
-    root.mut_subcommands(|command| command.defer(show_options))
-}
-
-/// Returns the first argument after options, as in `-q --jobs 1 list`. Gives up at other forms, such as `-j1`.
-fn after_options<'a>(root: &clap::Command, arguments: &'a [OsString]) -> Option<&'a str> {
-    let mut arguments = arguments.iter().skip(1);
-    loop {
-        let argument = arguments.next()?.to_str()?;
-        let Some(name) = argument.strip_prefix('-') else { return Some(argument) };
-        let option = root.get_arguments().find(|option| match name.strip_prefix('-') {
-            Some(long) => option.get_long() == Some(long),
-            None => option.get_short().is_some_and(|short| name.chars().eq([short])),
-        })?;
-        if option.get_action().takes_values() && arguments.next()?.as_encoded_bytes().starts_with(b"-") {
-            return None;
-        }
-    }
+    Arguments::command().mut_args(share).mut_subcommands(|command| command.defer(show_options))
 }
 
 /// Shows the options that a command has in common with others and that have an effect on it, after its own.
@@ -115,7 +99,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "live" => &["read", "follow", "verbose"],
         "list" => &["decode", "max_inflate", "verbose", "config"],
         "stats" => &["decode", "time", "verbose", "config"],
-        "check" => &["decode", "time", "time_zone", "verbose"],
+        "check" => &["decode", "time", "verbose"],
         "slice" => &["color", "config", "decode", "follow", "names", "show_secrets", "time", "verbose"],
         "show" | "explain" => &["color", "config", "time"],
         "export" => &["color", "config", "time", "verbose"],

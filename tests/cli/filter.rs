@@ -225,3 +225,11 @@ fn counts_records_once_for_several_conditions() {
 fn caught_up_consumers_wait() {
     assert!(numbers("Fetch waited>400ms", "28-zk.pcap").contains(&90));
 }
+
+#[test]
+fn help_needs_no_file() {
+    for command in [&[][..], &["list"], &["check"], &["export"]] {
+        assert!(crate::stdout(&[command, &["-f", "help"]].concat()).contains("correlation_id"));
+        assert!(crate::stderr_of_usage_error(&[command, &["-f", "error"]].concat()).contains("<FILE>"));
+    }
+}
