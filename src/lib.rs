@@ -85,6 +85,8 @@ mod pipeline;
 #[doc(hidden)]
 pub mod protocol;
 #[cfg(feature = "cli")]
+mod quantity;
+#[cfg(feature = "cli")]
 mod query;
 mod saved_text;
 #[cfg(feature = "cli")]

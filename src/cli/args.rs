@@ -1,6 +1,7 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
 use std::num::NonZeroUsize;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
+use crate::capture::Time;
 use crate::capture::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 use crate::conversation::{Endpoint, EndpointError, Options};
 use crate::output::findings::CheckFormat;
@@ -18,7 +20,7 @@ use crate::output::tables::{Table, TableFormat};
 use crate::output::zone::Zone;
 use crate::output::{EXPORT_FORMATS, exchanges, list};
 use crate::pipeline::Numbers;
-use crate::query::filter::parse_duration;
+use crate::quantity::{DURATIONS, SIZES};
 use crate::query::findings::Severity;
 use crate::slice::Level;
 
@@ -92,7 +94,8 @@ pub(crate) struct Common {
     /// Limit the decompressed size of a message's records
     ///
     /// The default is 100 times the compressed size, but at least 16 MiB and at most 64 MiB.
-    #[arg(long, value_name = "BYTES", allow_negative_numbers = true, help_heading = DECODING)]
+    #[arg(long, value_name = "BYTES", allow_negative_numbers = true, help_heading = DECODING,
+          value_parser = size_in(1, 0..=u32::MAX))]
     pub(crate) max_inflate: Option<u32>,
     /// When to use colors
     #[arg(long, value_name = "WHEN", default_value = "auto", hide_default_value = true, help_heading = DISPLAY)]
@@ -120,7 +123,9 @@ pub(crate) struct CaptureOptions {
     /// on their requests, such as the topic. `-f help` lists all fields.
     #[arg(short, long, short_alias = 'Y', value_name = "FILTER", allow_hyphen_values = true)]
     pub(crate) filter: Option<String>,
-    /// Only messages at or after TIME: 18:49:31 or 2026-11-29T18:49:31Z
+    /// Only messages at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s
+    ///
+    /// Also as in Kafka's logs, and in seconds or milliseconds since 1970. `+5s` counts from the first packet.
     #[arg(long, value_name = "TIME")]
     pub(crate) from: Option<String>,
     /// Only messages before TIME
@@ -137,7 +142,8 @@ pub(crate) struct CaptureOptions {
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Decrypt TLS with a key log (SSLKEYLOGFILE format)
     ///
-    /// Can be repeated. The key log in the environment variable SSLKEYLOGFILE is always used.
+    /// Can be repeated. The key log in the environment variable SSLKEYLOGFILE is always used. With `live`, `--follow`
+    /// and pipes, the file need not exist yet.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) keylog: Vec<PathBuf>,
     /// Decode keys and values of TOPIC as string, json or hex
@@ -166,7 +172,7 @@ pub(crate) struct CaptureOptions {
     ///
     /// Raises the buffer limit to twice this size if necessary.
     #[arg(long, value_name = "BYTES", default_value_t = 100 << 20, hide_default_value = true,
-          allow_negative_numbers = true, help_heading = DECODING)]
+          allow_negative_numbers = true, value_parser = size_in(1, 0..=u32::MAX), help_heading = DECODING)]
     pub(crate) max_frame: u32,
     /// Which time to show
     #[arg(long, value_name = "TIME", help_heading = DISPLAY)]
@@ -376,11 +382,11 @@ pub(crate) struct LiveArgs {
     pub(crate) size: Option<u64>,
     /// Maximum number of bytes to capture per packet
     #[arg(short, long, value_name = "BYTES", default_value_t = DEFAULT_SNAP_LENGTH, allow_negative_numbers = true,
-          value_parser = clap::value_parser!(u32).range(1..=262_144), help_heading = INTERFACE)]
+          value_parser = size_in(1, 1..=262_144), help_heading = INTERFACE)]
     pub(crate) snaplen: u32,
     /// Size of the system's packet buffer
     #[arg(short = 'B', long, value_name = "MIB", default_value_t = DEFAULT_BUFFER, allow_negative_numbers = true,
-          value_parser = clap::value_parser!(u32).range(1..=2047), help_heading = INTERFACE)]
+          value_parser = size_in(1 << 20, 1..=2047), help_heading = INTERFACE)]
     pub(crate) buffer: u32,
     /// Capture traffic between other hosts, too
     #[arg(long, help_heading = INTERFACE)]
@@ -394,27 +400,28 @@ const LIVE_EXAMPLES: &str = "Examples:
   kafkascope live lo --export | jq .api        process messages as JSON
   kafkascope live eth0 -w shop.pcapng --ring-size 100M --ring-files 10";
 
-/// Parses a number of bytes: `500`, `500k`, `100M`, `2G`. Units are powers of 1,000.
-fn size(text: &str) -> Result<u64, String> {
-    let units = [('k', 1_000), ('K', 1_000), ('M', 1_000_000), ('G', 1_000_000_000), ('T', 1_000_000_000_000)];
-    let size = with_unit(text.strip_suffix('B').unwrap_or(text), &units);
-    size.ok_or_else(|| "expected a number of bytes greater than 0, such as 500, 500k, 100M or 2G".to_owned())
+/// Parses a number of bytes: `500`, `100M`, `2GiB`.
+fn size(text: &str) -> Result<u64, &'static str> {
+    let size = SIZES.parse(text, Some(1)).filter(|size| *size > 0).map(i64::unsigned_abs);
+    size.ok_or("expected a number of bytes greater than 0, such as 500, 500k, 100M or 2G")
 }
 
-/// Parses a duration: `90`, `90s`, `15m`, `8h`, `2d`.
-fn duration(text: &str) -> Result<Duration, String> {
-    let seconds = with_unit(text, &[('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)]);
-    seconds
-        .map(Duration::from_secs)
-        .ok_or_else(|| "expected a duration greater than 0, such as 90s, 15m or 8h".to_owned())
+/// Parses a size as a number of `unit` bytes, rounded up.
+fn size_in(unit: u32, range: RangeInclusive<u32>) -> impl Fn(&str) -> Result<u32, String> + Clone {
+    move |text| {
+        let bytes = SIZES.parse(text, Some(unit.into())).and_then(|bytes| u64::try_from(bytes).ok());
+        let number = bytes.and_then(|bytes| u32::try_from(bytes.div_ceil(unit.into())).ok());
+        let (first, last) = (range.start(), range.end());
+        number
+            .filter(|number| range.contains(number))
+            .ok_or_else(|| format!("expected a size from {first} to {last}, optionally with a unit such as kB or MiB"))
+    }
 }
 
-/// Parses a positive number with an optional unit.
-fn with_unit(text: &str, units: &[(char, u64)]) -> Option<u64> {
-    let unit = units.iter().find(|(letter, _)| text.ends_with(*letter));
-    let number = unit.map_or(text, |(letter, _)| text.trim_end_matches(*letter));
-    let number = number.parse::<u64>().ok()?.checked_mul(unit.map_or(1, |(_, factor)| *factor));
-    number.filter(|number| *number > 0)
+/// Parses a duration: `90` for seconds, `15m`, `1.5h`.
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    let nanoseconds = DURATIONS.parse(text, Some(Time::SECOND)).filter(|length| *length > 0).map(i64::unsigned_abs);
+    nanoseconds.map(Duration::from_nanos).ok_or("expected a duration greater than 0, such as 90s, 15m or 8h")
 }
 
 /// Arguments of `show`.
@@ -513,7 +520,7 @@ pub(crate) struct StatsArgs {
 
 /// Parses a duration as nanoseconds.
 fn interval(text: &str) -> Result<i64, &'static str> {
-    let nanoseconds = parse_duration(text).filter(|length| *length > 0);
+    let nanoseconds = DURATIONS.parse(text, None).filter(|length| *length > 0);
     nanoseconds.ok_or("expected a duration greater than 0, such as 100ms, 1s or 5m")
 }
 

@@ -13,13 +13,13 @@ use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::summary;
-use crate::capture::{Captures, OpenError, Reread};
+use crate::capture::{Captures, OpenError, Reread, Time};
 use crate::dissect::DecodeOptions;
 use crate::files::Output;
 use crate::output::exchanges;
 use crate::output::format::FormatOptions;
 use crate::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
-use crate::query::filter::Matcher;
+use crate::query::filter::{Filter, Matcher};
 use crate::signals;
 use crate::stream::KeyLog;
 
@@ -51,9 +51,25 @@ pub(super) fn read_as(
     let captures = open(&common.capture, Reread::No, Arc::clone(&stop))?;
     let keys = keys(common)?;
     signals::listen(common.capture.follow.then_some(stop))?;
-    // Pipes may be as slow as files that grow.
-    let grows = common.capture.follow || common.capture.files.iter().any(|path| !path.is_file());
-    write(captures, keys, (grows, traits), numbers, format, common)
+    write(captures, keys, (grows(&common.capture), traits), numbers, format, common)
+}
+
+/// Whether packets are still arriving: from an interface, a file that is followed, or a pipe.
+fn grows(options: &CaptureOptions) -> bool {
+    options.follow || options.files.is_empty() || options.files.iter().any(|path| !path.is_file())
+}
+
+/// Reads ahead to find out whether files have a packet at or after a time.
+fn reaches(options: &CaptureOptions, time: Time) -> Option<bool> {
+    let mut captures = (!grows(options)).then(|| Captures::open(&options.files, Reread::No))?.ok()?;
+    loop {
+        match captures.next() {
+            Ok(Some(packet)) if packet.time >= time => return Some(true),
+            Ok(None) => return Some(false),
+            // Damage is reported when the messages are read.
+            Ok(Some(_)) | Err(_) => {}
+        }
+    }
 }
 
 /// Opens the captures. Setting `stop` ends those that are followed.
@@ -65,7 +81,7 @@ pub(super) fn open(options: &CaptureOptions, again: Reread, stop: Arc<AtomicBool
 
 /// Writes messages and the closing summary. `grows` says that results are read while they are written.
 pub(super) fn write(
-    captures: Captures,
+    mut captures: Captures,
     keys: KeyLog,
     (grows, traits): (bool, FormatTraits),
     numbers: &[Numbers],
@@ -84,14 +100,22 @@ pub(super) fn write(
         verbose: common.verbose,
         is_live: grows,
     };
-    let filter = filter::for_format(common, traits)?;
+    let mut filter = filter::for_format(common, traits)?;
+    if let Some(note) = filter.as_ref().and_then(Filter::note) {
+        common::note(&note, common);
+    }
     let mut output = common::output(common, grows && !traits.is_whole)?;
     if options.names {
         captures.names().use_host_names();
     }
     let has_keys = keys.has_sources();
     let mut end = End::Done;
+    let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
+    if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
+        filter.resolve_times(first, &|time| reaches(options, time));
+    }
     let input = CaptureInput {
+        early_damage,
         captures,
         catalog,
         options: options.conversation(),
@@ -123,11 +147,17 @@ pub(super) fn write(
     Ok(end)
 }
 
-/// Reads the key logs. The one of `SSLKEYLOGFILE` need not exist yet: clients create it.
+/// Reads the key logs. Clients create them, so that of `SSLKEYLOGFILE` and those for live traffic need not exist yet.
 pub(super) fn keys(common: &Common) -> anyhow::Result<KeyLog> {
     let mut keys = KeyLog::default();
     for path in &common.capture.keylog {
-        keys.add_file(path).with_context(|| format!("cannot read the key log {}", path.display()))?;
+        match keys.add_file(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound && grows(&common.capture) => {
+                common::note(&format!("waiting for the key log {}, which doesn't exist yet", path.display()), common);
+                keys.follow(path);
+            }
+            added => added.with_context(|| format!("cannot read the key log {}", path.display()))?,
+        }
     }
     if let Some(path) = std::env::var_os("SSLKEYLOGFILE").filter(|path| !path.is_empty()) {
         keys.follow(Path::new(&path));

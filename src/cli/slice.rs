@@ -12,6 +12,7 @@ use crate::capture::Reread;
 use crate::index::{Indexer, MessageIndex};
 use crate::output::tls_notes::tls_notes;
 use crate::output::units::counted;
+use crate::query::filter::Filter;
 use crate::signals;
 use crate::slice::{self, Withheld};
 use crate::tui;
@@ -25,6 +26,9 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         bail!("a slice isn't text; give it a file with -o");
     }
     let filter = filter::filter(common)?;
+    if let Some(note) = filter.as_ref().and_then(Filter::note) {
+        common::note(&note, common);
+    }
     let catalog = common::catalog(common)?;
     let decoding = common::decoding(catalog, common);
     let captures = input::open(options, Reread::Yes, std::sync::Arc::default())?;

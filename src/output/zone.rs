@@ -70,6 +70,13 @@ impl Zone {
         time.after(i64::from(offset) * Time::SECOND).nanoseconds().rem_euclid(86_400 * Time::SECOND)
     }
 
+    /// When local clocks show `since_midnight` nanoseconds after the midnight before `day`.
+    pub(crate) fn on_day(&self, day: Time, since_midnight: i64) -> Time {
+        let mut text = String::new();
+        self.write(&mut text, day);
+        self.parse(text.get(..10).unwrap_or_default(), since_midnight, "").map_or(day, Time::from_nanoseconds)
+    }
+
     /// Converts a date, the nanoseconds since its midnight and an optional offset to nanoseconds since 1970.
     pub(crate) fn parse(&self, date: &str, since_midnight: i64, utc_offset: &str) -> Option<i64> {
         let fixed_zone = match utc_offset {

@@ -164,6 +164,8 @@ pub(crate) struct CaptureInput<'p> {
     pub(crate) filter: Option<Matcher<'p>>,
     /// Threads that render.
     pub(crate) jobs: NonZeroUsize,
+    /// Damage that the caller found when it looked for the first packet.
+    pub(crate) early_damage: Vec<Damage>,
     /// Called for each damaged region of a capture.
     pub(crate) on_damage: Box<dyn FnMut(&Damage) + 'p>,
 }
@@ -377,8 +379,10 @@ struct Collector<'q, 'p, R: Report<'p>> {
 
 impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
     fn new(input: CaptureInput<'p>, report: &'q mut R, out: &'q mut Output, queue: &'q QueueOf<'p, R>) -> Self {
-        let CaptureInput { mut captures, catalog, options, keys, selection, filter, jobs, mut on_damage } = input;
-        let mut input_errors = 0;
+        let CaptureInput { mut captures, catalog, options, keys, selection, filter, jobs, early_damage, mut on_damage } =
+            input;
+        early_damage.iter().for_each(&mut on_damage);
+        let mut input_errors = early_damage.len() as u64;
         let start = loop {
             match captures.peek_time() {
                 Ok(start) => break start,

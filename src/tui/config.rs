@@ -122,7 +122,7 @@ impl Config {
                 return Err(reader.invalid(value.span(), format!("{section} is a section; write [{section}]")));
             };
             match section {
-                "check" => reader.check(table, &mut config.thresholds)?,
+                "check" => reader.check("", table, &mut config.thresholds)?,
                 "keys" => config.keymap = reader.keys(table)?,
                 _ => reader.screen(table, &mut config)?,
             }
@@ -225,13 +225,18 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Thresholds of findings: `"unknown-topic.count" = 10`.
-    fn check(self, table: &DeTable<'_>, thresholds: &mut Thresholds) -> Result<(), ConfigError> {
-        for (name, value) in table {
-            let number = value.get_ref().as_integer().and_then(|number| number.as_str().parse().ok());
-            let number =
-                number.ok_or_else(|| self.invalid(value.span(), format!("'{}' needs a number", name.get_ref())))?;
-            thresholds.set(name.get_ref(), number).map_err(|error| self.invalid(name.span(), error))?;
+    /// Thresholds of findings: `unknown-topic.count = 10`. Unless the name is quoted, TOML makes a table of its start.
+    fn check(self, prefix: &str, table: &DeTable<'_>, thresholds: &mut Thresholds) -> Result<(), ConfigError> {
+        for (key, value) in table {
+            let name = format!("{prefix}{}", key.get_ref());
+            if let Some(inner) = value.get_ref().as_table() {
+                self.check(&format!("{name}."), inner, thresholds)?;
+                continue;
+            }
+            let number = value.get_ref().as_integer();
+            let number = number.and_then(|number| i64::from_str_radix(number.as_str(), number.radix()).ok());
+            let number = number.ok_or_else(|| self.invalid(value.span(), format!("'{name}' needs a number")))?;
+            thresholds.set(&name, number).map_err(|error| self.invalid(key.span(), error))?;
         }
         Ok(())
     }

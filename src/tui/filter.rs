@@ -12,7 +12,7 @@ use super::worker::{JobContext, Worker};
 use crate::conversation::{Message, Unanswered};
 use crate::dissect::{DecodeOptions, FaultSummary};
 use crate::files::Output;
-use crate::index::{Entry, MessageIndex, Step};
+use crate::index::{Entry, MessageIndex, Status, Step};
 use crate::output::exchanges::resends::{BatchId, ProduceReader, SentBatches};
 use crate::pipeline::{Part, Renderer, Report};
 use crate::protocol::Side;
@@ -48,9 +48,21 @@ const INTERVAL: Duration = Duration::from_millis(30);
 pub(super) fn filter<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
-    filter: Filter,
+    mut filter: Filter,
     context: &JobContext<'_, FilterReply>,
 ) {
+    let wait_for = |is_ready: &dyn Fn() -> bool| {
+        while !is_ready() && !index.status().finished && !context.is_cancelled() {
+            std::thread::sleep(INTERVAL);
+        }
+        is_ready()
+    };
+    wait_for(&|| index.status().first.is_some());
+    let Status { first, total, .. } = index.status();
+    if let Some(first) = first {
+        let has_reached = |time| index.entry(index.len()).is_some_and(|last| last.time >= time);
+        filter.resolve_times(first, &|time| total.map(|_| wait_for(&|| has_reached(time))));
+    }
     let matcher = Matcher::new(Arc::new(filter), decoding);
     let exchanges = Exchanges::new(matcher.filter());
     let mut report = FilterReport { matcher: &matcher, index, exchanges, context, reply: FilterReply::default() };

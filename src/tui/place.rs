@@ -3,9 +3,7 @@
 use crate::capture::Time;
 use crate::index::{MessageIndex, Step};
 use crate::output::zone::Zone;
-use crate::query::filter::{parse_duration, parse_time};
-
-const DAY: i64 = 86_400 * Time::SECOND;
+use crate::query::filter::TimeRange;
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,8 +16,11 @@ pub(super) enum Place {
 }
 
 impl Place {
-    /// Parses `42` or `#42`, `18:33:50`, `+1.2s` or `c42`. `start` is the time of the first packet.
-    pub(super) fn parse(text: &str, start: Time, zone: &Zone) -> Option<Self> {
+    /// Parses `42` or `#42`, `18:33:50`, `+1.2s` or `c42`. The capture lasts from `start` to `end`.
+    pub(super) fn parse(text: &str, start: Time, end: Time, zone: &Zone) -> Option<Self> {
+        if let Some(time) = TimeRange::parse(text, zone) {
+            return Some(Self::Time(time.resolve(start, zone, &|time| Some(end >= time)).max(start)));
+        }
         let digits = text.trim_start_matches('#');
         // `parse` alone accepts `+3`, which is a time.
         if digits.starts_with(|first: char| first.is_ascii_digit())
@@ -27,24 +28,7 @@ impl Place {
         {
             return Some(Self::Message(number));
         }
-        if let Some(id) = text.strip_prefix('c') {
-            return id.trim_start().parse().ok().map(Self::Correlation);
-        }
-        if let Some(elapsed) = text.strip_prefix('+') {
-            let elapsed = parse_duration(elapsed).or_else(|| parse_duration(&format!("{elapsed}s")))?;
-            return Some(Self::Time(start.after(elapsed)));
-        }
-        let time = parse_time(text, zone)?;
-        // A time of day is the next one after the start of the capture.
-        let first = if time.is_time_of_day {
-            let elapsed = time.start - zone.time_of_day(start);
-            // The start itself may be within the second.
-            let elapsed = if elapsed + time.length <= 0 { elapsed + DAY } else { elapsed.max(0) };
-            start.after(elapsed)
-        } else {
-            Time::from_nanoseconds(time.start)
-        };
-        Some(Self::Time(first))
+        text.strip_prefix('c')?.trim_start().parse().ok().map(Self::Correlation)
     }
 }
 
@@ -71,7 +55,7 @@ mod tests {
     fn parses_places() {
         // 2026-11-29T18:33:50.5Z
         let start = Time::from_nanoseconds(1_795_977_230_500_000_000);
-        let parse = |text| Place::parse(text, start, &Zone::utc());
+        let parse = |text| Place::parse(text, start, start.after(86_400 * Time::SECOND), &Zone::utc());
         let after = |milliseconds: i64| Some(Place::Time(start.after(milliseconds * Time::MILLISECOND)));
         for (text, place) in [
             ("42", Some(Place::Message(42))),

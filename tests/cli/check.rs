@@ -110,8 +110,14 @@ fn thresholds_can_be_changed() {
     let folder = TempDir::new().unwrap();
     let config = folder.path().join("config.toml");
     let config = config.to_str().unwrap();
-    fs::write(config, "[check]\n\"unknown-topic.count\" = 1000\n").unwrap();
-    assert!(!is_found(&["--config", config]));
+    for text in [
+        "[check]\n\"unknown-topic.count\" = 1000\n",
+        "\u{feff}[check]\runknown-topic.count = 1_000\r",
+        "[check.unknown-topic]\r\ncount = 0x3e8",
+    ] {
+        fs::write(config, text).unwrap();
+        assert!(!is_found(&["--config", config]));
+    }
     assert!(is_found(&["--config", config, "--set", "unknown-topic.count=5"]));
     let output = kafkascope(&["check", "--set", "unknown-topic.cuont=5", &file]).assert().code(2).get_output().clone();
     assert!(String::from_utf8_lossy(&output.stderr).contains("unknown-topic.count"));

@@ -233,3 +233,26 @@ fn help_needs_no_file() {
         assert!(crate::stderr_of_usage_error(&[command, &["-f", "error"]].concat()).contains("<FILE>"));
     }
 }
+
+#[test]
+fn files_pipes_and_slices_agree_across_midnight() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/defects/midnight.pcap");
+    let all = crate::stdout(&["export", file]);
+    let (before, after) = (all.matches("T23:59:").count(), all.matches("T00:00:").count());
+    assert!(before > 0 && after > 0 && before + after == 32);
+    for (range, expected) in [
+        ("--from 23:59", 32),
+        ("--from 00:00", after),
+        ("--to 00:00", before),
+        ("--from 23:59 --to 00:01", 32),
+        ("--from +0s --to +2min", 32),
+    ] {
+        let run = |arguments: &[&str], input: Vec<u8>| {
+            crate::kafkascope(arguments).args(range.split(' ')).write_stdin(input).output().unwrap().stdout
+        };
+        let count = |lines: Vec<u8>| String::from_utf8(lines).unwrap().lines().count();
+        assert_eq!(count(run(&["export", file], Vec::new())), expected, "{range}");
+        assert_eq!(count(run(&["export", "-"], std::fs::read(file).unwrap())), expected, "{range}");
+        assert_eq!(count(run(&["export", "-"], run(&["slice", file], Vec::new()))), expected, "{range}");
+    }
+}

@@ -83,3 +83,24 @@ fn reports_truncated_and_removed_files() {
         assert_eq!((output.status.code(), error.lines().count()), (Some(3), 1), "{error}");
     }
 }
+
+#[test]
+fn waits_for_a_key_log() {
+    let name = concat!(env!("CARGO_MANIFEST_DIR"), "/captures/44-sarama-tls12-aes256gcm-rsa");
+    let (folder, capture) = (tempfile::tempdir().unwrap(), format!("{name}.pcap"));
+    let (keys, out) = (folder.path().join("keys.log"), folder.path().join("out"));
+    // For a complete capture, the name must be wrong.
+    crate::kafkascope(&["list", &capture, "--keylog"]).arg(&keys).assert().code(2);
+    let mut command = Command::new(assert_cmd::cargo::cargo_bin!("kafkascope"));
+    command.args(["export", "-", "--keylog"]).arg(&keys).arg("-o").arg(&out);
+    let mut child = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let (bytes, mut input) = (fs::read(capture).unwrap(), child.stdin.take().unwrap());
+    input.write_all(&bytes[..4000]).unwrap();
+    let note = BufReader::new(child.stderr.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    assert!(note.contains("waiting for the key log"), "{note}");
+    fs::copy(format!("{name}.keylog"), &keys).unwrap();
+    input.write_all(&bytes[4000..]).unwrap();
+    drop(input);
+    assert!(child.wait().unwrap().success());
+    assert_eq!(fs::read_to_string(out).unwrap().lines().count(), 48);
+}

@@ -21,7 +21,7 @@ impl Baseline {
         let text = |finding: &Value, key: &str| finding.get(key).and_then(Value::as_str).map(str::to_owned);
         let known = findings.iter().map(|finding| {
             let severity = text(finding, "severity").and_then(|name| Severity::from_str(&name, false).ok());
-            Some((text(finding, "name")?, text(finding, "filter")?, severity.unwrap_or(Severity::Error)))
+            Some((text(finding, "name")?, unquoted(&text(finding, "filter")?), severity.unwrap_or(Severity::Error)))
         });
         known.collect::<Option<_>>().map(Self).ok_or_else(|| "a finding has no name or filter".to_owned())
     }
@@ -29,6 +29,12 @@ impl Baseline {
     /// Figures may differ, so only the kind of finding and its subject are compared. A more serious one is new.
     pub(super) fn has(&self, finding: &Finding) -> bool {
         let mut severities = Severity::value_variants().iter().filter(|severity| **severity >= finding.severity);
-        severities.any(|severity| self.0.contains(&(finding.info.name.to_owned(), finding.filter.clone(), *severity)))
+        severities
+            .any(|severity| self.0.contains(&(finding.info.name.to_owned(), unquoted(&finding.filter), *severity)))
     }
+}
+
+/// Which names need quotes depends on the release that wrote a filter.
+fn unquoted(filter: &str) -> String {
+    filter.replace(['"', '\\'], "")
 }

@@ -65,19 +65,7 @@ impl Condition {
     }
 
     pub(super) fn accepts_time(&self, time: Time, zone: &Zone) -> bool {
-        self.accepts(|value| {
-            let Value::Time(range) = value else { return false };
-            let time = if range.is_time_of_day { zone.time_of_day(time) } else { time.nanoseconds() };
-            let end = range.start.saturating_add(range.length);
-            match self.operator {
-                Operator::Equal => (range.start..end).contains(&time),
-                Operator::Less => time < range.start,
-                Operator::LessOrEqual => time < end,
-                Operator::Greater => time >= end,
-                Operator::GreaterOrEqual => time >= range.start,
-                Operator::Exists | Operator::Contains | Operator::Matches => false,
-            }
-        })
+        self.accepts(|value| matches!(value, Value::Time(range) if range.accepts(self.operator, time, zone)))
     }
 
     pub(super) fn accepts_address(&self, address: SocketAddr) -> bool {

@@ -11,14 +11,17 @@ mod evaluation;
 mod field;
 mod matcher;
 mod parser;
+mod time;
 mod value;
+mod words;
 
 pub(crate) use connections::ConnectionConditions;
 pub(crate) use error::FilterError;
 pub(crate) use field::{FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_known as is_known_path};
 pub(crate) use matcher::Matcher;
 pub(crate) use parser::{SPECIAL, literal, pattern_of, quote};
-pub(crate) use value::{Pattern, Value, parse_duration, parse_time};
+pub(crate) use time::TimeRange;
+pub(crate) use value::{Pattern, Value};
 
 use crate::output::zone::Zone;
 use crate::protocol::Catalog;
@@ -32,6 +35,8 @@ pub(crate) struct Filter {
     pub(crate) conditions: Vec<Condition>,
     /// Conditions on fields in records and payloads, as bits.
     in_contents: u64,
+    /// Words that are searched for as text, although something else may have been meant.
+    searched: Vec<String>,
     /// Time zone of times of day.
     zone: Zone,
 }
@@ -104,6 +109,12 @@ impl Filter {
         self.in_contents |= other.in_contents << first;
         self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
         self
+    }
+
+    /// Says which words became a text search without being quoted.
+    pub(crate) fn note(&self) -> Option<String> {
+        let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
+        (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")))
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.

@@ -6,26 +6,31 @@
 //! term      = ("not" | "!") term | "(" any ")" | FIELD OPERATOR VALUE | FIELD "in" "{" VALUE { "," VALUE } "}" | WORD
 //! ```
 
+use std::mem;
 use std::ops::Range;
 
 use nom::branch::alt;
-use nom::bytes::complete::{escaped_transform, is_not, tag, take_while1};
+use nom::bytes::complete::{escaped_transform, is_not, tag, take_till, take_while1};
 use nom::character::complete::{char, one_of};
 use nom::combinator::{map, opt, success, value};
 use nom::sequence::delimited;
 use nom::{IResult, Parser as _};
 
 use super::field::{self, Field, FieldType};
-use super::value::{Names, Pattern, Value, convert, is_unit};
+use super::value::{Names, Pattern, Value, convert};
+use super::words::{self, After, is_lookalike};
 use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator};
 use crate::dissect::is_unsafe;
 use crate::output::zone::Zone;
 use crate::protocol::Catalog;
+use crate::quantity::{DURATIONS, SIZES};
 use crate::query::FieldPath;
 use crate::suggest::did_you_mean;
 
 /// Characters that end a word, apart from spaces.
 pub(crate) const SPECIAL: &str = "(){},\"'=<>!&|";
+/// Quotes of word processors, chats and Markdown. Any of a group closes the others: their order differs by language.
+const OTHER_QUOTES: [&str; 4] = ["“”„", "‘’‚", "«»", "`"];
 /// Maximum depth of parentheses and negations.
 const MAX_DEPTH: usize = 32;
 
@@ -47,7 +52,7 @@ enum Token<'t> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Comparison {
     Is(Operator),
-    IsNot,
+    IsNot(Operator),
     In,
 }
 
@@ -57,7 +62,7 @@ impl Token<'_> {
         Some(match self {
             Self::Compare(comparison) => *comparison,
             Self::Word("eq") => Comparison::Is(Operator::Equal),
-            Self::Word("ne") => Comparison::IsNot,
+            Self::Word("ne") => Comparison::IsNot(Operator::Equal),
             Self::Word("lt") => Comparison::Is(Operator::Less),
             Self::Word("le") => Comparison::Is(Operator::LessOrEqual),
             Self::Word("gt") => Comparison::Is(Operator::Greater),
@@ -70,17 +75,46 @@ impl Token<'_> {
 
 pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter, FilterError> {
     let tokens = tokens(text)?;
+    // cmd.exe passes single quotes on, and other quotes get into settings of services.
+    if let [(Token::Quoted(inner), _)] = tokens.as_slice()
+        && has_comparison(inner)
+    {
+        return parse(inner, catalog, zone);
+    }
     let names = Names { catalog, zone };
-    let mut parser = Parser { text, tokens, next: 0, conditions: Vec::new(), names, depth: 0 };
+    let mut parser = Parser {
+        text,
+        tokens,
+        next: 0,
+        conditions: Vec::new(),
+        names,
+        depth: 0,
+        after: After::Other,
+        searched: Vec::new(),
+    };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
         return Err(parser.error("unexpected \")\"".to_owned()));
     }
-    let mut filter =
-        Filter { text: text.into(), expression, conditions: parser.conditions, in_contents: 0, zone: zone.clone() };
+    let mut filter = Filter {
+        text: text.into(),
+        expression,
+        conditions: parser.conditions,
+        in_contents: 0,
+        searched: parser.searched,
+        zone: zone.clone(),
+    };
     filter.in_contents =
         filter.bits(|condition| matches!(&condition.field, Field::Path(path) if field::is_in_contents(path, catalog)));
     Ok(filter)
+}
+
+/// Whether a text compares a field, so that it is a filter itself.
+fn has_comparison(text: &str) -> bool {
+    tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
+        let is_field = |name: &str| field::find(name).is_some() || name.starts_with("records.");
+        matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
+    }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])
 }
 
 /// Splits a filter into tokens with their places.
@@ -89,8 +123,13 @@ fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, FilterError> {
     while !rest.is_empty() {
         let start = text.len() - rest.len();
         let Ok((after, token)) = token(rest) else {
-            let problem = if rest.starts_with(['"', '\'']) { "missing closing quote" } else { "unexpected character" };
-            return Err(FilterError { text: text.into(), message: problem.to_owned(), at: start..start + 1 });
+            let first = rest.chars().next().unwrap_or_default();
+            let message = match first {
+                _ if is_quote(first) => "missing closing quote".to_owned(),
+                _ if first.is_ascii_graphic() => "unexpected character".to_owned(),
+                _ => format!("unexpected character U+{:04X}; type it again, or quote it", u32::from(first)),
+            };
+            return Err(FilterError { text: text.into(), message, at: start..start + first.len_utf8() });
         };
         tokens.push((token, start..text.len() - after.len()));
         rest = after.trim_start();
@@ -100,13 +139,16 @@ fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, FilterError> {
 
 fn token(text: &str) -> IResult<&str, Token<'_>> {
     let is = |operator| Token::Compare(Comparison::Is(operator));
+    let is_not = |operator| Token::Compare(Comparison::IsNot(operator));
     alt((
         value(Token::And, tag("&&")),
         value(Token::Or, tag("||")),
-        value(Token::Compare(Comparison::IsNot), tag("!=")),
+        value(is_not(Operator::Equal), alt((tag("!="), tag("≠")))),
+        value(is_not(Operator::Matches), tag("!~")),
+        value(is(Operator::Matches), tag("=~")),
         value(is(Operator::Equal), alt((tag("=="), tag("=")))),
-        value(is(Operator::LessOrEqual), tag("<=")),
-        value(is(Operator::GreaterOrEqual), tag(">=")),
+        value(is(Operator::LessOrEqual), alt((tag("<="), tag("≤")))),
+        value(is(Operator::GreaterOrEqual), alt((tag(">="), tag("≥")))),
         value(is(Operator::Less), tag("<")),
         value(is(Operator::Greater), tag(">")),
         value(Token::Not, char('!')),
@@ -116,9 +158,20 @@ fn token(text: &str) -> IResult<&str, Token<'_>> {
         value(Token::CloseSet, char('}')),
         value(Token::Comma, char(',')),
         map(alt((quoted('"', "\\\""), quoted('\'', "\\'"))), Token::Quoted),
-        map(take_while1(|c: char| !c.is_whitespace() && !SPECIAL.contains(c)), word),
+        map(alt(OTHER_QUOTES.map(verbatim)), |text| Token::Quoted(text.to_owned())),
+        map(take_while1(|c: char| !(c.is_whitespace() || SPECIAL.contains(c) || is_quote(c) || is_lookalike(c))), word),
     ))
     .parse(text)
+}
+
+fn is_quote(character: char) -> bool {
+    matches!(character, '"' | '\'') || OTHER_QUOTES.iter().any(|quotes| quotes.contains(character))
+}
+
+fn verbatim<'t>(
+    quotes: &'static str,
+) -> impl nom::Parser<&'t str, Output = &'t str, Error = nom::error::Error<&'t str>> {
+    delimited(one_of(quotes), take_till(move |character| quotes.contains(character)), one_of(quotes))
 }
 
 fn quoted<'t>(
@@ -144,7 +197,11 @@ fn word(word: &str) -> Token<'_> {
 
 /// Writes a text as a value in a filter, with quotes if it needs them.
 pub(crate) fn literal(text: &str) -> String {
-    if matches!(token(text), Ok(("", Token::Word(_)))) { text.to_owned() } else { quote(text) }
+    if matches!(token(text), Ok(("", Token::Word(_)))) && !text.starts_with('~') {
+        text.to_owned()
+    } else {
+        quote(text)
+    }
 }
 
 pub(crate) fn quote(text: &str) -> String {
@@ -176,6 +233,9 @@ struct Parser<'t> {
     conditions: Vec<Condition>,
     names: Names<'t>,
     depth: usize,
+    /// What the next term follows.
+    after: After<'t>,
+    searched: Vec<String>,
 }
 
 impl<'t> Parser<'t> {
@@ -206,6 +266,7 @@ impl<'t> Parser<'t> {
     fn any(&mut self) -> Result<Expression, FilterError> {
         let mut operands = vec![self.all()?];
         while self.accept(&Token::Or) {
+            self.after = if let After::Value(name) = self.after { After::Alternative(name) } else { After::Other };
             operands.push(self.all()?);
         }
         Ok(joined(operands, Expression::Or))
@@ -217,6 +278,9 @@ impl<'t> Parser<'t> {
             let has_operator = self.accept(&Token::And);
             if !has_operator && matches!(self.peek(), None | Some(Token::Or | Token::Close)) {
                 return Ok(joined(operands, Expression::And));
+            }
+            if has_operator {
+                self.after = After::Other;
             }
             operands.push(self.term()?);
         }
@@ -233,12 +297,19 @@ impl<'t> Parser<'t> {
         };
         self.next += 1;
         let expression = match token {
-            Token::Not => Expression::Not(Box::new(self.term()?)),
+            Token::Not => {
+                // `topic not orders` is still about the topic.
+                if !matches!(self.after, After::Field(_)) {
+                    self.after = After::Other;
+                }
+                Expression::Not(Box::new(self.term()?))
+            }
             Token::Open => {
                 let inner = self.any()?;
                 if !self.accept(&Token::Close) {
                     return Err(self.error_at(place, "missing closing parenthesis".to_owned()));
                 }
+                self.after = After::Other;
                 inner
             }
             Token::Word("-") if matches!(self.peek(), Some(Token::Quoted(_))) => {
@@ -251,7 +322,16 @@ impl<'t> Parser<'t> {
                 }
                 _ => self.bare_word(word, place)?,
             },
-            Token::Quoted(text) => self.line(&text, place)?,
+            Token::Quoted(text) => {
+                if let Some(problem) = words::misplaced(mem::replace(&mut self.after, After::Other)) {
+                    return Err(self.error_at(place, problem));
+                }
+                // The shell may have been expected to remove them.
+                if self.tokens.len() == 1 && !self.text.trim_start().starts_with('"') {
+                    self.searched.push(text.clone());
+                }
+                self.line(&text, place)?
+            }
             _ => return Err(self.error_at(place, "expected a condition".to_owned())),
         };
         self.depth -= 1;
@@ -261,17 +341,22 @@ impl<'t> Parser<'t> {
     /// A condition after its field and operator.
     fn comparison(
         &mut self,
-        name: &str,
+        name: &'t str,
         place: Range<usize>,
         comparison: Comparison,
     ) -> Result<Expression, FilterError> {
         let (field, ty) = self.field(name, place.clone())?;
-        let operator = if let Comparison::Is(operator) = comparison { operator } else { Operator::Equal };
+        let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
+            operator
+        } else {
+            Operator::Equal
+        };
         if !ty.allows(operator) {
             return Err(self.error_at(self.place(self.next - 1), format!("{name} doesn't support this operator")));
         }
         let mut values = Vec::new();
-        let mut is_negated = comparison == Comparison::IsNot;
+        let mut is_negated = matches!(comparison, Comparison::IsNot(_));
+        self.after = if operator.is_ordering() { After::Other } else { After::Value(name) };
         if comparison == Comparison::In && self.accept(&Token::OpenSet) {
             loop {
                 values.extend(self.value(ty, operator)?);
@@ -316,12 +401,30 @@ impl<'t> Parser<'t> {
 
     fn value(&mut self, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
         let mut literal = self.literal()?;
-        if let Some(Token::Word(word)) = self.peek()
-            && literal.ends_with(|c: char| c.is_ascii_digit())
-            && is_unit(word, ty)
-        {
+        let units = match ty {
+            FieldType::Size => Some(SIZES),
+            FieldType::Duration | FieldType::Milliseconds | FieldType::Time => Some(DURATIONS),
+            _ => None,
+        };
+        // A unit, or a smaller amount: `1 min 30 s`.
+        while let (Some(units), Some(Token::Word(word))) = (&units, self.peek()) {
+            let continues = if literal.ends_with(|c: char| c.is_ascii_digit()) {
+                units.factor(word).is_some()
+            } else {
+                word.bytes().all(|digit| digit.is_ascii_digit()) || units.parse(word, None).is_some()
+            };
+            if !continues {
+                break;
+            }
             literal += word;
             self.next += 1;
+        }
+        if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
+            self.after = After::Quantity;
+        } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
+            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok())
+        {
+            return Err(self.error("expected a single number without a unit".to_owned()));
         }
         convert(&literal, ty, operator, self.names).map_err(|message| self.error_at(self.place(self.next - 1), message))
     }
@@ -367,15 +470,19 @@ impl<'t> Parser<'t> {
     }
 
     /// A word on its own: a field that is present, a direction, an API, or text.
-    fn bare_word(&mut self, word: &str, place: Range<usize>) -> Result<Expression, FilterError> {
+    fn bare_word(&mut self, word: &'t str, place: Range<usize>) -> Result<Expression, FilterError> {
         if let Some(rest) = word.strip_prefix('-').filter(|rest| rest.starts_with(char::is_alphabetic)) {
+            self.after = After::Other;
             return Ok(Expression::Not(Box::new(self.bare_word(rest, place)?)));
         }
-        let lower = word.to_lowercase();
+        let (lower, after) = (word.to_lowercase(), mem::replace(&mut self.after, After::Other));
         let is = |field, number| Condition { field, operator: Operator::Equal, values: vec![Value::Number(number)] };
         let condition = match lower.as_str() {
             "request" | "requests" => is(Field::Side, 0),
             "response" | "responses" => is(Field::Side, 1),
+            _ if words::matches_all(word) && !matches!(after, After::Field(_) | After::Alternative(_)) => {
+                return Ok(Expression::And(Vec::new()));
+            }
             "odd" => {
                 let fields = [Field::Fault, Field::Gap, Field::Guessed, Field::Assumed];
                 let flags = fields.map(|field| Condition { field, operator: Operator::Exists, values: Vec::new() });
@@ -388,10 +495,13 @@ impl<'t> Parser<'t> {
                 && field::find(word).is_none()
                 && let Some(path) = self.path(word) =>
             {
+                self.after = After::Field(word);
                 Condition { field: Field::Path(path), operator: Operator::Exists, values: Vec::new() }
             }
             _ => match (field::find(&lower), self.names.catalog.api_by_name(word)) {
                 (Some(info), _) => {
+                    let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
+                    self.after = if is_flag { After::Flag } else { After::Field(word) };
                     Condition { field: info.field.clone(), operator: Operator::Exists, values: Vec::new() }
                 }
                 _ if let Some((name, _)) = word.split_once([':', '~'])
@@ -401,7 +511,13 @@ impl<'t> Parser<'t> {
                 }
                 // A number is more likely a port or an id.
                 (None, Some(api)) if word.parse::<i64>().is_err() => is(Field::Api, api.key.0.into()),
-                _ => return self.line(word, place),
+                _ if let Some(problem) = words::objection(&lower, after, self.tokens.len() == 1) => {
+                    return Err(self.error_at(place, problem));
+                }
+                _ => {
+                    self.searched.push(word.to_owned());
+                    return self.line(word, place);
+                }
             },
         };
         self.condition(condition, place)

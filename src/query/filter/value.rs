@@ -6,9 +6,11 @@ use regex::bytes::{Regex, RegexBuilder};
 
 use super::Operator;
 use super::field::FieldType;
+use super::time::TimeRange;
 use crate::capture::Time;
 use crate::output::zone::Zone;
 use crate::protocol::Catalog;
+use crate::quantity::{DURATIONS, SIZES};
 use crate::suggest::did_you_mean;
 
 /// A value, converted to the type of its field.
@@ -28,15 +30,6 @@ pub(crate) enum Value {
 pub(crate) enum Pattern {
     Exact(Box<[u8]>),
     Regex(Regex),
-}
-
-/// A point in time as precise as it was typed: `18:49:31` lasts a second.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TimeRange {
-    /// In nanoseconds, since midnight or since 1970.
-    pub(crate) start: i64,
-    pub(crate) length: i64,
-    pub(crate) is_time_of_day: bool,
 }
 
 /// A network, a port, or both.
@@ -130,19 +123,19 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             convert(text, FieldType::Any, operator, names)
         }
         FieldType::Milliseconds => {
-            let time = parse_duration(text).map(|time| Value::Number(time / Time::MILLISECOND));
+            let time = DURATIONS.parse(text, None).map(|time| Value::Number(time / Time::MILLISECOND));
             one(number().or(time), "expected milliseconds, or a duration such as 2s")
         }
         FieldType::Number => one(number(), "expected a number"),
         FieldType::Size => {
-            one(with_unit(text, SIZES, true).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
+            one(SIZES.parse(text, Some(1)).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
         }
         FieldType::Duration => {
-            one(parse_duration(text).map(Value::Number), "expected a duration with a unit, such as 100ms or 2s")
+            one(DURATIONS.parse(text, None).map(Value::Number), "expected a duration with a unit, such as 100ms or 2s")
         }
         FieldType::Time => one(
-            parse_time(text, names.zone).map(Value::Time),
-            "expected a time such as 18:49:31, 18:49:31.250 or 2026-11-29T18:49:31Z",
+            TimeRange::parse(text, names.zone).map(Value::Time),
+            "expected a time such as 18:49:31.250, 2026-11-29T18:49:31Z, 1795978171 or +5s",
         ),
         FieldType::Side => match text.to_ascii_lowercase().as_str() {
             "request" => Ok(vec![Value::Number(0)]),
@@ -195,91 +188,4 @@ fn integer(text: &str) -> Option<i64> {
         Some(digits) => i64::from_str_radix(digits, 16).ok(),
         None => text.parse().ok(),
     }
-}
-
-const SIZES: &[(&str, i64)] = &[
-    ("B", 1),
-    ("kB", 1_000),
-    ("k", 1_000),
-    ("MB", 1_000_000),
-    ("M", 1_000_000),
-    ("GB", 1_000_000_000),
-    ("G", 1_000_000_000),
-    ("KiB", 1 << 10),
-    ("MiB", 1 << 20),
-    ("GiB", 1 << 30),
-];
-
-const DURATIONS: &[(&str, i64)] = &[
-    ("ns", 1),
-    ("us", 1_000),
-    ("µs", 1_000),
-    ("ms", Time::MILLISECOND),
-    ("s", Time::SECOND),
-    ("m", 60 * Time::SECOND),
-    ("min", 60 * Time::SECOND),
-    ("h", 3_600 * Time::SECOND),
-    ("d", 86_400 * Time::SECOND),
-];
-
-/// Whether a word is a unit, as in `20 ms`.
-pub(super) fn is_unit(word: &str, ty: FieldType) -> bool {
-    let units = match ty {
-        FieldType::Size => SIZES,
-        FieldType::Duration | FieldType::Milliseconds => DURATIONS,
-        _ => &[],
-    };
-    units.iter().any(|(name, _)| name.eq_ignore_ascii_case(word))
-}
-
-/// Parses a duration with a unit, such as `100ms` or `1.5s`, as nanoseconds.
-pub(crate) fn parse_duration(text: &str) -> Option<i64> {
-    with_unit(text, DURATIONS, text == "0")
-}
-
-/// Parses a number with a unit, such as `1.5s`.
-fn with_unit(text: &str, units: &[(&str, i64)], is_unit_optional: bool) -> Option<i64> {
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '-').unwrap_or(text.len());
-    let (number, unit) = text.split_at_checked(end)?;
-    let factor = match units.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)) {
-        Some((_, factor)) => *factor,
-        None if unit.is_empty() && is_unit_optional => 1,
-        None => return None,
-    };
-    match number.parse::<i64>() {
-        Ok(number) => number.checked_mul(factor),
-        #[allow(clippy::cast_precision_loss, reason = "factors are small")]
-        Err(_) => number.parse::<f64>().ok().map(|number| (number * factor as f64).round() as i64),
-    }
-}
-
-/// Parses a time of day, or a date and time. Without an offset, it is in `zone`.
-pub(crate) fn parse_time(text: &str, zone: &Zone) -> Option<TimeRange> {
-    let (date, clock) = text.split_once(['T', ' ']).map_or((None, text), |(date, clock)| (Some(date), clock));
-    // The offset of a date and time.
-    let end = clock.find(['Z', 'z', '+', '-']).unwrap_or(clock.len());
-    let (clock, offset) = clock.split_at_checked(end)?;
-    let (since_midnight, length) = time_of_day(clock)?;
-    let Some(date) = date else {
-        let is_valid = offset.is_empty();
-        return is_valid.then_some(TimeRange { start: since_midnight, length, is_time_of_day: true });
-    };
-    let start = zone.parse(date, since_midnight, offset)?;
-    Some(TimeRange { start, length, is_time_of_day: false })
-}
-
-/// Parses `18:49`, `18:49:31` or `18:49:31.25` into nanoseconds since midnight and the length of the last unit.
-fn time_of_day(text: &str) -> Option<(i64, i64)> {
-    let mut parts = text.splitn(3, ':');
-    let mut unit = |limit: i64| parts.next()?.parse::<i64>().ok().filter(|value| (0..limit).contains(value));
-    let minutes = unit(24)? * 60 + unit(60)?;
-    let start = minutes * 60 * Time::SECOND;
-    let Some(seconds) = parts.next() else { return Some((start, 60 * Time::SECOND)) };
-    let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, ""));
-    let whole = whole.parse::<i64>().ok().filter(|seconds| (0..=60).contains(seconds))?;
-    if fraction.len() > 9 || !fraction.bytes().all(|digit| digit.is_ascii_digit()) {
-        return None;
-    }
-    let length = 10_i64.pow(9 - fraction.len() as u32);
-    Some((start + whole * Time::SECOND + fraction.parse::<i64>().unwrap_or(0) * length, length))
 }

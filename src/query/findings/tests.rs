@@ -32,6 +32,7 @@ fn check(capture: Vec<u8>) -> Vec<Finding> {
         selection: Selection::new(Vec::new(), None),
         filter: None,
         jobs: NonZeroUsize::MIN,
+        early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
     };
     let mut checker = Checker::new(&catalog, Thresholds::default(), false, false);

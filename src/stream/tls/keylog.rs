@@ -2,12 +2,14 @@
 
 use std::collections::VecDeque;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use arrayvec::ArrayVec;
 use foldhash::HashMap;
+
+use crate::saved_text::Encoding;
 
 /// The random of a `ClientHello`, which identifies a connection in a key log.
 pub(super) type Random = [u8; 32];
@@ -51,6 +53,8 @@ type Secrets = [Secret; LABELS.len()];
 pub(super) const MAX_CONNECTIONS: usize = if cfg!(test) { 1 << 12 } else { 1 << 19 };
 /// Longer than any valid line.
 const MAX_LINE: usize = 1024;
+/// Bytes that are read at once. An even number, for UTF-16.
+const CHUNK: usize = 1 << 16;
 /// Size limit for pipes and devices, which are read once.
 const MAX_PIPE: u64 = 64 << 20;
 /// Every segment of a connection without keys asks for new secrets, but files are only checked this often per
@@ -84,7 +88,7 @@ struct KeyLogFile {
     seen: Option<(u64, Option<SystemTime>)>,
     /// Position of the first unprocessed line.
     done: u64,
-    /// The line before it, or the end of that. If it has changed, the file was replaced or truncated.
+    /// The bytes before it. If they have changed, the file was replaced or truncated.
     last: Vec<u8>,
 }
 
@@ -124,9 +128,7 @@ impl KeyLog {
     /// Adds the lines of a key log, such as those of a Decryption Secrets Block.
     pub fn add(&mut self, text: &[u8]) {
         self.has_sources = true;
-        for line in text.split(|byte| *byte == b'\n') {
-            self.add_line(line);
-        }
+        self.add_lines(text, Encoding::detect(text));
     }
 
     /// Number of invalid lines.
@@ -199,48 +201,39 @@ impl KeyLog {
         if !log.is_unchanged(&mut file)? {
             (log.done, log.last) = (0, Vec::new());
         }
+        let mut start = Vec::new();
+        file.rewind()?;
+        (&mut file).take(Encoding::PREFIX as u64).read_to_end(&mut start)?;
         file.seek(SeekFrom::Start(log.done))?;
         log.seen = seen;
         // A file that grows faster than it is read would have no end.
         let new = metadata.len().saturating_sub(log.done);
-        log.done += self.read(file.take(new), &mut log.last)?;
+        self.read(file.take(new), Encoding::detect(&start), log)
+    }
+
+    /// Reads all complete lines. The rest of the file is used if it is a valid line, but read again later.
+    fn read(&mut self, mut reader: impl Read, encoding: Encoding, log: &mut KeyLogFile) -> io::Result<()> {
+        let mut buffer = Vec::new();
+        while (&mut reader).take(CHUNK as u64).read_to_end(&mut buffer)? > 0 {
+            let length = match encoding.complete_lines(&buffer) {
+                0 if buffer.len() < CHUNK => continue,
+                // No valid line is that long.
+                0 => CHUNK,
+                length => length,
+            };
+            let lines = buffer.split_at(length).0;
+            self.add_lines(lines, encoding);
+            log.done += length as u64;
+            log.last.extend_from_slice(lines);
+            log.last.drain(..log.last.len().saturating_sub(MAX_LINE));
+            buffer.drain(..length);
+        }
+        self.add_secret(encoding.decode_lossy(&buffer).as_bytes());
         Ok(())
     }
 
-    /// Reads all lines and returns the size of the complete ones. `last` receives the last complete line, or its end.
-    /// The rest of the file is used if it is a valid line, but read again later.
-    fn read(&mut self, reader: impl Read, last: &mut Vec<u8>) -> io::Result<u64> {
-        let mut reader = BufReader::new(reader);
-        let (mut done, mut line) = (0, Vec::new());
-        loop {
-            line.clear();
-            let read = (&mut reader).take(MAX_LINE as u64).read_until(b'\n', &mut line)?;
-            if read == 0 {
-                return Ok(done);
-            }
-            if line.ends_with(b"\n") {
-                done += read as u64;
-                self.add_line(&line);
-                last.clone_from(&line);
-            } else if read < MAX_LINE {
-                self.add_secret(&line);
-                return Ok(done);
-            } else {
-                done += read as u64;
-                self.invalid_lines += 1;
-                last.clone_from(&line);
-                while !last.ends_with(b"\n") {
-                    line.clear();
-                    let read = (&mut reader).take(MAX_LINE as u64).read_until(b'\n', &mut line)?;
-                    if read == 0 {
-                        break;
-                    }
-                    done += read as u64;
-                    last.extend_from_slice(&line);
-                    last.drain(..last.len().saturating_sub(MAX_LINE));
-                }
-            }
-        }
+    fn add_lines(&mut self, bytes: &[u8], encoding: Encoding) {
+        encoding.decode_lossy(bytes).lines().for_each(|line| self.add_line(line.as_bytes()));
     }
 
     fn add_line(&mut self, line: &[u8]) {

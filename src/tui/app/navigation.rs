@@ -128,7 +128,8 @@ impl App<'_, '_> {
 
     pub(super) fn go_to_message(&mut self, text: &str) {
         let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
-        match Place::parse(text, start, &self.list.zone) {
+        let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
+        match Place::parse(text, start, end, &self.list.zone) {
             Some(Place::Message(number)) if (1..=self.index.len()).contains(&number) => self.jump(number),
             Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.index.len())),
             Some(Place::Correlation(id)) => {

@@ -81,3 +81,80 @@ fn accepts_what_people_type() {
     assert_eq!(parse("topic:orders").unwrap_err().message, "use topic=…, or quote the text");
     assert_eq!(parse("codec = foo").unwrap_err().message, "expected none, gzip, snappy, lz4, zstd");
 }
+
+#[test]
+fn means_what_was_meant() {
+    let meaning = |text: &str| {
+        let filter = parse(text).unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(filter.note(), None);
+        let results: Vec<_> =
+            (0..4).map(|met| filter.evaluate(super::super::Conditions { evaluated: 3, met })).collect();
+        format!("{:?} {results:?}", filter.conditions)
+    };
+    for (typed, meant) in [
+        ("tcp.port==9092 && kafka", "address=:9092"),
+        ("size > 500 bytes", "size>500"),
+        ("latency ≥ 1 min 30 s", "latency>=90s"),
+        ("group=“a b”", "group='a b'"),
+        ("group≠„a“", "group!=a"),
+        ("topic in {‘a’, `b`}", "topic in {a, b}"),
+        ("group =~ ^a", "group matches ^a"),
+        ("group!~a", "not group matches a"),
+        ("'group=a error'", "group=a error"),
+        ("“size\u{a0}>\u{a0}5”", "size>5"),
+        ("time > +5 s", "time>+5s"),
+    ] {
+        assert_eq!(meaning(typed), meaning(meant), "{typed}");
+    }
+}
+
+#[test]
+fn other_languages_are_not_searched_as_text() {
+    for (text, marked) in [
+        ("size > 5 parsecs", "parsecs"),
+        ("size > 1 000", "000"),
+        ("records > 5 k", "k"),
+        ("time > 6:30 PM", "PM"),
+        ("time > 2026-11-29 18:30", "18:30"),
+        ("tcp port 9092", "port"),
+        ("host 10.0.0.7", "host"),
+        ("tcp.analysis.retransmission", "tcp.analysis.retransmission"),
+        ("topic orders", "orders"),
+        ("topic not 'orders'", "'orders'"),
+        ("topic LIKE 'a%'", "LIKE"),
+        ("error is null", "is"),
+        ("error 3", "3"),
+        ("topic=orders or payments", "payments"),
+        ("error ^^ gap", "^^"),
+        ("orders*", "orders*"),
+        ("topic=my–topic", "–"),
+        ("topic＝a", "＝"),
+        ("topic=a\u{200b}", "\u{200b}"),
+        ("topic=“a", "“"),
+    ] {
+        assert_eq!(&text[parse(text).expect_err(text).at], marked, "{text}");
+    }
+    for text in
+        ["orders", "error orders", "api=Produce orders", "latency>1s orders", "partition=3 orders", "size>5 -orders"]
+    {
+        assert_eq!(parse(text).unwrap().note().unwrap(), "searching for the text \"orders\"");
+    }
+}
+
+/// Findings and the terminal UI write names from the wire into filters.
+#[test]
+fn any_text_can_be_a_value() {
+    let (catalog, mut random) = (Catalog::builtin(), fastrand::Rng::with_seed(5));
+    let pieces: Vec<&str> =
+        "a 1 ~ = ! \" ' \\ ` “ ” ≥ – ( } , or in time > + : s kafka é".split(' ').chain([" "]).collect();
+    for _ in 0..2000 {
+        let text: String = (0..random.usize(..6)).map(|_| *random.choice(&pieces).unwrap()).collect();
+        let filter = super::parse(&format!("topic={} gap", literal(&text)), &catalog, &Zone::utc()).unwrap();
+        assert!(
+            matches!(&*filter.conditions[0].values, [Value::Text(Pattern::Exact(exact))] if **exact == *text.as_bytes())
+        );
+        if let Err(error) = super::parse(&text, &catalog, &Zone::utc()) {
+            assert!(error.text.get(error.at.clone()).is_some(), "{text}");
+        }
+    }
+}

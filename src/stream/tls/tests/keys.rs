@@ -114,3 +114,21 @@ fn rereads_replaced_file_with_long_line() {
         assert!(keys.knows(&random(1)), "{length}");
     }
 }
+
+#[test]
+fn reads_growing_files_in_any_encoding() {
+    for bytes in crate::saved_text::tests::variants(&(line(1) + "# ü\n" + &line(2))) {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        let (mut followed, mut piped) = (KeyLog::default(), KeyLog::default());
+        followed.follow(file.path());
+        for byte in &bytes {
+            file.write_all(&[*byte]).unwrap();
+            followed.check_files(true);
+        }
+        piped.add(&bytes);
+        for keys in [followed, piped] {
+            assert!(keys.knows(&random(1)) && keys.knows(&random(2)));
+            assert_eq!((keys.learned(), keys.invalid_lines()), (2, 0));
+        }
+    }
+}
