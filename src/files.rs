@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use same_file::Handle;
 use tempfile::TempPath;
 
+use crate::signals;
 pub(crate) use crate::small_file::{read, read_text};
 
 #[cfg(test)]
@@ -163,11 +164,13 @@ impl Output {
 
 impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.writer.write(bytes).map_err(|error| cannot_write(self.path.as_deref(), &error))
+        // In pieces, so that a slow reader can be told from none.
+        let piece = bytes.get(..BUFFER).unwrap_or(bytes);
+        signals::writing(|| self.writer.write(piece)).map_err(|error| cannot_write(self.path.as_deref(), &error))
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.writer.flush().map_err(|error| cannot_write(self.path.as_deref(), &error))
+        signals::writing(|| self.writer.flush()).map_err(|error| cannot_write(self.path.as_deref(), &error))
     }
 }
 

@@ -62,14 +62,14 @@ impl Units {
     }
 }
 
-/// Multiplies an unsigned decimal number exactly, and rounds the result.
+/// Multiplies an unsigned decimal number exactly, and rounds the result. It saturates: huge limits mean none.
 pub(crate) fn scaled(number: &str, factor: i64) -> Option<i64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits =
         Some([whole, fraction].concat()).filter(|digits| digits.bytes().all(|digit| digit.is_ascii_digit()))?;
     let divisor = 10_i128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
     let product = digits.parse::<i128>().ok()?.checked_mul(factor.into())?;
-    i64::try_from(product.checked_add(divisor / 2)? / divisor).ok()
+    Some(i64::try_from(product.checked_add(divisor / 2)? / divisor).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]
@@ -83,7 +83,7 @@ mod tests {
         {
             assert_eq!(SIZES.parse(text, Some(1)), Some(bytes), "{text}");
         }
-        for text in ["", "k", "5kk", "1.000", "1.000 B", "1,000", "1 000", "5 parsecs", "--5", "1e3", "9999999.5TiB"] {
+        for text in ["", "k", "5kk", "1.000", "1.000 B", "1,000", "1 000", "5 parsecs", "--5", "1e3"] {
             assert_eq!(SIZES.parse(text, Some(1)), None, "{text}");
         }
     }

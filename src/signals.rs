@@ -1,6 +1,6 @@
 //! Ctrl-C and SIGTERM for commands that print. The terminal UI handles signals itself.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -11,8 +11,18 @@ use anyhow::Context;
 static MESSAGE: Mutex<()> = Mutex::new(());
 /// Set when the process ends after the current message.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
-/// Time to finish the current message. Writing can block if nobody reads the output.
-const MESSAGE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Counts starts and ends of writes, so it is odd during one.
+static WRITES: AtomicU64 = AtomicU64::new(0);
+/// Time after which a blocked write is given up: nobody reads the output.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs a write that may block. Only that cuts the last message short; slow decoding doesn't.
+pub(crate) fn writing<T>(write: impl FnOnce() -> T) -> T {
+    WRITES.fetch_add(1, Ordering::Relaxed);
+    let result = write();
+    WRITES.fetch_add(1, Ordering::Relaxed);
+    result
+}
 
 /// Defers the end of the process while it exists, see [`defer`].
 pub(crate) type Deferred = MutexGuard<'static, ()>;
@@ -20,7 +30,7 @@ pub(crate) type Deferred = MutexGuard<'static, ()>;
 /// Defers the end of the process until the guard is dropped, so that output ends with a complete message.
 pub(crate) fn defer() -> Deferred {
     while IS_ENDING.load(Ordering::Relaxed) {
-        thread::sleep(MESSAGE_TIMEOUT);
+        thread::sleep(WRITE_TIMEOUT);
     }
     MESSAGE.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -44,7 +54,7 @@ mod imp {
     use signal_hook::iterator::Signals;
     use signal_hook::low_level::emulate_default_handler;
 
-    use super::{IS_ENDING, MESSAGE, MESSAGE_TIMEOUT};
+    use super::{IS_ENDING, MESSAGE, WRITE_TIMEOUT, WRITES};
 
     pub(super) fn listen(mut stop: Option<Arc<AtomicBool>>) -> io::Result<()> {
         // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
@@ -74,11 +84,15 @@ mod imp {
 
     fn end(signal: i32, signals: &mut Signals) {
         IS_ENDING.store(true, Ordering::Relaxed);
-        let since = Instant::now();
+        let (mut since, mut writes) = (Instant::now(), 0);
         let mut complete = MESSAGE.try_lock();
-        while complete.is_err() && since.elapsed() < MESSAGE_TIMEOUT && signals.pending().next().is_none() {
+        while complete.is_err() && since.elapsed() < WRITE_TIMEOUT && signals.pending().next().is_none() {
             sleep(Duration::from_millis(5));
             complete = MESSAGE.try_lock();
+            let before = std::mem::replace(&mut writes, WRITES.load(Ordering::Relaxed));
+            if writes != before || writes.is_multiple_of(2) {
+                since = Instant::now();
+            }
         }
         crate::files::remove_unpublished();
         // Shells look at how a process ended to know whether the user interrupted it.

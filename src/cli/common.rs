@@ -51,7 +51,7 @@ pub(super) fn is_broken_pipe(error: &anyhow::Error) -> bool {
 /// Writes a message to standard error, escaped: file names, arguments and captured bytes may be part of it.
 pub(super) fn log(text: &str) {
     // Nothing can be done about a closed standard error.
-    let _ = writeln!(io::stderr(), "kafkascope: {}", visible(text));
+    let _ = signals::writing(|| writeln!(io::stderr(), "kafkascope: {}", visible(text)));
 }
 
 /// Writes a message unless `--quiet` is given.

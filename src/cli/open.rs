@@ -52,7 +52,7 @@ pub(super) fn show<L: FnOnce() + Send>(
     config.time = options.time.unwrap_or(config.time);
     let catalog = common::catalog(common)?;
     let decoders = common::decoders(common)?;
-    let index = MessageIndex::new(catalog);
+    let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let keys = input::keys(common)?;
     let tui_options = tui::Options {
         subject: Subject { has_keys: keys.has_sources(), ..subject },

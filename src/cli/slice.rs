@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let has_keys = keys.has_sources();
     signals::listen(None)?;
     let mut output = common::output(common, false)?;
-    let index = MessageIndex::new(catalog);
+    let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     Indexer::new(&index, captures, options.conversation()).with_keys(keys).run(&AtomicBool::new(false));
     let errors = index.status().errors;
     for error in &errors {

@@ -1,6 +1,5 @@
 //! Filling the index from captures.
 
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -17,8 +16,8 @@ use crate::conversation::{
     ConnectionEvent, Envelope, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
 use crate::dissect::{DecodeContext, MessageLayout};
-use crate::pipeline::PanicGuard;
 use crate::pipeline::queue::Queue;
+use crate::pipeline::{CloseGuard, PanicGuard};
 use crate::protocol::{ApiKey, Plan, Side};
 use crate::stream::{ConnectionId, KeyLog};
 
@@ -69,16 +68,12 @@ impl<'i, 'p> Indexer<'i, 'p> {
     }
 
     /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
-    pub fn run(self, stop: &AtomicBool) {
-        let jobs = thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        self.run_with(jobs, stop);
-    }
-
-    /// Runs with a number of threads. The index doesn't depend on it.
-    pub(super) fn run_with(mut self, jobs: usize, stop: &AtomicBool) {
+    pub fn run(mut self, stop: &AtomicBool) {
+        let jobs = self.session.sink().index.jobs().get();
         let queue = Arc::new(PageQueue::new(jobs * PAGES_PER_JOB));
         let index = self.session.sink().index;
         thread::scope(|scope| {
+            let _close = CloseGuard(&queue);
             if jobs > 1 {
                 for number in 1..=jobs {
                     // The reading thread takes a core as well, so the last one only helps out when pages pile up.
@@ -89,7 +84,6 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 self.session.sink().queue = Some(queue.clone());
             }
             self.read(stop);
-            queue.close();
         });
     }
 

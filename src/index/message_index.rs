@@ -1,6 +1,7 @@
 //! The index, shared by one writer and any number of readers.
 
 use std::collections::VecDeque;
+use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use foldhash::HashMap;
@@ -30,6 +31,7 @@ pub struct MessageIndex<'p> {
     catalog: &'p Catalog,
     state: RwLock<State<'p>>,
     notifier: Notifier,
+    jobs: Option<NonZeroUsize>,
 }
 
 /// Locked while a page is unpacked, never while a file is read.
@@ -139,7 +141,17 @@ impl<'p> MessageIndex<'p> {
             names: Names::default(),
             status: Status::default(),
         };
-        Self { catalog, state: RwLock::new(state), notifier: Notifier::default() }
+        Self { catalog, state: RwLock::new(state), notifier: Notifier::default(), jobs: None }
+    }
+
+    /// Sets the number of threads that build and search the index; by default one per core.
+    #[must_use]
+    pub(crate) fn with_jobs(self, jobs: Option<NonZeroUsize>) -> Self {
+        Self { jobs, ..self }
+    }
+
+    pub(crate) fn jobs(&self) -> NonZeroUsize {
+        self.jobs.or_else(|| std::thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN)
     }
 
     /// The catalog used to decode the messages.

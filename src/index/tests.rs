@@ -164,8 +164,8 @@ fn captures() -> Captures {
 fn index_does_not_depend_on_the_number_of_threads() {
     let catalog = Catalog::builtin();
     let [one, several] = [1, 4].map(|jobs| {
-        let index = MessageIndex::new(&catalog);
-        Indexer::new(&index, captures(), Options::default()).run_with(jobs, &AtomicBool::new(false));
+        let index = MessageIndex::new(&catalog).with_jobs(std::num::NonZeroUsize::new(jobs));
+        Indexer::new(&index, captures(), Options::default()).run(&AtomicBool::new(false));
         index
     });
     assert_eq!(one.status(), several.status());

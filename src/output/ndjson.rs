@@ -72,8 +72,8 @@ impl<'p> NdjsonWriter<'p> {
     /// Appends header and body, and returns their faults.
     fn contents(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> Vec<Fault> {
         let correlation = message.correlation();
-        let hash = self.repeated.hash(message).filter(|_| correlation.is_some());
-        if let (Some(RepeatedJson { before, after }), Some(correlation)) = (self.repeated.get(hash), correlation) {
+        let key = self.repeated.key(message).filter(|_| correlation.is_some());
+        if let (Some(RepeatedJson { before, after }), Some(correlation)) = (self.repeated.get(key), correlation) {
             out.extend_from_slice(before);
             integer(out, correlation);
             out.extend_from_slice(after);
@@ -84,12 +84,12 @@ impl<'p> NdjsonWriter<'p> {
         let mut writer = JsonWriter::with_scratch(decoding, out, &mut self.scratch);
         dissect(&message.layout, message.frame, &mut writer);
         let faults = writer.finish(&mut self.scratch);
-        if let (Some(hash), Some(correlation), true) = (hash, correlation, faults.is_empty())
-            && self.repeated.is_repetition(hash)
+        if let (Some(key), Some(correlation), true) = (key, correlation, faults.is_empty())
+            && self.repeated.is_repetition(key)
             && let Some((before, after)) = split_at_correlation(out.get(start..).unwrap_or_default(), correlation)
         {
             let length = before.len() + after.len();
-            self.repeated.insert(hash, RepeatedJson { before: before.into(), after: after.into() }, length);
+            self.repeated.insert(key, RepeatedJson { before: before.into(), after: after.into() }, length);
         }
         faults
     }

@@ -15,10 +15,21 @@ pub(crate) struct RepeatedMessages<T> {
     hasher: RandomState,
     /// Hashes of recent messages. Results are kept from the second time on.
     seen: Box<[u64; 1024]>,
-    results: HashMap<u64, T>,
+    results: HashMap<u64, (Context, Box<[u8]>, T)>,
     /// Size of the results in memory.
     size: usize,
 }
+
+/// Everything that a decoded message depends on, except for the correlation id.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Key<'m> {
+    hash: u64,
+    context: Context,
+    contents: &'m [u8],
+}
+
+/// The address of the plan, the API version, and the version of the topic names.
+type Context = (usize, Option<i16>, u64);
 
 /// Size from which on all results are dropped.
 const MAX_SIZE: usize = 2 << 20;
@@ -32,10 +43,9 @@ impl<T> RepeatedMessages<T> {
         Self { hasher: RandomState::default(), seen: Box::new([0; 1024]), results: HashMap::new(), size: 0 }
     }
 
-    /// Hashes everything that the decoded message depends on, except for the correlation id. `None` if the message is
-    /// unlikely to be repeated, or depends on earlier messages.
+    /// `None` if the message is unlikely to be repeated, or depends on earlier messages.
     #[inline]
-    pub(crate) fn hash(&self, message: &Message<'_, '_>) -> Option<u64> {
+    pub(crate) fn key<'m>(&self, message: &Message<'m, '_>) -> Option<Key<'m>> {
         let (layout, frame) = (&message.layout, message.frame);
         let plan = layout.body.filter(|_| layout.header.is_some())?;
         let has_valid_size =
@@ -49,22 +59,26 @@ impl<T> RepeatedMessages<T> {
             Side::Response => 8,
         };
         let contents = frame.get(after_correlation..)?;
-        Some(self.hasher.hash_one((ptr::from_ref(plan).addr(), message.version(), message.topics.version(), contents)))
+        let context = (ptr::from_ref(plan).addr(), message.version(), message.topics.version());
+        Some(Key { hash: self.hasher.hash_one((context, contents)), context, contents })
     }
 
-    pub(crate) fn get(&self, hash: Option<u64>) -> Option<&T> {
-        self.results.get(&hash?)
+    #[inline]
+    pub(crate) fn get(&self, key: Option<Key<'_>>) -> Option<&T> {
+        let key = key?;
+        let (context, contents, result) = self.results.get(&key.hash)?;
+        (*context == key.context && **contents == *key.contents).then_some(result)
     }
 
     /// Notes that a message was decoded. Returns whether it was before, so that its result is worth keeping.
-    pub(crate) fn is_repetition(&mut self, hash: u64) -> bool {
+    pub(crate) fn is_repetition(&mut self, Key { hash, .. }: Key<'_>) -> bool {
         let slot = hash as usize % self.seen.len();
         self.seen.get_mut(slot).is_some_and(|seen| std::mem::replace(seen, hash) == hash)
     }
 
     /// Adds a result with `length` bytes on the heap.
-    pub(crate) fn insert(&mut self, hash: u64, result: T, length: usize) {
-        let size = size_of::<T>() + length;
+    pub(crate) fn insert(&mut self, key: Key<'_>, result: T, length: usize) {
+        let size = size_of::<T>() + length + key.contents.len();
         if size > MAX_SIZE {
             return;
         }
@@ -73,6 +87,20 @@ impl<T> RepeatedMessages<T> {
             self.size = 0;
         }
         self.size += size;
-        self.results.insert(hash, result);
+        self.results.insert(key.hash, (key.context, key.contents.into(), result));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_hashes_are_not_enough() {
+        let (mut repeated, key) = (RepeatedMessages::new(), Key { hash: 7, context: (1, Some(1), 1), contents: b"a" });
+        repeated.insert(key, "result", 0);
+        assert_eq!(repeated.get(Some(key)), Some(&"result"));
+        assert_eq!(repeated.get(Some(Key { contents: b"b", ..key })), None);
+        assert_eq!(repeated.get(Some(Key { context: (2, Some(1), 1), ..key })), None);
     }
 }

@@ -86,8 +86,8 @@ impl<'p> Summarizer<'p> {
         self.text.clear();
         self.notes.clear();
         self.collected.clear();
-        let hash = self.repeated.hash(message);
-        if let Some((errors, text)) = self.repeated.get(hash) {
+        let key = self.repeated.key(message);
+        if let Some((errors, text)) = self.repeated.get(key) {
             self.errors.push_str(errors);
             self.text.push_str(text);
         } else {
@@ -96,11 +96,11 @@ impl<'p> Summarizer<'p> {
                 None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
             }
             truncate(&mut self.text, MAX_SUMMARY);
-            if let Some(hash) = hash.filter(|_| self.collected.anomalies.is_empty())
-                && self.repeated.is_repetition(hash)
+            if let Some(key) = key.filter(|_| self.collected.anomalies.is_empty())
+                && self.repeated.is_repetition(key)
             {
                 let length = self.errors.len() + self.text.len();
-                self.repeated.insert(hash, (self.errors.clone(), self.text.clone()), length);
+                self.repeated.insert(key, (self.errors.clone(), self.text.clone()), length);
             }
         }
         let anomalies = &self.collected.anomalies;

@@ -313,10 +313,14 @@ fn work<'p, R: Renderer<'p>>(
 }
 
 /// Ends the workers when the reading thread has finished or panicked.
-struct CloseGuard<'q, B: Default, P: Default>(&'q Queue<B, P>);
+pub(crate) struct CloseGuard<'q, B: Default, P: Default>(pub(crate) &'q Queue<B, P>);
 
 impl<B: Default, P: Default> Drop for CloseGuard<'_, B, P> {
     fn drop(&mut self) {
+        if thread::panicking() {
+            // Workers may be waiting to hand over results.
+            self.0.fail();
+        }
         self.0.close();
     }
 }

@@ -185,3 +185,33 @@ impl<B, P> State<B, P> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::channel;
+    use std::thread;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::pipeline::CloseGuard;
+
+    #[test]
+    fn a_panic_of_the_reader_ends_waiting_workers() {
+        let (done, ended) = channel();
+        thread::spawn(move || {
+            let queue = Queue::<(), ()>::new(2);
+            thread::scope(|scope| {
+                let _close = CloseGuard(&queue);
+                queue.push(());
+                queue.push(());
+                scope.spawn(|| {
+                    // The first batch is never merged.
+                    queue.submit_result(1, ());
+                    done.send(()).unwrap();
+                });
+                panic!("while reading");
+            });
+        });
+        assert_eq!(ended.recv_timeout(Duration::from_mins(2)), Ok(()));
+    }
+}

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::thread::available_parallelism;
 
 use crate::index::{IndexError, MessageBuffer, MessageIndex};
 use crate::pipeline::{Input, MessageInput};
@@ -88,7 +87,7 @@ pub(super) fn pipeline_input<'a, 'p>(
 ) -> Input<'a, 'p> {
     let are_few = numbers.size_hint().1.is_some_and(|count| count < MIN_PARALLEL);
     // With at least two threads, results arrive while messages are still being read.
-    let cores = available_parallelism().map_or(2, |cores| cores.get().max(2));
+    let cores = index.jobs().get().max(2);
     let jobs = if are_few { NonZeroUsize::MIN } else { NonZeroUsize::MIN.saturating_add(cores - 1) };
     Input::Messages(MessageInput {
         start: index.status().first,

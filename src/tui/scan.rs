@@ -44,7 +44,7 @@ pub(super) fn scan<'p, R: Report<'p>>(
     let source = &Mutex::new((0_u64, numbers));
     let (sender, results) = channel();
     thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+        for _ in 0..index.jobs().get() {
             let (sender, mut renderer) = (sender.clone(), report.renderer());
             scope.spawn(move || {
                 let mut buffer = MessageBuffer::default();

@@ -208,17 +208,17 @@ impl<'p> SearchRenderer<'_, 'p> {
         let Searcher { index, decoding, pattern, forward, cancelled, .. } = self.searcher;
         let has_comments = || index.comments_before(message.index).is_ok_and(|comments| !comments.is_empty());
         let can_reuse = pattern.ignores_correlation(message) && !has_comments();
-        let hash = if can_reuse { self.repeated.hash(message) } else { None };
-        if let Some(node) = self.repeated.get(hash) {
+        let key = if can_reuse { self.repeated.key(message) } else { None };
+        if let Some(node) = self.repeated.get(key) {
             return *node;
         }
         let decoded = DecodedMessage::new(message, decoding, index, cancelled);
         let node = pattern.find(&decoded, None, forward, cancelled);
         *partial += u64::from(decoded.is_partial());
-        if let Some(hash) = hash.filter(|_| !decoded.is_partial() && !cancelled.load(Ordering::Relaxed))
-            && self.repeated.is_repetition(hash)
+        if let Some(key) = key.filter(|_| !decoded.is_partial() && !cancelled.load(Ordering::Relaxed))
+            && self.repeated.is_repetition(key)
         {
-            self.repeated.insert(hash, node, 0);
+            self.repeated.insert(key, node, 0);
         }
         node
     }

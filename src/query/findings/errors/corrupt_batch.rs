@@ -127,7 +127,8 @@ mod tests {
 
     /// Produces records without acknowledgement, and fetches them.
     fn findings(records: &[u8]) -> Vec<String> {
-        let (mut scenario, link, records) = (Scenario::new(), Link("shop", 1, 1), Datum::Bytes(Some(records.to_vec())));
+        let (mut scenario, link, records) =
+            (Scenario::new(), Link("shop", 1, 1), Datum::Records(Some(records.to_vec())));
         let request =
             [("topicData[0].name", text("orders")), ("topicData[0].partitionData[0].records", records.clone())];
         scenario.request(link, ApiKey::PRODUCE, 7, &request);
