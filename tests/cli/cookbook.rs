@@ -19,14 +19,19 @@ fn workplace() -> TempDir {
     folder
 }
 
-/// Runs a command line as a shell does.
+/// Runs a command line as a shell does. A failure must be expected by the line, as in `COMMAND || echo $?`.
 fn run(line: &str, folder: &Path) -> String {
     let programs = Path::new(env!("CARGO_BIN_EXE_kafkascope")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
-    let mut command = Command::new("sh");
-    command.args(["-c", line]).current_dir(folder).env("PATH", path).stdin(Stdio::null());
+    let mut command = Command::new("bash");
+    command.args(["-o", "pipefail", "-c", line]).current_dir(folder).env("PATH", path).stdin(Stdio::null());
     command.env_remove("COLUMNS").env_remove("KAFKASCOPE_CONFIG").env_remove("SSLKEYLOGFILE");
-    String::from_utf8(command.output().unwrap().stdout).unwrap()
+    let output = command.output().unwrap();
+    // SIGPIPE ends the programs before `head`.
+    let has_succeeded = matches!(output.status.code(), Some(0 | 141));
+    assert!(has_succeeded, "{line}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
+    assert!(!output.stdout.is_empty() || line.contains(" -o ") || line.contains(" > "), "{line} prints nothing");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 /// The page with the output that its commands print now: all lines between a command and the next one, or the end of

@@ -25,10 +25,7 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["export", "--table", "records"],
         &["stats", "--format", "json"],
         &["check", "--format", "sarif"],
-    ]
-    .into_iter()
-    .step_by(step(3))
-    {
+    ] {
         let output = |jobs: &str| {
             let mut program = cargo_bin_cmd!("kafkascope");
             let output = program.args(command).args(["--jobs", jobs]).args(&captures).output().unwrap();
@@ -37,7 +34,7 @@ fn output_is_the_same_for_any_number_of_threads() {
         };
         let expected = output("1");
         assert!(expected.0.len() > 10_000, "{command:?}");
-        for jobs in ["2", "7"] {
+        for jobs in ["7", "2"].into_iter().step_by(step(2)) {
             assert!(output(jobs) == expected, "{command:?} --jobs {jobs}");
         }
     }

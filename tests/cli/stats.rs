@@ -371,7 +371,7 @@ fn names_are_neither_formulas_nor_markup() {
         text.lines().map(str::to_owned).collect::<Vec<_>>()
     };
     let csv = lines("csv");
-    for (line, start) in csv.iter().skip(1).zip(["'=1+1,", "'-2+3,", "\"a;=1+1\",", "<img src=x>,"]) {
+    for (line, start) in csv.iter().skip(1).zip(["\"'=1+1\",", "\"'-2+3\",", "\"a;=1+1\",", "<img src=x>,"]) {
         assert!(line.starts_with(start) && line.contains(",'@SUM(A1),"), "{line}");
     }
     let markdown = lines("markdown");

@@ -362,7 +362,6 @@ fn decrypts_with_late_secrets() {
     let name = concat!(env!("CARGO_MANIFEST_DIR"), "/captures/44-sarama-tls12-aes256gcm-rsa");
     let whole = std::fs::read(format!("{name}.pcap")).unwrap();
     let (keys, fifo) = (folder.path().join("keys.log"), folder.path().join("fifo"));
-    std::fs::write(&keys, "").unwrap();
     let command = format!("mkfifo {0}; kafkascope --keylog {1} {0}", fifo.display(), keys.display());
     let Some(terminal) = Terminal::start("keys", (120, 40), &command) else { return };
     terminal.expect(&["waiting for input"]);
@@ -374,6 +373,9 @@ fn decrypts_with_late_secrets() {
     // The key log is only read again after a delay.
     sleep(Duration::from_millis(500));
     input.write_all(second).unwrap();
+    terminal.expect(&["→ :9392", "live"]);
+    // The list follows input that takes long.
+    terminal.press(&["g", "g"]);
     terminal.expect(&["→ :9392  ApiVersions", "ApiVersionsRequest message v3", "live"]);
     drop(input);
     // Same as in `list` with the complete capture and key log.

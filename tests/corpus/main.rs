@@ -14,6 +14,7 @@ mod invariants;
 mod locations;
 mod record_counts;
 mod requests;
+mod shortcuts;
 mod slices;
 #[allow(unreachable_pub, missing_docs, reason = "it's a separate crate")]
 #[path = "../../fuzz/src/lib.rs"]
@@ -27,7 +28,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use common::{compare, indexing, json, roundtrip, support};
 use json::Json;
-use kafkascope::capture::{Captures, Reread};
 use libtest_mimic::{Arguments, Trial};
 use support::{key_log, lines, project_path, read, report};
 
@@ -80,10 +80,17 @@ fn find(folder: &Path) -> Vec<PathBuf> {
     }
     let captures = |path: PathBuf| match path.is_dir() {
         true => find(&path),
-        false if Captures::open([&path], Reread::No).is_ok() => vec![path],
+        false if is_capture(&path) => vec![path],
         false => Vec::new(),
     };
     paths.into_iter().flat_map(captures).collect()
+}
+
+/// By name: a capture that no longer opens must fail instead of being left out.
+fn is_capture(path: &Path) -> bool {
+    let name = path.file_name().unwrap().to_string_lossy();
+    let extension = name.rsplit('.').find(|part| !["gz", "zst", "lz4"].contains(part));
+    matches!(extension, Some("pcap" | "pcapng" | "cap" | "snoop"))
 }
 
 /// The folder with the expected results for a capture.
@@ -140,6 +147,7 @@ fn run(capture: &Path, arguments: &[&str]) -> Output {
 
 fn check(path: &Path, is_own: bool, totals: &Totals) {
     invariants::check(path);
+    shortcuts::check(path);
     slices::check(path);
     let capture = Capture::new(path.to_owned());
     let mut problems = golden::check(&capture, is_own);

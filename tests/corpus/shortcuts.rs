@@ -1,0 +1,79 @@
+//! Caching and skipping give the same results as decoding everything.
+
+use std::path::Path;
+
+use kafkascope::capture::{Captures, Reread};
+use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope::dissect::{DecodeOptions, Fault, Interest, Member, Span, Value, Visitor, dissect};
+use kafkascope::output::ndjson::NdjsonWriter;
+use kafkascope::output::summary::Summarizer;
+use kafkascope::protocol::Catalog;
+
+pub(crate) fn check(path: &Path) {
+    let catalog = &Catalog::builtin();
+    let (json, summaries) = (NdjsonWriter::new(DecodeOptions::new(catalog)), Summarizer::new(catalog));
+    let comparison = Comparison { catalog, json, summaries, random: fastrand::Rng::with_seed(1) };
+    let mut reader = MessageReader::new(catalog, Options::default(), comparison);
+    let mut captures = Captures::open([path], Reread::No).unwrap();
+    while let Some(packet) = captures.next().transpose() {
+        if let Ok(packet) = packet {
+            reader.packet(&packet);
+        }
+    }
+    reader.finish();
+}
+
+struct Comparison<'p> {
+    catalog: &'p Catalog,
+    json: NdjsonWriter<'p>,
+    summaries: Summarizer<'p>,
+    random: fastrand::Rng,
+}
+
+impl<'p> MessageSink<'p> for Comparison<'p> {
+    fn message(&mut self, message: &Message<'_, 'p>) {
+        // New writers have nothing cached.
+        let (mut cached, mut new) = (Vec::new(), Vec::new());
+        self.json.message(&mut cached, message);
+        NdjsonWriter::new(DecodeOptions::new(self.catalog)).message(&mut new, message);
+        assert!(cached == new, "JSON of message {}", message.index);
+        let summary = |summaries: &mut Summarizer<'p>| format!("{:?}", summaries.summarize(message));
+        assert_eq!(summary(&mut self.summaries), summary(&mut Summarizer::new(self.catalog)));
+
+        let mut damaged = message.frame.to_vec();
+        if let Some(byte) = self.random.choice(&mut damaged) {
+            *byte = self.random.u8(..);
+        }
+        for frame in [message.frame, &damaged] {
+            let [all, errors, none] = [Interest::All, Interest::Errors, Interest::None].map(|interest| {
+                let mut problems = Problems { interest, errors: Vec::new(), faults: Vec::new() };
+                dissect(&message.layout, frame, &mut problems);
+                problems
+            });
+            assert_eq!((&all.errors, &all.faults), (&errors.errors, &errors.faults), "message {}", message.index);
+            assert_eq!(all.faults, none.faults, "message {}", message.index);
+        }
+    }
+}
+
+struct Problems {
+    interest: Interest,
+    errors: Vec<Span>,
+    faults: Vec<Fault>,
+}
+
+impl<'p> Visitor<'p> for Problems {
+    fn interest(&self) -> Interest {
+        self.interest
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        if member.field().is_some_and(|field| field.is_error_code) && !matches!(value, Value::Int(0)) {
+            self.errors.push(span);
+        }
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.faults.push(fault.clone());
+    }
+}
