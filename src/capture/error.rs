@@ -12,8 +12,11 @@ pub enum CaptureError {
     #[error("not a capture file: looks like {0}")]
     NotACapture(&'static str),
     /// The file isn't in any known format.
-    #[error("not a capture file: unknown format")]
+    #[error("not a capture file: unknown format; if Wireshark opens it, convert with: editcap -F pcap -T ether IN OUT")]
     UnknownFormat,
+    /// A capture whose file header was changed on its way.
+    #[error("{0}")]
+    Altered(Alteration),
     /// A capture in an unsupported format that editcap can convert.
     #[error("{0} files aren't supported; convert with: editcap -F pcapng IN OUT")]
     OtherFormat(&'static str),
@@ -144,7 +147,15 @@ pub enum CaptureError {
         /// Length of the region, up to the next valid record or block or the end of the file.
         bytes: u64,
     },
-    /// Damaged regions after the first twenty, summed up.
+    /// The first damaged region of a capture that was changed as a whole.
+    #[error("{damage}; packets may have wrong bytes: {cause}")]
+    Explained {
+        /// The damaged region.
+        damage: Box<Self>,
+        /// What happened to the capture.
+        cause: Alteration,
+    },
+    /// Damaged regions after the first twenty, or after one whose cause is known, summed up.
     #[error("{regions} more damaged regions; skipped {bytes} bytes")]
     More {
         /// Number of regions.
@@ -152,6 +163,29 @@ pub enum CaptureError {
         /// Total length.
         bytes: u64,
     },
+}
+
+/// How a capture differs from what its format prescribes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Alteration {
+    /// A carriage return was inserted before each line feed.
+    #[error(
+        "line ends in the capture were converted to CRLF, as by a terminal; capture without the -t of docker, kubectl \
+         or ssh, or repair with: perl -pe 's/\\r\\n/\\n/' IN > OUT"
+    )]
+    LineEnds,
+    /// It was decoded as text, and saved in this encoding.
+    #[error(
+        "the capture was saved as {0} text, as by > in PowerShell, and can't be repaired; capture with tcpdump -w \
+         FILE and copy the file"
+    )]
+    Text(&'static str),
+    /// Messages of tcpdump are in the middle of a packet.
+    #[error("tcpdump's messages are mixed into the capture; capture without 2>&1, or with tcpdump -U")]
+    ErrorOutput,
+    /// Record headers are longer than the magic number says.
+    #[error("this variant of pcap has longer record headers; convert with: editcap -F pcap IN OUT")]
+    RecordHeaders,
 }
 
 impl CaptureError {
@@ -166,6 +200,7 @@ impl CaptureError {
             Self::Empty
             | Self::NotACapture(_)
             | Self::UnknownFormat
+            | Self::Altered(_)
             | Self::OtherFormat(_)
             | Self::EventTrace
             | Self::SnoopLink(_)

@@ -10,7 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 use etherparse::{TcpSlice, ip_number};
 
 use super::ip::{Fragment, Ip};
-use super::{LinkType, Location, Packet, Segment, SkipReason, Time};
+use super::{LinkType, Location, Packet, Segment, SkipReason, Time, links};
 
 const ETHER_IPV4: u16 = 0x0800;
 const ETHER_ARP: u16 = 0x0806;
@@ -59,7 +59,7 @@ pub(super) struct LayerParser<'a> {
 
 impl<'a> LayerParser<'a> {
     pub(super) fn parse(packet: &Packet<'a>, verify_checksums: bool) -> Parsed<'a> {
-        Self::new(packet, verify_checksums).link(packet.link)
+        Self::new(packet, verify_checksums).link(packet.link, packet.data)
     }
 
     /// A shortcut for most packets: TCP without tunnels, tags or extension headers. Calls `otherwise` for the rest.
@@ -117,18 +117,27 @@ impl<'a> LayerParser<'a> {
         if self.depth >= MAX_DEPTH { Err(SkipReason::Tunnel) } else { Ok(Self { depth: self.depth + 1, ..self }) }
     }
 
-    fn link(&self, link: LinkType) -> Parsed<'a> {
+    fn link(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a> {
         match link {
-            LinkType::ETHERNET | LinkType::LINUX_SLL | LinkType::LINUX_SLL2 => self.ether_frame(link, self.data),
+            LinkType::ETHERNET => self.ethernet(frame).map_err(|reason| {
+                if links::is_wifi(frame) { SkipReason::LinkType(LinkType::IEEE802_11.0) } else { reason }
+            }),
+            LinkType::LINUX_SLL | LinkType::LINUX_SLL2 => self.ether_frame(link, frame),
             LinkType::NULL | LinkType::LOOP => {
-                let (&family, payload) = self.data.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
+                let (&family, payload) = frame.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
                 // In the byte order of the capturing host, which isn't known.
                 let known = [u32::from_be_bytes(family), u32::from_le_bytes(family)]
                     .iter()
                     .any(|family| ADDRESS_FAMILIES.contains(family));
                 if known { self.ip(payload) } else { Err(SkipReason::NotTcp) }
             }
-            LinkType::RAW | LinkType::RAW_12 | LinkType::RAW_14 | LinkType::IPV4 | LinkType::IPV6 => self.ip(self.data),
+            LinkType::RAW | LinkType::RAW_12 | LinkType::RAW_14 | LinkType::IPV4 | LinkType::IPV6 => self.ip(frame),
+            LinkType::NFLOG => self.ip(links::nflog(frame)?),
+            LinkType::PKTAP | LinkType::USER2 => match links::pktap(frame) {
+                Ok((link, frame)) => self.enter_tunnel()?.link(link, frame),
+                Err(_) if link == LinkType::USER2 => Err(SkipReason::LinkType(link.0)),
+                Err(reason) => Err(reason),
+            },
             LinkType(number) => Err(SkipReason::LinkType(number)),
         }
     }

@@ -7,13 +7,16 @@
 //! References: draft-ietf-opsawg-pcap (pcap), draft-ietf-opsawg-pcapng (pcapng), the link-layer header types of
 //! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
 
+mod banner;
 mod bytes;
 mod captures;
 mod container;
+mod diagnosis;
 mod error;
 mod fragments;
 mod ip;
 mod layers;
+mod links;
 #[cfg(feature = "cli")]
 pub mod live;
 mod names;
@@ -31,7 +34,7 @@ mod window;
 mod work;
 
 pub use captures::{Captures, Damage, OpenError, Reread};
-pub use error::CaptureError;
+pub use error::{Alteration, CaptureError};
 pub use names::{Interface, InterfaceId, Names};
 pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
 pub use reader::CaptureReader;

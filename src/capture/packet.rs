@@ -99,14 +99,22 @@ impl LinkType {
     pub const RAW_14: Self = Self(14);
     /// IP without a link layer.
     pub const RAW: Self = Self(101);
+    /// Wi-Fi, which isn't supported.
+    pub(super) const IEEE802_11: Self = Self(105);
     /// `OpenBSD` loopback: a protocol family in network byte order.
     pub const LOOP: Self = Self(108);
     /// Linux cooked capture, version 1.
     pub const LINUX_SLL: Self = Self(113);
+    /// A number for private use, which macOS uses for [`LinkType::PKTAP`].
+    pub const USER2: Self = Self(149);
     /// IPv4 without a link layer.
     pub const IPV4: Self = Self(228);
     /// IPv6 without a link layer.
     pub const IPV6: Self = Self(229);
+    /// Packets logged by Linux's packet filter.
+    pub const NFLOG: Self = Self(239);
+    /// Apple's header with interface and process, before another link layer.
+    pub const PKTAP: Self = Self(258);
     /// Linux cooked capture, version 2.
     pub const LINUX_SLL2: Self = Self(276);
 }

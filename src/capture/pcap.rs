@@ -237,6 +237,12 @@ impl Pcap {
         }
     }
 
+    /// Whether the next records line up if each header has some more bytes, as those of Nokia and Red Hat 6.1 do.
+    pub(super) fn has_longer_headers(&self, bytes: &[u8]) -> bool {
+        let next = |at: usize| Some(at + self.record_length(bytes.get(at..)?)?);
+        [4, 8].into_iter().any(|extra| (0..3).try_fold(0, |at, _| next(at + extra)).is_some())
+    }
+
     /// Whether a record can follow `last`.
     #[inline(always)]
     fn follows(&self, record: &Record, last: Option<&Record>) -> bool {

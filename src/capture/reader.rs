@@ -2,15 +2,12 @@
 #![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
 use std::io::Read;
-use std::ops::RangeInclusive;
 
 use super::packet::PacketRange;
 use super::pcap::Pcap;
 use super::pcapng::PcapNg;
-use super::recover;
-use super::time::{NEAR_SECONDS, YEAR_2000};
 use super::window::Window;
-use super::{CaptureError, Comments, Location, Names, Packet, Time};
+use super::{Alteration, CaptureError, Comments, Location, Names, Packet, Time, banner, diagnosis, recover};
 
 /// Reads the packets of a pcap, pcapng or snoop file. The format is detected from the first bytes.
 ///
@@ -55,12 +52,14 @@ impl<R: Read> CaptureReader<R> {
     /// If the input isn't a capture, is truncated within its header, or can't be read.
     pub fn new(reader: R) -> Result<Self, CaptureError> {
         let mut window = Window::new(reader);
+        let io = |source| CaptureError::Io { offset: 0, source };
+        banner::skip_before_header(&mut window).map_err(io)?;
         let format = if let Some(pcap) = Pcap::open(&mut window)? {
             Format::Pcap(pcap)
         } else if let Some(pcapng) = PcapNg::open(&mut window)? {
             Format::PcapNg(pcapng)
         } else {
-            return Err(not_a_capture(window.bytes()));
+            return Err(diagnosis::not_a_capture(window.fill(diagnosis::PREFIX).map_err(io)?));
         };
         Ok(Self {
             window,
@@ -173,6 +172,12 @@ impl<R: Read> CaptureReader<R> {
             return Err(error);
         }
         let start = self.window.offset();
+        let io = |source| CaptureError::Io { offset: start, source };
+        if banner::skip_message(&mut self.window).map_err(io)? {
+            self.is_finished = false;
+            return Ok(());
+        }
+        let cause = if self.damage.reported == 0 { self.cause_of_damage().map_err(io)? } else { None };
         let found = match &mut self.format {
             Format::Pcap(pcap) => recover::find_next(&mut self.window, |bytes| pcap.is_start(bytes)),
             Format::PcapNg(pcapng) => {
@@ -185,7 +190,7 @@ impl<R: Read> CaptureReader<R> {
         self.is_finished = !is_found;
         let error = match error {
             // Nothing follows, so the file is truncated. Otherwise, the length is wrong.
-            CaptureError::Truncated { .. } if !is_found => return Err(error),
+            CaptureError::Truncated { .. } if !is_found && cause.is_none() => return Err(error),
             CaptureError::Truncated { block: Some(block), needed, .. } => {
                 CaptureError::BlockLength { offset: start, block, length: needed as u32 }
             }
@@ -198,7 +203,19 @@ impl<R: Read> CaptureReader<R> {
             return Ok(());
         }
         self.damage.reported += 1;
-        Err(CaptureError::Skipped { damage: Box::new(error), bytes })
+        let skipped = CaptureError::Skipped { damage: Box::new(error), bytes };
+        let Some(cause) = cause else { return Err(skipped) };
+        // More positions would only bury the remedy.
+        self.damage.reported = MAX_REPORTS;
+        Err(CaptureError::Explained { damage: Box::new(skipped), cause })
+    }
+
+    fn cause_of_damage(&mut self) -> std::io::Result<Option<Alteration>> {
+        let bytes = self.window.fill(recover::LOOK_AHEAD)?;
+        if self.packets == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
+            return Ok(Some(Alteration::RecordHeaders));
+        }
+        Ok(diagnosis::cause_of_damage(self.window.around(recover::LOOK_AHEAD)))
     }
 
     /// Whether the next packet, or the end, can be returned without reading more input.
@@ -234,85 +251,4 @@ impl<R: Read> CaptureReader<R> {
     pub fn offset(&self) -> u64 {
         self.window.offset() + self.done as u64
     }
-}
-
-/// First bytes of other capture formats.
-const OTHER_FORMATS: [(&[u8], &str); 14] = [
-    (b"GMBU", "Microsoft Network Monitor"),
-    (b"RTSS", "Microsoft Network Monitor 1"),
-    (b"\x00\x00\x02\x00\x12\x05\x00\x10", "K12"),
-    (b"XCP\0", "Windows Sniffer"),
-    (b"TRSNIFF data    \x1a", "DOS Sniffer"),
-    (b"ObserverPktBuffe", "Network Instruments Observer"),
-    (b"\x7fver", "OmniPeek"),
-    (b"\x05VNF", "Visual Networks"),
-    (b"\x54\x52\x00\x64\x00", "HP-UX nettl"),
-    (b"iptrace ", "AIX iptrace"),
-    (b"btsnoop\0", "btsnoop"),
-    (b"\x1c\x00\x01\xab", "IXIA"),
-    (b"\xab\x01\x00\x1c", "IXIA"),
-    (b"\xac\x01\x00\x1c", "IXIA"),
-];
-
-/// Names the format of an input that isn't a capture.
-#[cold]
-fn not_a_capture(bytes: &[u8]) -> CaptureError {
-    const KEY_LOG: [&[u8]; 5] = [b"CLIENT_", b"SERVER_", b"EXPORTER_SECRET ", b"EARLY_EXPORTER_", b"# SSL/TLS secrets"];
-    if let Some((_, name)) = OTHER_FORMATS.iter().find(|(magic, _)| bytes.starts_with(magic)) {
-        return CaptureError::OtherFormat(name);
-    }
-    if is_event_trace(bytes) {
-        return CaptureError::EventTrace;
-    }
-    if is_erf(bytes) {
-        return CaptureError::OtherFormat("ERF");
-    }
-    let looks_like = match bytes {
-        [] => return CaptureError::Empty,
-        [0x1f, 0x8b, ..] => "gzip",
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => "zstd",
-        [0x04, 0x22, 0x4d, 0x18, ..] => "lz4",
-        [b'B', b'Z', b'h', ..] => "bzip2",
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => "xz",
-        [b'P', b'K', 3, 4, ..] => "a zip archive",
-        [0x7f, b'E', b'L', b'F', ..] => "a program",
-        _ if KEY_LOG.iter().any(|start| bytes.starts_with(start)) => "a TLS key log",
-        _ if is_text(bytes) => "text",
-        _ => return CaptureError::UnknownFormat,
-    };
-    CaptureError::NotACapture(looks_like)
-}
-
-/// Whether an input starts like a Windows event trace: the buffer header is followed by a system event of version 2.
-fn is_event_trace(bytes: &[u8]) -> bool {
-    matches!(bytes.get(72..76), Some([2, 0, 1 | 2, 0xc0]))
-}
-
-/// Whether an input starts with two ERF records (Endace), a format without a file header: time in units of 2^-32 s
-/// (little-endian), type and a bit for extension headers, flags, record length, loss counter, packet length.
-fn is_erf(bytes: &[u8]) -> bool {
-    const TYPES: RangeInclusive<u8> = 1..=48;
-    let record = |bytes: &[u8]| {
-        let &[_, _, _, _, s0, s1, s2, s3, kind, _, length_0, length_1, _, _, _, _] = bytes.first_chunk()?;
-        let seconds = u32::from_le_bytes([s0, s1, s2, s3]);
-        let length = usize::from(u16::from_be_bytes([length_0, length_1]));
-        let is_possible = seconds >= YEAR_2000 && TYPES.contains(&(kind & 0x7f)) && length > 16;
-        is_possible.then_some((seconds, length))
-    };
-    let Some((first, length)) = record(bytes) else { return false };
-    let second = bytes.get(length..).and_then(record);
-    second.is_some_and(|(second, _)| second.abs_diff(first) <= NEAR_SECONDS)
-}
-
-/// Whether the first 256 bytes are UTF-8 without control characters.
-fn is_text(bytes: &[u8]) -> bool {
-    let start = bytes.get(..256).unwrap_or(bytes);
-    let text = match str::from_utf8(start) {
-        Ok(text) => text,
-        Err(error) if error.error_len().is_none() => {
-            str::from_utf8(start.get(..error.valid_up_to()).unwrap_or_default()).unwrap_or_default()
-        }
-        Err(_) => return false,
-    };
-    !text.is_empty() && !text.chars().any(|c| c.is_control() && !c.is_ascii_whitespace())
 }

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::{Location, Time};
+use super::{LinkType, Location, Time};
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,6 +84,8 @@ pub struct PacketCounters {
     pub wrong_checksums: u64,
     /// See [`SkipReason::LinkType`].
     pub unknown_link: u64,
+    /// Link type of the first of them.
+    pub first_unknown_link: Option<LinkType>,
     /// Segments truncated by the snap length.
     pub truncated: u64,
 }
@@ -102,7 +104,10 @@ impl PacketCounters {
             Err(SkipReason::Fragment) => self.fragments += 1,
             Err(SkipReason::InvalidHeaders) => self.invalid_headers += 1,
             Err(SkipReason::Checksum) => self.wrong_checksums += 1,
-            Err(SkipReason::LinkType(_)) => self.unknown_link += 1,
+            Err(SkipReason::LinkType(link)) => {
+                self.unknown_link += 1;
+                self.first_unknown_link.get_or_insert(LinkType(*link));
+            }
         }
     }
 }

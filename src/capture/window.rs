@@ -28,6 +28,11 @@ impl<R: Read> Window<R> {
         self.buffer.get(self.start..self.end).unwrap_or_default()
     }
 
+    /// Up to `count` bytes before and after the start of the window, as far as they are in memory.
+    pub(super) fn around(&self, count: usize) -> &[u8] {
+        self.buffer.get(self.start.saturating_sub(count)..self.end.min(self.start + count)).unwrap_or_default()
+    }
+
     /// Reads until the window has `count` bytes, and returns all it has; fewer than `count` only at the end of the
     /// input.
     ///

@@ -20,6 +20,7 @@ pub(super) fn json(summary: &Summary) -> String {
         ("tls_not_decrypted", json!(summary.tls.undecrypted())),
         ("tls_partly_decrypted", json!(summary.tls.partly_decrypted)),
         ("truncated", json!(summary.messages.truncated)),
+        ("unsupported_link_types", json!(summary.packets.unknown_link)),
     ]);
     let counts = faults(summary).into_iter().chain(anomalies(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
@@ -47,6 +48,10 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
     notes.extend(counted(&[("", summary.messages.truncated, "truncated message(s)")]));
     notes.extend(faults);
     notes.extend(counted(&anomalies(summary)));
+    if let Some(link) = summary.packets.first_unknown_link {
+        let text = format!("packet(s) with unsupported link type {} ({})", link.0, link.advice());
+        notes.extend(counted(&[("", summary.packets.unknown_link, &text)]));
+    }
     notes
 }
 
@@ -60,7 +65,7 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-fn anomalies(summary: &Summary) -> [Count<'static>; 17] {
+fn anomalies(summary: &Summary) -> [Count<'static>; 16] {
     let Summary { packets, streams, messages, proxies, .. } = summary;
     [
         ("dropped_packets", summary.drops, "packet(s) dropped during capture"),
@@ -79,7 +84,6 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 17] {
         ("unsupported_tunnels", packets.tunnels, "packet(s) in unsupported tunnels"),
         ("invalid_headers", packets.invalid_headers, "packet(s) with invalid headers"),
         ("wrong_checksums", packets.wrong_checksums, "packet(s) with wrong checksums"),
-        ("unsupported_link_types", packets.unknown_link, "packet(s) with unsupported link type"),
     ]
 }
 
