@@ -10,7 +10,7 @@ use kafkascope::capture::{LinkType, Time};
 use kafkascope::output::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
 
-use crate::{Failure, Options, interfaces, privileges};
+use crate::{Failure, Options, interfaces};
 
 /// Time for which the system may collect packets before delivering them. (libpcap's immediate mode isn't used on
 /// Linux: it reserves the maximum packet size for each packet, so that on loopback 64 MiB hold only 1,023 packets.)
@@ -45,7 +45,8 @@ pub(crate) fn run(interface: &str, options: &Options) -> Result<(), Failure> {
     }
     let stdout = stdout().map_err(|error| cannot_write(&error))?;
     let opened = open(interface, options)?;
-    privileges::drop_privileges()?;
+    #[cfg(unix)]
+    crate::privileges::drop_privileges()?;
     let capture = filtered(opened, options.filter.as_deref())?;
     let mut feed = Feed::new(stdout);
     feed.begin(interface, options, LinkType(link_type(capture.get_datalink().0)));

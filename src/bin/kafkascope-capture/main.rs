@@ -8,7 +8,7 @@
 mod capture;
 #[cfg(all(feature = "live", libpcap))]
 mod interfaces;
-#[cfg(all(feature = "live", libpcap))]
+#[cfg(all(feature = "live", libpcap, unix))]
 mod privileges;
 
 use std::process::ExitCode;

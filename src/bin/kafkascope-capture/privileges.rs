@@ -8,7 +8,6 @@ use kafkascope::capture::live::EXIT_FAILED;
 /// # Errors
 /// When the system refuses.
 pub(crate) fn drop_privileges() -> Result<(), Failure> {
-    #[cfg(unix)]
     switch_user()?;
     #[cfg(target_os = "linux")]
     clear_capabilities().map_err(|error| failure(&format!("cannot clear capabilities: {error}")))?;
@@ -20,10 +19,9 @@ fn failure(text: &str) -> Failure {
 }
 
 /// Switches to another user if this is root.
-#[cfg(unix)]
 fn switch_user() -> Result<(), Failure> {
     use nix::errno::Errno;
-    use nix::unistd::{Gid, Uid, User, geteuid, getuid, setgid, setgroups, setuid};
+    use nix::unistd::{Gid, Uid, User, geteuid, getuid, setgid, setuid};
 
     if !geteuid().is_root() {
         return Ok(());
@@ -39,9 +37,9 @@ fn switch_user() -> Result<(), Failure> {
         nobody.map_or((Uid::from_raw(65534), Gid::from_raw(65534)), |nobody| (nobody.uid, nobody.gid))
     };
     // Supplementary groups can only be dropped as root. nix has no setgroups for Apple's systems.
-    #[cfg(not(any(target_os = "macos", target_os = "ios")))]
-    let outcome = setgroups(&[group]).and_then(|()| setgid(group)).and_then(|()| setuid(user));
-    #[cfg(any(target_os = "macos", target_os = "ios"))]
+    #[cfg(not(target_vendor = "apple"))]
+    let outcome = nix::unistd::setgroups(&[group]).and_then(|()| setgid(group)).and_then(|()| setuid(user));
+    #[cfg(target_vendor = "apple")]
     let outcome = setgid(group).and_then(|()| setuid(user));
     match outcome {
         // In a container, root may not have the capability to switch users, and then no others either.
