@@ -12,7 +12,7 @@ mod tool;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -28,11 +28,15 @@ pub const DEFAULT_SNAP_LENGTH: u32 = 262_144;
 /// Default size of the system's packet buffer in MiB: a third of a second at 200 MB/s.
 pub const DEFAULT_BUFFER: u32 = 64;
 /// Default capture filter: TCP on all ports, because Kafka is detected by content; tunnels that may carry it (VXLAN,
-/// Geneve, GRE, IP in IP, MPLS in IP); and IP fragments, which have no ports.
+/// Geneve, GRE, IP in IP, MPLS in IP); IP fragments, which have no ports; IPv6 with extension headers; and frames with
+/// VLAN tags, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
+/// interfaces such as `any`.
 pub const DEFAULT_FILTER: &str = "tcp or udp port 4789 or udp port 8472 or udp port 6081 or \
      ip proto 4 or ip proto 41 or ip proto 47 or \
      ip proto 51 or ip proto 137 or ip6 proto 4 or ip6 proto 41 or ip6 proto 47 or ip6 proto 51 or ip6 proto 137 or \
-     ip[6:2] & 0x1fff != 0 or ip6[6] = 44";
+     ip[6:2] & 0x1fff != 0 or ip6[6] = 44 or ip6[6] = 0 or ip6[6] = 43 or ip6[6] = 60 or \
+     ether proto 0x8100 or ether proto 0x88a8 or ether proto 0x9100 or \
+     ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864";
 
 /// Exit code of `kafkascope-capture` when it can't open the interface, or the interface disappears.
 pub const EXIT_FAILED: u8 = 1;
@@ -95,8 +99,12 @@ pub struct Feed {
 struct Capturing {
     tool: Tool,
     child: Mutex<Child>,
+    /// [`GRACE`], except in tests.
+    grace: Duration,
     /// Whether it was asked to end.
     stopped: AtomicBool,
+    /// Set whenever the feed had to wait for it, so that no packets were queued.
+    is_caught_up: AtomicBool,
     notes: Mutex<Notes>,
 }
 
@@ -115,6 +123,19 @@ const NOTE_LENGTH: u64 = 1024;
 const GRACE: Duration = Duration::from_secs(2);
 /// Interval for checking whether a silent program was asked to end.
 const TICK: Duration = Duration::from_millis(200);
+/// A program that is silent for this time has no packets queued.
+const SILENCE: Duration = Duration::from_millis(20);
+
+/// The programs that were started, for `stop_all`.
+static STARTED: Mutex<Vec<Weak<Capturing>>> = Mutex::new(Vec::new());
+
+/// Ends all captures before the process ends without destructors. Signals from the terminal don't reach them.
+#[cfg(unix)]
+pub(crate) fn stop_all() {
+    for capturing in lock(&STARTED).iter().filter_map(Weak::upgrade) {
+        capturing.stop();
+    }
+}
 
 /// Lists the interfaces as lines of text, which may contain any characters.
 ///
@@ -138,12 +159,17 @@ impl Live {
     /// # Errors
     /// When there is no such program, or it can't capture.
     pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
-        tool::try_tools(&format!("capture on {}", options.interface), |tool| Self::start_with(tool, options))
+        tool::try_tools(&format!("capture on {}", options.interface), |tool| Self::start_with(tool, options, GRACE))
     }
 
-    fn start_with(tool: &Tool, options: &LiveOptions) -> Result<Self, LiveError> {
-        let arguments = tool.arguments(options);
-        let mut child = command(tool, &arguments)
+    fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Self, LiveError> {
+        let mut command = command(tool, &tool.arguments(options));
+        // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
+        #[cfg(unix)]
+        if !tool.lag().is_zero() {
+            std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        }
+        let mut child = command
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
@@ -152,9 +178,13 @@ impl Live {
         let capturing = Arc::new(Capturing {
             tool: tool.clone(),
             child: Mutex::new(child),
+            grace,
             stopped: AtomicBool::new(false),
+            is_caught_up: AtomicBool::new(false),
             notes: Mutex::default(),
         });
+        lock(&STARTED).retain(|earlier| earlier.strong_count() > 0);
+        lock(&STARTED).push(Arc::downgrade(&capturing));
         if let Some(stderr) = stderr {
             let owner = capturing.clone();
             let reader = thread::spawn(move || owner.read_notes(stderr));
@@ -183,7 +213,7 @@ impl Live {
             recorder: None,
             bytes: 0,
             byte_limit: options.bytes.unwrap_or(u64::MAX),
-            patience: GRACE,
+            patience: grace,
             // The content of the system's buffer, with headers.
             rest: (u64::from(options.buffer) << 21).saturating_add(1 << 20),
             ended: false,
@@ -208,9 +238,26 @@ impl Live {
 }
 
 impl Stop {
-    /// Ends the capture. The feed ends after the packets captured so far.
+    /// Ends the capture at once. dumpcap and tcpdump lose the packets that the system hasn't passed to them yet.
     pub fn stop(&self) {
         self.0.stop();
+    }
+
+    /// Ends the capture as soon as the program has all packets up to now. This blocks for up to a few seconds, in which
+    /// another thread must read the feed.
+    pub fn drain(&self) {
+        let Self(capturing) = self;
+        let lag = capturing.tool.lag();
+        let is_running = || !capturing.stopped.load(Ordering::Relaxed);
+        if !lag.is_zero() && is_running() {
+            thread::sleep(lag);
+            capturing.is_caught_up.store(false, Ordering::Relaxed);
+            let deadline = Instant::now() + GRACE;
+            while is_running() && !capturing.is_caught_up.load(Ordering::Relaxed) && Instant::now() < deadline {
+                thread::sleep(SILENCE);
+            }
+        }
+        capturing.stop();
     }
 
     /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
@@ -270,6 +317,9 @@ impl Feed {
             let was_stopped = self.capturing.stopped.load(Ordering::Relaxed);
             let start = Instant::now();
             let is_there = wait_for(stdout, self.patience.min(TICK));
+            if start.elapsed() >= SILENCE {
+                self.capturing.is_caught_up.store(true, Ordering::Relaxed);
+            }
             if was_stopped {
                 // Only count the time spent waiting: all captured packets are read, however long that takes.
                 self.patience = self.patience.saturating_sub(start.elapsed());
@@ -290,12 +340,14 @@ impl Drop for Feed {
         if self.ended {
             return;
         }
-        self.capturing.stop();
         if self.recorder.is_some() {
+            let stop = Stop(self.capturing.clone());
+            thread::spawn(move || stop.drain());
             // The recording must not end in the middle of a packet.
             let mut rest = vec![0; 1 << 16];
             while self.read(&mut rest).is_ok_and(|count| count > 0) {}
         }
+        self.capturing.stop();
         self.stdout = None;
         self.capturing.wait();
     }
@@ -316,7 +368,7 @@ impl Capturing {
 
     /// Waits for the program and returns its exit code. Kills it if it doesn't end in time.
     fn wait(&self) -> Option<i32> {
-        let deadline = Instant::now() + GRACE;
+        let deadline = Instant::now() + self.grace;
         let code = loop {
             let mut child = lock(&self.child);
             match child.try_wait() {

@@ -30,10 +30,11 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
     let Some(interface) = arguments.interface.as_ref().or_else(|| words.next()) else {
         return list_interfaces(common);
     };
+    let has_filter = words.len() > 0;
     let filter = words.map(String::as_str).collect::<Vec<_>>().join(" ");
     let options = LiveOptions {
         interface: interface.clone(),
-        filter: if filter.is_empty() { DEFAULT_FILTER.to_owned() } else { filter },
+        filter: if has_filter { filter } else { DEFAULT_FILTER.to_owned() },
         snap_length: arguments.snaplen,
         buffer: arguments.buffer,
         promiscuous: arguments.promiscuous,
@@ -57,7 +58,8 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
     let open = || {
         let (captures, stop) = start(&options, arguments, Reread::Yes)?;
         watch(stop.clone(), arguments.duration, None);
-        Ok((captures, move || stop.stop()))
+        let is_recording = arguments.write.is_some();
+        Ok((captures, move || if is_recording { stop.drain() } else { stop.stop() }))
     };
     let recording = arguments.write.as_ref().map(|path| match arguments.ring_size {
         Some(_) => format!("the ring {}", path.display()),
@@ -134,7 +136,7 @@ fn watch(stop: Stop, duration: Option<Duration>, is_interrupted: Option<Arc<Atom
         while !is_over() && !is_interrupted() {
             thread::sleep(TICK);
         }
-        stop.stop();
+        stop.drain();
     });
 }
 

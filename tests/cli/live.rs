@@ -6,7 +6,8 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::path::Path;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
@@ -14,11 +15,13 @@ use std::time::{Duration, Instant};
 
 use kafkascope::capture::live::DEFAULT_FILTER;
 use kafkascope::capture::{CaptureReader, segment};
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
+use crate::common::encapsulation::{LINKS, ip_packets, pcap, pcap_records};
 use crate::json::Json;
 use crate::stdout;
+use crate::support::{project_path, read};
 
 const LOOPBACK: &str = if cfg!(target_os = "linux") { "lo" } else { "lo0" };
 /// Timeout, also for slow machines.
@@ -92,8 +95,11 @@ struct Running {
 impl Running {
     /// Starts the program, and waits until it captures and has created the output file.
     fn start(arguments: &[&str], recorded: &Path) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_kafkascope"));
-        command.args(["live", LOOPBACK]).args(arguments).arg("-w").arg(recorded);
+        Self::start_as(&mut Command::new(env!("CARGO_BIN_EXE_kafkascope")), arguments, recorded)
+    }
+
+    fn start_as(command: &mut Command, arguments: &[&str], recorded: &Path) -> Self {
+        command.process_group(0).args(["live", LOOPBACK]).args(arguments).arg("-w").arg(recorded);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let printed = BufReader::new(child.stdout.take().unwrap());
         let (sender, lines) = channel();
@@ -119,7 +125,7 @@ impl Running {
 
     /// Stops the program like Ctrl-C. Returns the remaining lines.
     fn end(mut self) -> (Output, Vec<String>) {
-        kill(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGINT).unwrap();
+        killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGINT).unwrap();
         let start = Instant::now();
         while self.child.try_wait().unwrap().is_none() {
             if start.elapsed() > TIMEOUT {
@@ -238,6 +244,11 @@ fn other_protocols_have_no_messages() {
     let filter = format!("port {}", listener.local_addr().unwrap().port());
     let running = Running::start(&[&filter, "--export"], &recorded);
     replay(&decoys(), &listener);
+    let start = Instant::now();
+    while !fs::read(&recorded).unwrap().windows(5).any(|bytes| bytes == b"+PONG") {
+        assert!(start.elapsed() < TIMEOUT, "timeout: the last packet isn't recorded");
+        thread::sleep(Duration::from_millis(5));
+    }
     let (output, lines) = running.end();
     assert_eq!(lines, Vec::<String>::new());
     let error = String::from_utf8(output.stderr).unwrap();
@@ -350,6 +361,57 @@ fn default_filter_is_valid() {
         let mut capture = Command::new(env!("CARGO_BIN_EXE_kafkascope-capture"));
         let output = capture.args(["-i", interface, "-c", "0", "-f", DEFAULT_FILTER]).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+}
+
+fn installed(name: &str) -> Option<PathBuf> {
+    let path =
+        std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(name)).find(|path| path.is_file());
+    if path.is_none() {
+        eprintln!("SKIPPED: {name} is not installed");
+    }
+    path
+}
+
+#[test]
+fn default_filter_accepts_tagged_frames() {
+    let Some(tcpdump) = installed("tcpdump") else { return };
+    for capture in ["captures/44-kafkajs-gzip.pcap", "captures/44-java-ipv6.pcap"] {
+        let packets = ip_packets(&read(&project_path(capture)));
+        for (name, (link, wrap)) in
+            LINKS.into_iter().filter(|(name, (link, _))| [1, 101, 113, 276].contains(link) || *name == "BSD loopback")
+        {
+            let file = pcap(link, packets.iter().map(|(time, ip)| (*time, wrap(ip))));
+            let output = assert_cmd::Command::new(&tcpdump)
+                .args(["-r", "-", "-w", "-", DEFAULT_FILTER])
+                .write_stdin(file)
+                .unwrap();
+            assert_eq!(pcap_records(&output.stdout).1.len(), packets.len(), "{name}");
+        }
+    }
+}
+
+#[test]
+fn ctrl_c_keeps_the_last_packets_of_other_programs() {
+    // They have no privileges of their own.
+    if !nix::unistd::geteuid().is_root() || !can_capture() {
+        return;
+    }
+    let (expected, turns) = reference();
+    for tool in ["tcpdump", "dumpcap"].into_iter().filter_map(installed) {
+        // A folder without kafkascope-capture.
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        let program = folder.path().join("kafkascope");
+        fs::hard_link(env!("CARGO_BIN_EXE_kafkascope"), &program).unwrap();
+        std::os::unix::fs::symlink(&tool, folder.path().join(tool.file_name().unwrap())).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let filter = format!("tcp port {}", listener.local_addr().unwrap().port());
+        let recorded = folder.path().join("recorded");
+        let running =
+            Running::start_as(Command::new(program).env("PATH", folder.path()), &[&filter, "--export"], &recorded);
+        replay(&turns, &listener);
+        let (output, lines) = running.end();
+        assert_eq!((output.status.code(), lines.len()), (Some(0), expected.len()), "{}", tool.display());
     }
 }
 

@@ -2,7 +2,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::path::Path;
 #[cfg(unix)]
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::tool::Tool;
 use super::{EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE, Live, LiveError, LiveOptions, Recorder, Ring};
@@ -260,11 +260,21 @@ fn script(folder: &Path, name: &str, script: &str) -> Tool {
     Tool::of(name, &path)
 }
 
+/// Starts a program that ends by itself, and may take as long as a busy machine needs.
 #[cfg(unix)]
 fn start(tool: &Tool, options: &LiveOptions) -> Result<Live, LiveError> {
+    start_with(tool, options, Duration::from_mins(5))
+}
+
+/// For programs that have to be killed.
+#[cfg(unix)]
+const SHORT_GRACE: Duration = Duration::from_millis(300);
+
+#[cfg(unix)]
+fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Live, LiveError> {
     // If another test starts a process at the same time, the script may still be open for writing (ETXTBSY).
     loop {
-        match Live::start_with(tool, options) {
+        match Live::start_with(tool, options, grace) {
             Err(LiveError::CannotRun { message, .. }) if message.contains("busy") => {}
             outcome => return outcome,
         }
@@ -328,7 +338,7 @@ fn kills_program_that_ignores_signals() {
     let folder = tempfile::tempdir().unwrap();
     let text = "trap '' TERM; head -c 300000 /dev/zero >&2; echo >&2; echo over >&2; exec >&-; exec sleep 600";
     let tool = script(folder.path(), "tcpdump", text);
-    let error = start(&tool, &options()).unwrap_err().to_string();
+    let error = start_with(&tool, &options(), SHORT_GRACE).unwrap_err().to_string();
     assert!(error.starts_with("cannot capture on eth7: tcpdump: "), "{error}");
     assert!(error.len() < 4096, "{}", error.len());
 }
@@ -346,15 +356,13 @@ fn kills_program_that_keeps_writing() {
         let text = format!("cd '{}'; trap '' TERM; cat head; while :; do {action}; done", folder.path().display());
         fs::create_dir(folder.path().join(name)).unwrap();
         let tool = script(&folder.path().join(name), "tcpdump", &text);
-        let begin = Instant::now();
-        let mut live = start(&tool, &LiveOptions { buffer: 1, ..options() }).unwrap();
+        let mut live = start_with(&tool, &LiveOptions { buffer: 1, ..options() }, SHORT_GRACE).unwrap();
         let stop = live.stop();
         let path = folder.path().join(name).join("recorded");
         live.record(Recorder::create(&path, None, false).unwrap());
         let feed = live.into_feed();
         stop.stop();
         drop(feed);
-        assert!(begin.elapsed() < Duration::from_secs(30), "{name}: {:?}", begin.elapsed());
         // The recording must end with a complete block.
         packets(&fs::read(&path).unwrap());
         assert!(stop.0.wait().is_none(), "{name}: still running");

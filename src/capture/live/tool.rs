@@ -1,6 +1,7 @@
 //! Finds and runs capturing programs.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::{LiveError, LiveOptions};
 
@@ -70,6 +71,16 @@ impl Tool {
     /// Whether its output contains the number of dropped packets.
     pub(super) fn reports_drops(&self) -> bool {
         self.kind != Kind::Tcpdump
+    }
+
+    /// How long the system may hold back packets that the program wouldn't fetch when it ends: its buffer timeout and a
+    /// margin. tcpdump's `--immediate-mode` has none, but its buffer holds only a few hundred packets.
+    pub(super) fn lag(&self) -> Duration {
+        Duration::from_millis(match self.kind {
+            Kind::Own => 0,
+            Kind::Dumpcap => 600,
+            Kind::Tcpdump => 1200,
+        })
     }
 
     /// Arguments for capturing to standard output.
