@@ -1,6 +1,8 @@
 //! Reads the input as a capture file and prints all messages in every format.
 
-use kafkascope::capture::CaptureReader;
+use std::io::Cursor;
+
+use kafkascope::capture::{CaptureReader, Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::output::list::{ListOptions, ListWriter};
 use kafkascope::output::ndjson::NdjsonWriter;
@@ -48,6 +50,21 @@ pub fn run(data: &[u8]) {
     assert_eq!(session.packets().packets, packets);
     let messages = session.counters().messages;
     assert_eq!(session.sink().messages, messages);
+    merge_with_itself(data, packets);
+}
+
+fn merge_with_itself(data: &[u8], packets: u64) {
+    let mut captures = Captures::new();
+    // A banner may start like a compressed file.
+    if (0..2).any(|_| captures.add_stream("-", Cursor::new(data.to_vec()), Reread::No).is_err()) {
+        return;
+    }
+    assert!(captures.overlap().is_none_or(|overlap| overlap.skew == 0));
+    let mut merged = 0;
+    while let Some(packet) = captures.next().transpose() {
+        merged += u64::from(packet.is_ok());
+    }
+    assert_eq!(merged, 2 * packets);
 }
 
 struct Printer<'p> {

@@ -42,7 +42,7 @@ pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> 
         "packet dropped by ",
         "packets dropped by ",
     ];
-    const DUMPCAP: [&str; 4] = ["File: -", "Packets: ", "Packets captured: ", "Packets received/dropped "];
+    const DUMPCAP: [&str; 3] = ["File: -", "Packets captured: ", "Packets received/dropped "];
 
     // Byte by byte, because a pipe may have nothing more for a long time.
     for length in 1..=MAX_MESSAGE {
@@ -54,6 +54,11 @@ pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> 
                 let is_message = TCPDUMP.iter().chain(&DUMPCAP).any(|start| words.starts_with(start));
                 window.consume(if is_message { length } else { 0 });
                 return Ok(is_message);
+            }
+            // The running count of dumpcap has no line end.
+            Some(b' ') if line.strip_prefix(b"\rPackets: ").is_some_and(|count| !count.is_empty()) => {
+                window.consume(length);
+                return Ok(true);
             }
             Some(b'\n' | b'\r' | b' '..=b'~') => {}
             _ => break,

@@ -6,14 +6,20 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use super::clocks::{self, Alignment, Overlap};
 use super::container::{Input as BoxedReader, unpacked};
+use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, Location, Names, Packet, Time};
 
 #[cfg(test)]
 mod tests;
 
-/// Several captures read as one: packets are sorted by time and numbered consecutively.
+/// Memory for looking ahead in pipes. The captures have equal shares.
+const PREVIEW_BYTES: usize = 64 << 20;
+
+/// Several captures read as one: packets are sorted by time and numbered consecutively. If captures have packets in
+/// common, their clocks are aligned first, see [`Captures::overlap`].
 ///
 /// The source of a packet's [`Location`] is the index of its capture.
 pub struct Captures {
@@ -24,6 +30,17 @@ pub struct Captures {
     /// If set, files are followed as they grow until this is true.
     stop_following: Option<Arc<AtomicBool>>,
     names: Names,
+    order: Order,
+}
+
+/// How the next packet is chosen.
+#[derive(Clone, Copy)]
+enum Order {
+    /// Captures were added, and their clocks weren't compared yet.
+    Unknown,
+    /// There is only one capture.
+    Single,
+    Merged(Option<Overlap>),
 }
 
 /// Whether packets will be read again from their [`Location`].
@@ -37,7 +54,8 @@ pub enum Reread {
 
 /// A capture and the time of its next packet.
 struct Input {
-    reader: CaptureReader<BoxedReader>,
+    reader: CaptureReader<Previewable>,
+    alignment: Alignment,
     next: Next,
     source: Source,
 }
@@ -97,7 +115,14 @@ pub struct Damage {
 impl Captures {
     /// Creates an empty set of captures.
     pub fn new() -> Self {
-        Self { inputs: Vec::new(), packets: 0, length: Some(0), stop_following: None, names: Names::default() }
+        Self {
+            inputs: Vec::new(),
+            packets: 0,
+            length: Some(0),
+            stop_following: None,
+            names: Names::default(),
+            order: Order::Unknown,
+        }
     }
 
     /// As [`Captures::new`], but follows files that are still being written until `stop` is set. A packet that is
@@ -159,11 +184,11 @@ impl Captures {
         let reader = FileReader::new(file.clone(), self.stop_following.clone());
         let (reader, was_compressed) = decompress(&name, Box::new(reader))?;
         if was_compressed {
-            return self.add_once(&name, reader, reread);
+            return self.add_once(&name, reader, Some(file), reread);
         }
         self.length =
             self.length.filter(|_| self.stop_following.is_none()).map(|length| length.saturating_add(about.len()));
-        self.add(Source::new(&name, Some(file)).watched(), reader)
+        self.add(Source::new(&name, Some(file.clone())).watched(), Previewable::new(reader, Some(file)))
     }
 
     /// Adds a capture from a pipe or another stream.
@@ -177,30 +202,65 @@ impl Captures {
         reread: Reread,
     ) -> Result<(), OpenError> {
         let (reader, _) = decompress(name, Box::new(reader))?;
-        self.add_once(name, reader, reread)
+        self.add_once(name, reader, None, reread)
     }
 
-    /// Adds a capture that can be read only once.
-    fn add_once(&mut self, name: &str, reader: BoxedReader, reread: Reread) -> Result<(), OpenError> {
+    /// Adds a capture that can only be read from its start: a pipe, or a compressed `file`.
+    fn add_once(
+        &mut self,
+        name: &str,
+        reader: BoxedReader,
+        file: Option<Arc<File>>,
+        reread: Reread,
+    ) -> Result<(), OpenError> {
         self.length = None;
         match reread {
-            Reread::No => self.add(Source::new(name, None), reader),
+            Reread::No => self.add(Source::new(name, None), Previewable::new(reader, file)),
             Reread::Yes => {
                 let spool = Spool::new().map_err(|source| OpenError::Spool { name: name.to_owned(), source })?;
-                self.add(spool.source(name), Box::new(Spooled::new(reader, spool)))
+                self.add(spool.source(name), Previewable::new(Box::new(Spooled::new(reader, spool)), file))
             }
         }
     }
 
-    fn add(&mut self, source: Source, reader: BoxedReader) -> Result<(), OpenError> {
+    fn add(&mut self, source: Source, reader: Previewable) -> Result<(), OpenError> {
         if self.inputs.len() >= usize::from(u16::MAX) {
             return Err(OpenError::TooMany);
         }
         let reader =
             CaptureReader::new(reader).map_err(|error| OpenError::Capture { name: source.name().to_owned(), error })?;
         let reader = reader.with_names(self.names.clone(), source.name());
-        self.inputs.push(Input { reader, next: Next::Unknown, source });
+        self.inputs.push(Input { reader, alignment: Alignment::default(), next: Next::Unknown, source });
+        self.order = Order::Unknown;
         Ok(())
+    }
+
+    /// Whether captures have packets in common, and how far their clocks are apart.
+    ///
+    /// With several captures, the first call of this or [`Captures::next`] reads ahead: up to 1 GiB of files, and
+    /// 64 MiB of pipes, waiting up to 2 s for each.
+    pub fn overlap(&mut self) -> Option<Overlap> {
+        if matches!(self.order, Order::Unknown) {
+            self.order = self.align();
+        }
+        if let Order::Merged(overlap) = self.order { overlap } else { None }
+    }
+
+    #[cold]
+    fn align(&mut self) -> Order {
+        if let [input] = self.inputs.as_mut_slice() {
+            input.reader.input().forgo_preview();
+            return Order::Single;
+        }
+        let count = self.inputs.len();
+        let preview = |input: &mut Input| input.reader.input().preview(PREVIEW_BYTES / count);
+        let previews: Vec<_> = self.inputs.iter_mut().map(preview).collect();
+        let open = |capture| previews.get(usize::from(capture))?.as_ref()?.open();
+        let (alignments, overlap) = clocks::align(count as u16, open);
+        for (input, alignment) in self.inputs.iter_mut().zip(alignments) {
+            input.alignment = alignment;
+        }
+        Order::Merged(overlap)
     }
 
     /// Host and interface names, as far as the captures have been read.
@@ -220,7 +280,11 @@ impl Captures {
     #[allow(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
     pub fn next(&mut self) -> Result<Option<Packet<'_>>, Damage> {
         // The times of several captures must be compared first.
-        let number = if self.inputs.len() == 1 { 0 } else { self.first()?.map_or(usize::MAX, |(number, _)| number) };
+        let number = if matches!(self.order, Order::Single) {
+            0
+        } else {
+            self.first()?.map_or(usize::MAX, |(number, _)| number)
+        };
         let Some(input) = self.inputs.get_mut(number) else { return Ok(None) };
         if matches!(input.next, Next::None) {
             return Ok(None);
@@ -230,7 +294,12 @@ impl Captures {
             Ok(Some(packet)) => {
                 self.packets += 1;
                 let place = Location { source: number as u16, capture: number as u16, ..packet.place };
-                Ok(Some(Packet { number: self.packets, place, ..packet }))
+                Ok(Some(Packet {
+                    number: self.packets,
+                    time: packet.time.after(input.alignment.shift),
+                    place,
+                    ..packet
+                }))
             }
             Err(error) if !is_end(&error, self.stop_following.as_ref()) => {
                 Err(Damage { name: input.source.name().to_owned(), error })
@@ -282,7 +351,8 @@ impl Captures {
 
     /// Index and time of the capture with the earliest packet.
     fn first(&mut self) -> Result<Option<(usize, Time)>, Damage> {
-        let mut first: Option<(usize, Time)> = None;
+        self.overlap();
+        let mut first: Option<(usize, Time, Time)> = None;
         for (number, input) in self.inputs.iter_mut().enumerate() {
             if matches!(input.next, Next::Unknown) {
                 let time = match input.reader.peek_time() {
@@ -290,15 +360,16 @@ impl Captures {
                     Err(error) => return Err(Damage { name: input.source.name().to_owned(), error }),
                     Ok(time) => time,
                 };
-                input.next = time.map_or(Next::None, Next::At);
+                input.next = time.map_or(Next::None, |time| Next::At(time.after(input.alignment.shift)));
             }
             if let Next::At(time) = input.next
-                && first.is_none_or(|(_, earliest)| time < earliest)
+                && let due = time.after(input.alignment.delay)
+                && first.is_none_or(|(.., earliest)| due < earliest)
             {
-                first = Some((number, time));
+                first = Some((number, time, due));
             }
         }
-        Ok(first)
+        Ok(first.map(|(number, time, _)| (number, time)))
     }
 }
 

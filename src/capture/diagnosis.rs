@@ -86,9 +86,7 @@ pub(super) fn cause_of_damage(around: &[u8]) -> Option<Alteration> {
 }
 
 /// Recognizes what is left of a file header that was treated as text.
-fn altered_header(start: &[u8]) -> Option<Alteration> {
-    // The version of pcap and the byte-order magic of pcapng are ASCII, which all code pages preserve.
-    let has_header = |bytes: &[u8]| contains(bytes, b"\x02\0\x04\0\0\0\0\0\0\0\0\0") || contains(bytes, b"\0\0M<+\x1a");
+pub(super) fn altered_header(start: &[u8]) -> Option<Alteration> {
     if let Some(utf16) = start.strip_prefix(b"\xff\xfe") {
         let low_bytes: Vec<u8> = utf16.iter().copied().step_by(2).collect();
         return has_header(&low_bytes).then_some(Alteration::Text("UTF-16"));
@@ -96,7 +94,7 @@ fn altered_header(start: &[u8]) -> Option<Alteration> {
     if !has_header(start) {
         return None;
     }
-    if str::from_utf8(start).err().is_none_or(|error| error.error_len().is_none()) {
+    if is_utf8(start) && !start.is_ascii() {
         return Some(Alteration::Text("UTF-8"));
     }
     contains(start, b"\r\n\r\r\r\n").then_some(Alteration::LineEnds)
@@ -124,6 +122,16 @@ fn is_request(bytes: &[u8]) -> bool {
         return false;
     };
     u32::from_be_bytes([0, a, b, c]) >= 10 + u32::from(length) && rest.get(..length.into()).is_some_and(is_text)
+}
+
+/// Looks for the version of pcap and the byte-order magic of pcapng. They are ASCII, which all code pages preserve.
+fn has_header(bytes: &[u8]) -> bool {
+    contains(bytes, b"\x02\0\x04\0\0\0\0\0\0\0\0\0") || contains(bytes, b"\0\0M<+\x1a")
+}
+
+/// The last character may be incomplete.
+fn is_utf8(bytes: &[u8]) -> bool {
+    str::from_utf8(bytes).err().is_none_or(|error| error.error_len().is_none())
 }
 
 fn contains(bytes: &[u8], part: &[u8]) -> bool {

@@ -18,7 +18,11 @@ pub enum CaptureError {
     #[error("{0}")]
     Altered(Alteration),
     /// A capture in an unsupported format that editcap can convert.
-    #[error("{0} files aren't supported; convert with: editcap -F pcapng IN OUT")]
+    // Without -T, editcap keeps the ERF header of each packet.
+    #[error(
+        "{0} files aren't supported; convert with: editcap {options} IN OUT",
+        options = if *.0 == "ERF" { "-F pcap -T ether" } else { "-F pcapng" }
+    )]
     OtherFormat(&'static str),
     /// A Windows event trace.
     #[error("Windows event traces (etl) aren't supported; convert with: etl2pcapng IN OUT")]

@@ -21,6 +21,9 @@ const MAX_LENGTH_WITHOUT_HEADER: u32 = 1024 * 1024;
 pub(super) struct Ip<'a> {
     pub(super) source: IpAddr,
     pub(super) destination: IpAddr,
+    pub(super) hop_limit: u8,
+    /// Identification of IPv4, or flow label of IPv6.
+    pub(super) label: u32,
     /// Protocol of the payload.
     pub(super) protocol: IpNumber,
     pub(super) payload: &'a [u8],
@@ -74,6 +77,8 @@ impl<'a> Ip<'a> {
         Ok(Self {
             source: header.source_addr().into(),
             destination: header.destination_addr().into(),
+            hop_limit: header.ttl(),
+            label: fragment.identification,
             protocol: header.protocol(),
             payload,
             missing,
@@ -91,6 +96,8 @@ impl<'a> Ip<'a> {
         Ok(Self {
             source: header.source_addr().into(),
             destination: header.destination_addr().into(),
+            hop_limit: header.hop_limit(),
+            label: header.flow_label().value(),
             protocol: header.next_header(),
             payload,
             missing,

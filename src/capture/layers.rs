@@ -34,7 +34,7 @@ const MAX_DEPTH: u8 = 8;
 /// What a packet contains.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Content<'a> {
-    Segment(Segment<'a>),
+    Segment(Segment<'a>, Ip<'a>),
     /// A fragment of an IP datagram, and the parser to continue with once the datagram is complete.
     Fragment(LayerParser<'a>, Ip<'a>, Fragment),
 }
@@ -177,7 +177,7 @@ impl<'a> LayerParser<'a> {
             return Ok(Content::Fragment(*self, ip, fragment));
         }
         match ip.protocol {
-            ip_number::TCP => self.tcp(&ip).map(Content::Segment),
+            ip_number::TCP => self.tcp(&ip).map(|segment| Content::Segment(segment, ip)),
             ip_number::UDP => self.udp(ip.payload),
             ip_number::IPV4 | ip_number::IPV6 => self.enter_tunnel()?.ip(ip.payload),
             ip_number::GRE => self.enter_tunnel()?.gre(ip.payload),

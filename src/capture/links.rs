@@ -74,3 +74,31 @@ impl LinkType {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_payload_after_any_attributes_and_never_in_a_cut_header() {
+        let mut random = fastrand::Rng::with_seed(1);
+        for _ in 0..200 {
+            let mut logged = vec![2, 0, 0, 0];
+            for _ in 0..random.u8(..6) {
+                let length = random.u8(..30);
+                logged.extend([length + 4, 0, random.u8(1..9), 0]);
+                logged.extend((0..length.next_multiple_of(4)).map(|_| random.u8(..)));
+            }
+            logged.extend([7, 0, 9, 0]);
+            assert!((0..logged.len()).all(|end| nflog(&logged[..end]).is_err()));
+            logged.extend(b"Eip\0");
+            assert_eq!(nflog(&logged), Ok(&b"Eip"[..]));
+
+            let (length, link) = (random.u8(..), random.u8(..));
+            let tapped = [&[length, 0, 0, 0, 1, 0, 0, 0, link][..], &[0; 191]].concat();
+            let expected = (108..=200).contains(&length).then(|| (LinkType(link.into()), &tapped[length.into()..]));
+            assert_eq!(pktap(&tapped).ok(), expected);
+        }
+        assert_eq!(nflog(&[2, 0, 0, 0, 0, 0, 1, 0]), Err(SkipReason::InvalidHeaders));
+    }
+}

@@ -56,7 +56,10 @@ impl<R: Read> CaptureReader<R> {
         banner::skip_before_header(&mut window).map_err(io)?;
         let format = if let Some(pcap) = Pcap::open(&mut window)? {
             Format::Pcap(pcap)
-        } else if let Some(pcapng) = PcapNg::open(&mut window)? {
+        } else if let Some(pcapng) = PcapNg::open(&mut window).map_err(|error| {
+            // Its magic number survives conversion to UTF-8.
+            diagnosis::altered_header(window.around(diagnosis::PREFIX)).map_or(error, CaptureError::Altered)
+        })? {
             Format::PcapNg(pcapng)
         } else {
             return Err(diagnosis::not_a_capture(window.fill(diagnosis::PREFIX).map_err(io)?));
@@ -81,6 +84,10 @@ impl<R: Read> CaptureReader<R> {
             pcapng.use_names(names, capture);
         }
         self
+    }
+
+    pub(super) fn input(&mut self) -> &mut R {
+        self.window.input()
     }
 
     /// Returns the next packet, or None at the end.

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::{LinkType, Location, Time};
+use super::{LinkType, Location, Overlap, Time};
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +88,8 @@ pub struct PacketCounters {
     pub first_unknown_link: Option<LinkType>,
     /// Segments truncated by the snap length.
     pub truncated: u64,
+    /// Set if several captures have packets in common.
+    pub overlap: Option<Overlap>,
 }
 
 impl PacketCounters {
@@ -104,10 +106,7 @@ impl PacketCounters {
             Err(SkipReason::Fragment) => self.fragments += 1,
             Err(SkipReason::InvalidHeaders) => self.invalid_headers += 1,
             Err(SkipReason::Checksum) => self.wrong_checksums += 1,
-            Err(SkipReason::LinkType(link)) => {
-                self.unknown_link += 1;
-                self.first_unknown_link.get_or_insert(LinkType(*link));
-            }
+            Err(SkipReason::LinkType(_)) => self.unknown_link += 1,
         }
     }
 }

@@ -15,7 +15,7 @@ mod tests;
 /// If the packet has none, see [`SkipReason`].
 pub fn segment<'a>(packet: &Packet<'a>) -> Result<Segment<'a>, SkipReason> {
     match LayerParser::parse(packet, false)? {
-        Content::Segment(segment) => Ok(segment),
+        Content::Segment(segment, _) => Ok(segment),
         Content::Fragment(..) => Err(SkipReason::Fragment),
     }
 }
@@ -57,7 +57,7 @@ impl Segments {
     fn parse_layers<'a>(&'a mut self, packet: &Packet<'a>) -> Result<Segment<'a>, SkipReason> {
         let origin = (packet.time, packet.place);
         let (mut parser, mut ip, mut place) = match LayerParser::parse(packet, self.verify_checksums)? {
-            Content::Segment(segment) => return Ok(segment),
+            Content::Segment(segment, _) => return Ok(segment),
             Content::Fragment(parser, ip, fragment) => {
                 let (ip, place) = self.reassemble(&ip, fragment, origin)?;
                 (parser.without_data(), ip, place)
@@ -71,14 +71,14 @@ impl Segments {
                     (ip, place) = self.reassemble(&inner_ip, fragment, origin)?;
                     parser = inner.without_data();
                 }
-                Content::Segment(_) => {
+                Content::Segment(..) => {
                     self.datagram = datagram;
                     break;
                 }
             }
         }
         match parser.parse_datagram(ip, &self.datagram, place)? {
-            Content::Segment(segment) => Ok(segment),
+            Content::Segment(segment, _) => Ok(segment),
             Content::Fragment(..) => Err(SkipReason::Fragment),
         }
     }
@@ -98,8 +98,7 @@ impl Segments {
         self.datagram.clear();
         self.datagram.extend_from_slice(bytes);
         let place = Spool::store(&mut self.spool, bytes);
-        let (source, destination) = (ip.source, ip.destination);
-        let ip = Ip { source, destination, protocol, payload: &[], missing: 0, fragment: None };
+        let ip = Ip { protocol, payload: &[], missing: 0, fragment: None, ..*ip };
         Ok((ip, place.derived_from(origin)))
     }
 

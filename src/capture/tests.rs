@@ -8,6 +8,7 @@ use super::*;
 
 mod damage;
 mod formats;
+mod mishaps;
 mod names;
 
 /// A pcap file of the given byte order and magic.
@@ -247,7 +248,10 @@ fn names_formats_that_are_not_captures() {
         (b"\x28\xb5\x2f\xfd\x04", "not a capture file: looks like zstd"),
         (b"CLIENT_RANDOM 00 11", "not a capture file: looks like a TLS key log"),
         ("Grüße\n".as_bytes(), "not a capture file: looks like text"),
-        (b"\x00\x01\x02\x03", "not a capture file: unknown format"),
+        (
+            b"\x00\x01\x02\x03",
+            "not a capture file: unknown format; if Wireshark opens it, convert with: editcap -F pcap -T ether IN OUT",
+        ),
         (b"\xd4\xc3\xb2\xa1\x02\x00", "truncated file header: 6 of 24 bytes"),
     ] {
         let error = read_all(bytes).1.unwrap();

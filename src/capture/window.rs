@@ -19,6 +19,10 @@ impl<R: Read> Window<R> {
         Self { reader, buffer: vec![0; DEFAULT_SIZE], start: 0, end: 0, offset: 0 }
     }
 
+    pub(super) fn input(&mut self) -> &mut R {
+        &mut self.reader
+    }
+
     /// Offset of the window in the input.
     pub(super) fn offset(&self) -> u64 {
         self.offset

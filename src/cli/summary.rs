@@ -1,9 +1,11 @@
 //! The closing summary: problems and anomalies of the captures, in one line on standard error.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::capture::Overlap;
 use crate::output::tls_notes::tls_notes;
 use crate::pipeline::{Summary, UNKNOWN_PROTOCOL};
 
@@ -11,9 +13,11 @@ use crate::pipeline::{Summary, UNKNOWN_PROTOCOL};
 pub(super) fn json(summary: &Summary) -> String {
     let other_protocols: BTreeMap<&str, u64> = summary.other_protocols.iter().copied().collect();
     let mut object = BTreeMap::from([
+        ("clock_skew_ns", json!(summary.packets.overlap.map_or(0, |overlap| overlap.skew))),
         ("complete", json!(!summary.stopped_early)),
         ("connections", json!(summary.messages.connections)),
         ("messages", json!(summary.messages.messages)),
+        ("mixed_latencies", json!(summary.messages.mixed_latencies)),
         ("other_protocols", json!(other_protocols)),
         ("packets", json!(summary.packets.packets)),
         ("start", json!(summary.start.map(|time| time.to_string()))),
@@ -31,7 +35,8 @@ pub(super) fn json(summary: &Summary) -> String {
 pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
     let faults = counted(&faults(summary));
     // Other counts would mislead if only a part of the capture was read.
-    let notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
+    let mut notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
+    notes.extend(merging_notes(summary));
     (!notes.is_empty()).then(|| notes.join("; "))
 }
 
@@ -55,6 +60,24 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
     notes
 }
 
+/// Says where the times of merged captures come from.
+fn merging_notes(summary: &Summary) -> Vec<String> {
+    let mut notes = Vec::new();
+    if let Some(Overlap { reference, skew, .. }) = summary.packets.overlap {
+        let number = u32::from(reference) + 1;
+        notes.push(format!("captures overlap: shared packets have the times and latencies of capture {number}"));
+        if skew > 0 {
+            notes.push(format!("clock skew of {:.1?} corrected", Duration::from_nanos(skew)));
+        }
+    }
+    // A few exchanges span consecutive files of one capture, which is harmless.
+    let mixed = summary.messages.mixed_latencies;
+    if summary.packets.overlap.is_some() || mixed > summary.messages.messages / 8 {
+        notes.extend(counted(&[("", mixed, "response(s) with a latency measured across two captures")]));
+    }
+    notes
+}
+
 /// A count with its name in JSON and its description.
 type Count<'t> = (&'static str, u64, &'t str);
 
@@ -65,12 +88,15 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-fn anomalies(summary: &Summary) -> [Count<'static>; 16] {
+fn anomalies(summary: &Summary) -> [Count<'static>; 19] {
     let Summary { packets, streams, messages, proxies, .. } = summary;
     [
         ("dropped_packets", summary.drops, "packet(s) dropped during capture"),
         ("conflicting_retransmissions", streams.conflicting_overlaps, "conflicting retransmission(s)"),
         ("gaps", streams.gaps, "gap(s)"),
+        ("before_stream_start", streams.before_start, "packet(s) ignored because the stream began with later data"),
+        ("nat_connections", streams.translated, "connection(s) captured before and after NAT, counted once"),
+        ("nat_recognized_late", streams.translated_late, "of them recognized late, so some messages may appear twice"),
         ("guessed", messages.inferred, "message start(s) guessed"),
         ("unmatched_responses", messages.unmatched, "unmatched response(s)"),
         ("negative_latencies", messages.negative_latencies, "response(s) timestamped before the request"),

@@ -585,6 +585,7 @@ impl KafkaConnection {
         let request = InFlightRequest {
             index,
             time: frame.time,
+            capture: shared.origins.capture(),
             call,
             client_id,
             known,
@@ -606,6 +607,7 @@ impl KafkaConnection {
         let request = InFlightRequest {
             index: self.token(shared, frame, Side::Request, known, None),
             time: frame.time,
+            capture: shared.origins.capture(),
             call: Call::SaslToken,
             client_id: ClientId::Null,
             known,
@@ -658,6 +660,9 @@ impl KafkaConnection {
         });
         let is_unmatched = request.is_none() && fit.layout.side == Side::Response;
         shared.counters.negative_latencies += u64::from(exchange.is_some_and(|exchange| exchange.latency < 0));
+        if request.is_some_and(|request| request.capture != shared.origins.capture()) {
+            shared.counters.mixed_latencies += 1;
+        }
         let message = Message {
             envelope: Envelope {
                 index: shared.counters.messages,

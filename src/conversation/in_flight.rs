@@ -57,6 +57,8 @@ pub(super) struct InFlightRequest {
     /// Message number.
     pub(super) index: u64,
     pub(super) time: Time,
+    /// Index of the capture that the time is from.
+    pub(super) capture: u16,
     pub(super) call: Call,
     pub(super) client_id: ClientId,
     /// Facts from earlier messages that determine how the response is decoded.

@@ -3,7 +3,7 @@
 use super::assembler::MessageAssembler;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options};
-use crate::capture::{Names, Packet, PacketCounters, Segments, Spool};
+use crate::capture::{LinkType, Names, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool};
 use crate::dissect::TopicNames;
 use crate::protocol::Catalog;
 use crate::stream::{self, KeyLog, Limits, Reassembler, TlsCounters, TlsDecryptor};
@@ -72,6 +72,14 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.tls_stage().sink_mut().use_names(names);
     }
 
+    /// Prepares for captures with packets in common, see [`Captures::overlap`](crate::capture::Captures::overlap).
+    pub fn use_overlap(&mut self, overlap: Option<Overlap>) {
+        self.packets.overlap = overlap;
+        if overlap.is_some_and(|overlap| overlap.is_translated) {
+            self.reassembler.expect_nat();
+        }
+    }
+
     /// Processes the next packet.
     pub fn packet(&mut self, packet: &Packet<'_>)
     where
@@ -138,7 +146,9 @@ impl DynamicReader<'_, '_> {
         let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
-            self.reassembler.push(segment, &mut self.streams);
+            self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
+        } else if let Err(SkipReason::LinkType(link)) = outcome {
+            self.packets.first_unknown_link.get_or_insert(LinkType(link));
         }
     }
 

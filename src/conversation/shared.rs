@@ -85,6 +85,8 @@ pub struct Counters {
     pub unmatched: u64,
     /// Responses with an earlier time than their requests.
     pub negative_latencies: u64,
+    /// Responses from another capture than their requests.
+    pub mixed_latencies: u64,
 }
 
 /// What all connections share.

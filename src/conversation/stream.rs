@@ -62,6 +62,13 @@ pub(super) struct Origins {
     pub(super) packets: Vec<u64>,
 }
 
+impl Origins {
+    /// Index of the capture with the last byte.
+    pub(super) fn capture(&self) -> u16 {
+        self.chunks.last().map_or(0, |chunk| chunk.place.capture)
+    }
+}
+
 impl BufferedStream {
     /// Notes the origin of bytes that are processed next.
     pub(super) fn receive(&mut self, chunk: Chunk) {

@@ -1,10 +1,12 @@
 //! One TCP connection: SYN, FIN, RST, and two streams.
+#![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
+use std::cmp::Reverse;
 use std::net::SocketAddr;
 
 use crate::capture::{Segment, Time};
 
-use super::half::{GAP_TIMEOUT, HalfConnection, Payload};
+use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink};
 
@@ -41,7 +43,7 @@ impl Endpoint {
 
 impl Key {
     /// Returns the key of a segment, and its sender.
-    #[inline]
+    #[inline(always)]
     pub(super) fn of(segment: &Segment<'_>) -> (Self, Endpoint) {
         let number = |endpoint: &SocketAddr| match endpoint {
             SocketAddr::V4(endpoint) => (endpoint.port(), u128::from(endpoint.ip().to_bits())),
@@ -167,7 +169,38 @@ impl Flow {
         self.notifier.connection.id
     }
 
+    /// Of two connections that turn out to be one, that with the greater value is kept.
+    pub(super) fn seniority(&self) -> impl Ord + use<> {
+        (self.notifier.is_open(), self.notifier.is_numbered(), Reverse(self.id()))
+    }
+
+    /// Gives a connection without SYN the endpoints of a segment from `side`, unless the sink knows it already.
+    pub(super) fn rename(&mut self, side: Endpoint, segment: &Segment<'_>) {
+        if !self.notifier.is_open() && self.syns == 0 {
+            let (connection, Segment { source, destination, .. }) = (&mut self.notifier.connection, *segment);
+            (connection.initiator, connection.responder) =
+                if side == self.initiator { (source, destination) } else { (destination, source) };
+        }
+    }
+
+    /// Ends a connection that is a copy of another. Returns its buffered data, which the other one may lack.
+    pub(super) fn surrender<S: StreamSink + ?Sized>(
+        &mut self,
+        out: &mut Output<'_, S>,
+    ) -> Vec<(Endpoint, Undelivered)> {
+        out.counters.translated_late += u64::from(self.notifier.is_open());
+        let mut undelivered = Vec::new();
+        for side in [Endpoint::Low, Endpoint::High] {
+            let half = std::mem::take(self.halves.of(side).0);
+            undelivered.extend(half.into_undelivered(out.buffered_bytes).into_iter().map(|data| (side, data)));
+        }
+        self.syns = 0;
+        self.close(Close::Reused, out);
+        undelivered
+    }
+
     /// Whether a segment starts another connection on the same ports.
+    #[inline(always)]
     pub(super) fn is_replaced_by(&self, side: Endpoint, segment: &Segment<'_>) -> bool {
         let (half, peer) = match side {
             Endpoint::Low => (&self.halves.low, &self.halves.high),
@@ -228,6 +261,10 @@ impl Flow {
     /// Processes a segment that doesn't just continue its stream.
     #[inline(never)]
     fn push_unusual<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+        // A single byte is a keep-alive.
+        if segment.payload.len() > 1 && self.halves.of(side).0.is_before_assumed_start(segment.sequence) {
+            out.counters.before_start += 1;
+        }
         if self.is_closed {
             self.count_late(side, segment, out.counters);
             return;

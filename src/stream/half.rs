@@ -3,8 +3,9 @@
 //! Sequence numbers are converted to 64-bit positions by their signed distance to the next expected one.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
-use crate::capture::{Location, Time};
+use crate::capture::{Location, Segment, Time};
 
 use super::output::StreamOutput;
 use super::{GapCause, Origin, StreamSink};
@@ -100,6 +101,29 @@ impl BufferedSegment {
 
     fn cost(&self) -> usize {
         self.bytes.len() + SEGMENT_OVERHEAD
+    }
+}
+
+/// Buffered data with its sequence number.
+pub(super) struct Undelivered(u32, Box<BufferedSegment>);
+
+impl Undelivered {
+    pub(super) fn segment(&self, (source, destination): (SocketAddr, SocketAddr)) -> Segment<'_> {
+        let Self(sequence, data) = self;
+        Segment {
+            packet: data.arrival.packet,
+            time: data.arrival.time,
+            source,
+            destination,
+            sequence: *sequence,
+            acknowledgment: None,
+            syn: false,
+            fin: false,
+            rst: false,
+            payload: &data.bytes,
+            place: data.place,
+            truncated: data.truncated,
+        }
     }
 }
 
@@ -325,6 +349,18 @@ impl HalfConnection {
             self.skip_to(self.acknowledged, GapCause::NotCaptured, out);
         }
         self.early = None;
+    }
+
+    /// Returns the buffered data, and subtracts it from the `total` of all streams.
+    pub(super) fn into_undelivered(mut self, total: &mut usize) -> Vec<Undelivered> {
+        *total = total.saturating_sub(self.buffered_bytes());
+        let segments = self.early.take().into_iter().flat_map(|early| early.segments);
+        segments.map(|(position, segment)| Undelivered(self.sequence_at(position), segment)).collect()
+    }
+
+    /// Whether data comes too late to be delivered, because the stream was started after it.
+    pub(super) fn is_before_assumed_start(&self, sequence: u32) -> bool {
+        self.start == Start::Assumed && self.position(sequence).is_some_and(|position| position < self.base)
     }
 
     fn has_buffered(&self) -> bool {

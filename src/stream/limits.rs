@@ -43,4 +43,10 @@ pub struct Counters {
     pub dropped_bytes: u64,
     /// Connections closed because there were too many.
     pub evicted: u64,
+    /// Connections that were captured before and after NAT.
+    pub translated: u64,
+    /// Those of them that were only recognized after both copies had delivered data.
+    pub translated_late: u64,
+    /// Segments that were dropped because their stream, which has no SYN, had already started with later data.
+    pub before_start: u64,
 }

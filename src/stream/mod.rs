@@ -29,6 +29,7 @@
 //! show that there was an answer.
 //! - **Connections** are numbered once both sides have sent a SYN, or at the first data, so scans get no numbers.
 //!   The sink learns of them when there is data or a gap ([`StreamSink::open`]).
+//! - **A connection before and after NAT** is one connection, with the endpoints that its client sees.
 //! - **At the limit of connections** ([`Limits::connections`]), an idle one is closed.
 
 mod flow;

@@ -4,12 +4,14 @@ use std::collections::VecDeque;
 
 use foldhash::HashMap;
 
-use crate::capture::{Segment, Time};
+use crate::capture::{Packet, Segment, Time};
 
 use super::flow::{Endpoint, Flow, Key};
 use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::{Close, Counters, Limits, StreamSink};
+
+mod nat;
 
 /// Number of closed and unused connections to remember.
 const MAX_IDLE: usize = 65_536;
@@ -38,12 +40,15 @@ pub struct Reassembler {
     buffered_bytes: usize,
     /// Number and time of the last packet.
     now: (u64, Time),
+    nat: nat::Nat,
 }
 
 /// An entry of the table, which may be free.
 #[derive(Debug, Default)]
 struct Slot {
     flow: Option<Flow>,
+    /// The same connection on the other side of NAT.
+    copies: Vec<Key>,
     in_waiting: bool,
     in_idle: bool,
 }
@@ -66,10 +71,25 @@ impl Reassembler {
 
     /// Processes the next segment of the capture.
     pub fn push<S: StreamSink + ?Sized>(&mut self, segment: &Segment<'_>, sink: &mut S) {
-        self.counters.segments += 1;
+        self.push_captured(segment, None, sink);
+    }
+
+    /// As [`Reassembler::push`]. With its packet, a segment is also recognized after NAT.
+    pub(crate) fn push_captured<S: StreamSink + ?Sized>(
+        &mut self,
+        segment: &Segment<'_>,
+        packet: Option<&Packet<'_>>,
+        sink: &mut S,
+    ) {
         self.now = (segment.packet, segment.time);
         let (key, side) = Key::of(segment);
-        if let Some(slot) = self.slot(key, side, segment, sink) {
+        let known = self.find(key);
+        let may_be_copy = known.is_none() || segment.syn || segment.packet < self.nat.compare_until;
+        if may_be_copy && packet.is_some_and(|packet| self.push_if_copy(segment, packet, known, sink)) {
+            return;
+        }
+        self.counters.segments += 1;
+        if let Some(slot) = self.slot(known, key, side, segment, sink) {
             self.last = slot;
             self.with_flow(slot, sink, |flow, out| flow.push(side, segment, out));
         }
@@ -94,25 +114,33 @@ impl Reassembler {
         self.free.clear();
         self.waiting.clear();
         self.idle.clear();
+        self.nat = nat::Nat::default();
+    }
+
+    #[allow(clippy::inline_always, reason = "the key would be copied for each packet")]
+    #[inline(always)]
+    fn find(&self, key: Key) -> Option<u32> {
+        if self.flow(self.last).is_some_and(|flow| flow.key == key) {
+            Some(self.last)
+        } else {
+            self.index.get(&key).copied()
+        }
     }
 
     /// Returns the slot of a segment's connection, which may be new. None if the segment doesn't start one.
     fn slot<S: StreamSink + ?Sized>(
         &mut self,
+        known: Option<u32>,
         key: Key,
         side: Endpoint,
         segment: &Segment<'_>,
         sink: &mut S,
     ) -> Option<u32> {
-        let known = if self.flow(self.last).is_some_and(|flow| flow.key == key) {
-            Some(self.last)
-        } else {
-            self.index.get(&key).copied()
-        };
         let replaced = known.and_then(|slot| self.flow(slot)).is_some_and(|flow| flow.is_replaced_by(side, segment));
         match known {
             Some(slot) if replaced => {
                 self.with_flow(slot, sink, |flow, out| flow.close(Close::Reused, out));
+                self.forget_copies(slot);
                 self.place(slot, Flow::new(key, side, segment));
                 Some(slot)
             }
@@ -216,6 +244,7 @@ impl Reassembler {
     fn forget(&mut self, slot: u32) {
         if let Some(flow) = self.slots.get_mut(slot as usize).and_then(|place| place.flow.take()) {
             self.index.remove(&flow.key);
+            self.forget_copies(slot);
             self.free.push(slot);
         }
     }

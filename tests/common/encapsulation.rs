@@ -174,7 +174,7 @@ fn ether_type(ip: &[u8]) -> [u8; 2] {
 type Link = (u32, fn(&[u8]) -> Vec<u8>);
 
 /// Link types and link-layer headers.
-pub(crate) const LINKS: [(&str, Link); 20] = [
+pub(crate) const LINKS: [(&str, Link); 25] = [
     ("ethernet", (1, ethernet)),
     ("VLAN tag", (1, |ip| tagged(&[[0x81, 0x00]], ether_type(ip), ip))),
     ("802.1ad", (1, |ip| tagged(&[[0x88, 0xa8], [0x81, 0x00]], ether_type(ip), ip))),
@@ -205,7 +205,27 @@ pub(crate) const LINKS: [(&str, Link); 20] = [
     ("Linux cooked with a VLAN tag", (113, |ip| [&[0; 14][..], &[0x81, 0, 0, 7], &ether_type(ip)[..], ip].concat())),
     ("Linux cooked v2", (276, |ip| [&ether_type(ip)[..], &[0; 18], ip].concat())),
     ("Linux cooked v2 with MPLS labels", (276, |ip| [&[0x88, 0x47], &[0; 18][..], &labelled(2, ip)].concat())),
+    ("PKTAP", (258, |ip| pktap(108, 1, &ethernet(ip)))),
+    ("PKTAP as numbered on macOS, with optional fields", (149, |ip| pktap(156, 12, ip))),
+    (
+        "PKTAP version 2",
+        (258, |ip| [&[44, 0, 0, 40, 0, 0, 1, 0][..], &[0; 28], &[1, 0, 8, 0], b"en0\0", &ethernet(ip)].concat()),
+    ),
+    ("NFLOG", (239, |ip| nflog(u16::to_le_bytes, ip))),
+    ("NFLOG, big-endian", (239, |ip| nflog(u16::to_be_bytes, ip))),
 ];
+
+fn pktap(length: u8, link: u8, frame: &[u8]) -> Vec<u8> {
+    let mut header = vec![length, 0, 0, 0, 1, 0, 0, 0, link];
+    header.resize(length.into(), 0);
+    [&header, frame].concat()
+}
+
+/// Two attributes: a prefix with padding, and the payload.
+fn nflog(number: fn(u16) -> [u8; 2], ip: &[u8]) -> Vec<u8> {
+    let family = if ip[0] >> 4 == 4 { 2 } else { 10 };
+    [&[family, 0, 0, 5][..], &number(6), &number(10), b"x\0\0\0", &number(4 + ip.len() as u16), &number(9), ip].concat()
+}
 
 pub(crate) fn ethernet(ip: &[u8]) -> Vec<u8> {
     tagged(&[], ether_type(ip), ip)

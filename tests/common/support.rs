@@ -85,6 +85,7 @@ pub(crate) fn decode(catalog: &Catalog, files: Vec<Vec<u8>>, options: Options, l
     let sink =
         Lines(NdjsonWriter::new(DecodeOptions { show_secrets: true, ..DecodeOptions::new(catalog) }), Vec::new());
     let mut reader = MessageReader::new(catalog, options, sink);
+    reader.use_overlap(captures.overlap());
     if !log.is_empty() {
         reader.learn(log);
     }

@@ -107,3 +107,17 @@ fn waits_for_pipe_only_if_packet_is_incomplete() {
     assert!(captures.next().unwrap().is_none());
     assert!(captures.is_ready());
 }
+
+#[test]
+fn merges_pipes_that_stay_open() {
+    let bytes = pcap(&[1, 3]);
+    let (sender, pipe) = pipe();
+    sender.send(bytes[..24 + 17].to_vec()).unwrap();
+    let mut captures = Captures::new();
+    captures.add_stream("a", pipe, Reread::No).unwrap();
+    captures.add_stream("b", Cursor::new(pcap(&[2])), Reread::No).unwrap();
+    assert_eq!(captures.next().unwrap().unwrap().data, [1]);
+    sender.send(bytes[24 + 17..].to_vec()).unwrap();
+    drop(sender);
+    assert_eq!(all(&mut captures), [(2, 1, 2), (3, 0, 3)]);
+}

@@ -5,6 +5,8 @@ use super::*;
 fn ip(host: u8, payload: &[u8]) -> Ip<'_> {
     let address = |last| IpAddr::from([10, 0, 0, last]);
     Ip {
+        hop_limit: 64,
+        label: 0,
         source: address(host),
         destination: address(99),
         protocol: ip_number::TCP,

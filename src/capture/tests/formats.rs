@@ -84,9 +84,9 @@ fn names_formats_without_magic_number() {
     let erf = [record(1_700_000_000), record(1_700_000_001)].concat();
     let error = read_all(&erf[..]).1.unwrap();
     assert!(error.is_unreadable());
-    assert_eq!(error.to_string(), "ERF files aren't supported; convert with: editcap -F pcapng IN OUT");
+    assert_eq!(error.to_string(), "ERF files aren't supported; convert with: editcap -F pcap -T ether IN OUT");
     let error = read_all(&record(1_700_000_000)[..]).1.unwrap();
-    assert_eq!(error.to_string(), "not a capture file: unknown format");
+    assert!(matches!(error, CaptureError::UnknownFormat), "{error}");
     // A buffer header of 72 bytes, then the marker of a system event (32 or 64 bits).
     for bits in [1, 2] {
         let trace = [&[0, 0, 1, 0][..], &[0x11; 68], &[2, 0, bits, 0xc0], &[0; 100]].concat();

@@ -5,6 +5,7 @@ mod connections;
 mod context;
 mod damaged;
 mod encapsulation;
+mod merging;
 mod names;
 mod oracle;
 mod other_parser;

@@ -1,0 +1,124 @@
+//! Looks ahead in an input without consuming it.
+
+use std::fs::File;
+use std::io::{self, Cursor, Read};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, sync_channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::container::{Input, unpacked};
+use super::source::FileReader;
+
+/// How long to wait for the preview of a pipe, which may be live.
+const PATIENCE: Duration = Duration::from_secs(2);
+const CHUNK: usize = 64 * 1024;
+
+/// An input of which a [`Preview`] can be taken once.
+pub(super) struct Previewable {
+    reader: Input,
+    origin: Option<Origin>,
+}
+
+enum Origin {
+    File(Arc<File>),
+    /// Everything that was read so far.
+    Pipe(Vec<u8>),
+}
+
+/// The start of an input, or all of it.
+pub(super) struct Preview(Origin);
+
+impl Previewable {
+    /// `file` is what `reader` reads, unless that is a pipe.
+    pub(super) fn new(reader: Input, file: Option<Arc<File>>) -> Self {
+        Self { reader, origin: Some(file.map_or(Origin::Pipe(Vec::new()), Origin::File)) }
+    }
+
+    /// Stops keeping data for a preview.
+    pub(super) fn forgo_preview(&mut self) {
+        self.origin = None;
+    }
+
+    /// Of a pipe, the preview has about `limit` bytes at most.
+    pub(super) fn preview(&mut self, limit: usize) -> Option<Preview> {
+        let mut origin = self.origin.take()?;
+        if let Origin::Pipe(bytes) = &mut origin {
+            let consumed = bytes.len();
+            let chunks = read_in_background(std::mem::replace(&mut self.reader, Box::new(io::empty())));
+            let deadline = Instant::now() + PATIENCE;
+            let mut error = None;
+            while bytes.len() < limit
+                && let Ok(chunk) = chunks.recv_timeout(deadline.saturating_duration_since(Instant::now()))
+            {
+                match chunk {
+                    Ok(chunk) => bytes.extend(chunk),
+                    Err(failure) => error = Some(failure),
+                }
+            }
+            let current = Cursor::new(bytes.get(consumed..).unwrap_or_default().to_vec());
+            self.reader = Box::new(Chunks { current, error, rest: chunks });
+        }
+        Some(Preview(origin))
+    }
+}
+
+impl Read for Previewable {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(buffer)?;
+        if let Some(Origin::Pipe(bytes)) = &mut self.origin {
+            bytes.extend_from_slice(buffer.get(..count).unwrap_or_default());
+        }
+        Ok(count)
+    }
+}
+
+impl Preview {
+    /// Reads it from the start, decompressed.
+    pub(super) fn open(&self) -> Option<Box<dyn Read + '_>> {
+        Some(match &self.0 {
+            Origin::File(file) => unpacked(Box::new(FileReader::new(file.clone(), None))).ok()?.0,
+            Origin::Pipe(bytes) => Box::new(bytes.as_slice()),
+        })
+    }
+}
+
+/// Reads up to the end or an error. Unlike a read, receiving can time out.
+fn read_in_background(mut reader: Input) -> Receiver<io::Result<Vec<u8>>> {
+    let (sender, receiver) = sync_channel(4);
+    thread::spawn(move || {
+        let mut buffer = vec![0; CHUNK];
+        loop {
+            let chunk = match reader.read(&mut buffer) {
+                Ok(0) => return,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                read => read.map(|count| buffer.get(..count).unwrap_or_default().to_vec()),
+            };
+            let is_last = chunk.is_err();
+            if sender.send(chunk).is_err() || is_last {
+                return;
+            }
+        }
+    });
+    receiver
+}
+
+/// A pipe after its preview.
+struct Chunks {
+    current: Cursor<Vec<u8>>,
+    /// The error that ended the preview.
+    error: Option<io::Error>,
+    rest: Receiver<io::Result<Vec<u8>>>,
+}
+
+impl Read for Chunks {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.current.read(buffer)?;
+        if count > 0 || buffer.is_empty() {
+            return Ok(count);
+        }
+        let Some(chunk) = self.error.take().map(Err).or_else(|| self.rest.recv().ok()) else { return Ok(0) };
+        self.current = Cursor::new(chunk?);
+        self.current.read(buffer)
+    }
+}
