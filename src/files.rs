@@ -1,7 +1,7 @@
 //! Writes files without losing their previous contents.
 
 use std::fmt;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -78,7 +78,7 @@ impl Output {
     pub(crate) fn stdout() -> io::Result<Self> {
         // [`io::Stdout`] has its own buffer, which keeps the end of a line when a signal interrupts writing.
         #[cfg(unix)]
-        let stdout = File::from(std::os::fd::AsFd::as_fd(&io::stdout()).try_clone_to_owned()?);
+        let stdout = fs::File::from(std::os::fd::AsFd::as_fd(&io::stdout()).try_clone_to_owned()?);
         #[cfg(not(unix))]
         let stdout = io::stdout();
         let is_terminal = stdout.is_terminal();

@@ -81,6 +81,7 @@ mod imp {
             complete = MESSAGE.try_lock();
         }
         crate::files::remove_unpublished();
+        crate::capture::live::stop_all();
         // Shells look at how a process ended to know whether the user interrupted it.
         let _ = emulate_default_handler(signal);
     }

@@ -94,6 +94,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
     }
 
     fn read(&mut self, stop: &AtomicBool) {
+        self.session.use_overlap(self.captures.overlap());
         if self.captures.may_have_secrets() {
             self.session.expect_keys();
         }

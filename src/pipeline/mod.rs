@@ -387,6 +387,7 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
         let collector = Collector::new(report, out, queue, selection, filter, jobs.get() > 1);
         let mut session = MessageReader::new(catalog, options, collector);
         session.use_names(captures.names().clone());
+        session.use_overlap(captures.overlap());
         session.use_keys(keys);
         if captures.may_have_secrets() {
             session.expect_keys();

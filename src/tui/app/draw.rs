@@ -168,11 +168,16 @@ impl App<'_, '_> {
             (18, status.conversation.truncated, "truncated", "truncated"),
             (17, status.streams.gaps, "gap", "gaps"),
             (16, status.conversation.inferred, "guess", "guesses"),
+            (15, status.streams.translated, "NAT copy merged", "NAT copies merged"),
+            (15, status.streams.before_start, "packet ignored", "packets ignored"),
         ] {
             if count > 0 {
                 let style = if one == "error" { theme.error() } else { theme.warning() };
                 add(priority, counted(count, one, many), style);
             }
+        }
+        if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {
+            add(14, "clocks aligned".to_owned(), theme.warning());
         }
         if !status.errors.is_empty() {
             add(23, "damaged".to_owned(), theme.warning());
