@@ -95,6 +95,7 @@ mod imp {
             }
         }
         crate::files::remove_unpublished();
+        crate::capture::live::stop_all();
         // Shells look at how a process ended to know whether the user interrupted it.
         let _ = emulate_default_handler(signal);
     }

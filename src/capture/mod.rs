@@ -7,19 +7,25 @@
 //! References: draft-ietf-opsawg-pcap (pcap), draft-ietf-opsawg-pcapng (pcapng), the link-layer header types of
 //! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
 
+mod banner;
 mod bytes;
 mod captures;
+mod clocks;
 mod container;
+mod diagnosis;
 mod error;
+mod fingerprint;
 mod fragments;
 mod ip;
 mod layers;
+mod links;
 #[cfg(feature = "cli")]
 pub mod live;
 mod names;
 mod packet;
 mod pcap;
 mod pcapng;
+mod preview;
 mod reader;
 mod recover;
 mod segment;
@@ -31,7 +37,9 @@ mod window;
 mod work;
 
 pub use captures::{Captures, Damage, OpenError, Reread};
-pub use error::CaptureError;
+pub use clocks::Overlap;
+pub use error::{Alteration, CaptureError};
+pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use names::{Interface, InterfaceId, Names};
 pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
 pub use reader::CaptureReader;

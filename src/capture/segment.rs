@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use super::{Location, Time};
+use super::{LinkType, Location, Overlap, Time};
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,8 +84,12 @@ pub struct PacketCounters {
     pub wrong_checksums: u64,
     /// See [`SkipReason::LinkType`].
     pub unknown_link: u64,
+    /// Link type of the first of them.
+    pub first_unknown_link: Option<LinkType>,
     /// Segments truncated by the snap length.
     pub truncated: u64,
+    /// Set if several captures have packets in common.
+    pub overlap: Option<Overlap>,
 }
 
 impl PacketCounters {

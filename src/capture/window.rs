@@ -19,6 +19,10 @@ impl<R: Read> Window<R> {
         Self { reader, buffer: vec![0; DEFAULT_SIZE], start: 0, end: 0, offset: 0 }
     }
 
+    pub(super) fn input(&mut self) -> &mut R {
+        &mut self.reader
+    }
+
     /// Offset of the window in the input.
     pub(super) fn offset(&self) -> u64 {
         self.offset
@@ -26,6 +30,11 @@ impl<R: Read> Window<R> {
 
     pub(super) fn bytes(&self) -> &[u8] {
         self.buffer.get(self.start..self.end).unwrap_or_default()
+    }
+
+    /// Up to `count` bytes before and after the start of the window, as far as they are in memory.
+    pub(super) fn around(&self, count: usize) -> &[u8] {
+        self.buffer.get(self.start.saturating_sub(count)..self.end.min(self.start + count)).unwrap_or_default()
     }
 
     /// Reads until the window has `count` bytes, and returns all it has; fewer than `count` only at the end of the

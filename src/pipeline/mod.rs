@@ -401,6 +401,7 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
         collector.summary.input_errors = input_errors;
         let mut session = MessageReader::new(catalog, options, collector);
         session.use_names(captures.names().clone());
+        session.use_overlap(captures.overlap());
         session.use_keys(keys);
         if captures.may_have_secrets() {
             session.expect_keys();
