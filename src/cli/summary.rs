@@ -88,7 +88,7 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-fn anomalies(summary: &Summary) -> [Count<'static>; 19] {
+fn anomalies(summary: &Summary) -> [Count<'static>; 20] {
     let Summary { packets, streams, messages, proxies, .. } = summary;
     [
         ("dropped_packets", summary.drops, "packet(s) dropped during capture"),
@@ -97,6 +97,7 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 19] {
         ("before_stream_start", streams.before_start, "packet(s) ignored because the stream began with later data"),
         ("nat_connections", streams.translated, "connection(s) captured before and after NAT, counted once"),
         ("nat_recognized_late", streams.translated_late, "of them recognized late, so some messages may appear twice"),
+        ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
         ("guessed", messages.inferred, "message start(s) guessed"),
         ("unmatched_responses", messages.unmatched, "unmatched response(s)"),
         ("negative_latencies", messages.negative_latencies, "response(s) timestamped before the request"),

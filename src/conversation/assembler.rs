@@ -153,7 +153,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> StreamSink for MessageAssembler<'p, S> {
         }
         match &mut state {
             State::Kafka(kafka) => {
-                kafka.close(&mut self.shared, end.how);
+                kafka.close(&mut self.shared, end);
                 self.shared.report_closed(connection, kafka.client, end);
             }
             State::OtherProtocol(name) => self.shared.report_other(connection, *name, end),

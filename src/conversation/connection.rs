@@ -16,7 +16,7 @@ use super::topics::names_metadata_log;
 use crate::capture::Time;
 use crate::dissect::{DecodeContext, LayoutMatch, MessageLayout, RequestHead, fit_request};
 use crate::protocol::{ApiKey, Catalog, Side};
-use crate::stream::{Close, Connection, Direction, Extent, Gap, Origin};
+use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
 /// A connection that was identified as Kafka.
 #[derive(Debug)]
@@ -433,7 +433,8 @@ impl KafkaConnection {
         }
     }
 
-    pub(super) fn close<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, how: Close) {
+    pub(super) fn close<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, end: End) {
+        shared.counters.one_way += u64::from(end.is_one_way);
         if self.has_start && self.responses.buffered.start == 0 {
             shared.check_server(&self.connection, self.client, &self.responses.buffered.bytes);
         }
@@ -441,7 +442,8 @@ impl KafkaConnection {
         self.flush_partial(shared, Side::Response);
         self.release_early(shared, None);
         shared.fetch_sessions.close(self.connection.id);
-        let reason = match how {
+        let reason = match end.how {
+            _ if end.is_one_way => Unanswered::NotCaptured,
             _ if self.responses.resynced || self.responses.position == Position::Unknown => Unanswered::NotCaptured,
             Close::Finished | Close::Reset => Unanswered::Closed,
             Close::EndOfCapture => Unanswered::EndOfCapture,

@@ -73,6 +73,8 @@ pub struct Counters {
     pub messages: u64,
     /// Kafka connections.
     pub connections: u64,
+    /// Ended Kafka connections whose packets are all from the same side.
+    pub one_way: u64,
     /// Truncated messages.
     pub truncated: u64,
     /// Frame boundaries that had to be inferred.

@@ -27,6 +27,8 @@ impl Summary {
             ("gaps", streams.gaps, "gap(s)"),
             ("truncated", messages.truncated, "truncated message(s)"),
             ("unmatched", messages.unmatched, "unmatched response(s)"),
+            ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
+            ("before_stream_start", streams.before_start, "packet(s) from before the start of a stream"),
             ("tls_not_decrypted", tls.undecrypted(), "TLS connection(s) not decrypted"),
             ("tls_partly_decrypted", tls.partly_decrypted, "TLS connection(s) only partly decrypted"),
             ("invalid_lengths", messages.invalid_lengths, "invalid frame length(s)"),
@@ -46,6 +48,6 @@ impl Summary {
 
     /// Whether no Kafka connection was captured in both directions.
     pub(crate) fn is_one_way(&self) -> bool {
-        self.messages.connections == u64::MAX
+        self.messages.one_way > 0 && self.messages.one_way >= self.messages.connections
     }
 }

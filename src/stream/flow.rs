@@ -355,8 +355,9 @@ impl Flow {
             half.end(&mut out.stream(&mut self.notifier, direction, self.packets));
         }
         let how = if self.reset.is_some() && how != Close::Finished { Close::Reset } else { how };
-        let (responder, _) = self.halves.of(self.initiator.opposite());
-        self.notifier.close(out.sink, End { how, first, is_answered: responder.has_data() });
+        let (responder, initiator) = self.halves.of(self.initiator.opposite());
+        let is_one_way = responder.is_sender_seen != initiator.is_sender_seen;
+        self.notifier.close(out.sink, End { how, first, is_answered: responder.has_data(), is_one_way });
         self.is_closed = true;
         self.is_waiting = false;
     }

@@ -136,6 +136,8 @@ pub struct End {
     pub first: Option<FirstClose>,
     /// The responder sent data.
     pub is_answered: bool,
+    /// All captured packets are from the same side.
+    pub is_one_way: bool,
 }
 
 /// The first FIN or RST of a connection.
@@ -151,7 +153,7 @@ pub struct FirstClose {
 
 impl From<Close> for End {
     fn from(how: Close) -> Self {
-        Self { how, first: None, is_answered: false }
+        Self { how, first: None, is_answered: false, is_one_way: false }
     }
 }
 

@@ -213,3 +213,15 @@ fn agrees_with_export_about_corrupt_batches() {
         assert_eq!(Json::read(&summary).unwrap().at("faulty").int(), Some(3), "{command}");
     }
 }
+
+#[test]
+fn one_direction_is_neither_complete_nor_healthy() {
+    for file in ["requests-only.pcap", "responses-only.pcap"].map(defect) {
+        for command in ["check", "stats"] {
+            let text = stdout(&[command, "-q", &file]);
+            assert!(text.contains("captured in one direction only") && !text.contains("no problems"), "{text}");
+        }
+        kafkascope(&["check", "--fail-on", "warning", &file]).assert().code(2);
+        assert_eq!(stdout(&["list", "-q", "--exchanges", "-f", "unanswered", &file]), "");
+    }
+}

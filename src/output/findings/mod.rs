@@ -85,6 +85,8 @@ impl Results<'_, '_> {
             })
         } else if self.summary.is_one_way() {
             Some("only one direction was captured")
+        } else if examined.asked > 0 && examined.answered == 0 && !self.checker.is_filtered {
+            Some("no request has a response")
         } else {
             (examined.undecoded == examined.messages).then_some("no message could be decoded completely")
         }

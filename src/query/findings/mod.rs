@@ -111,7 +111,7 @@ pub(crate) struct Checker<'p> {
     catalog: &'p Catalog,
     show_secrets: bool,
     /// Only some messages are examined.
-    is_filtered: bool,
+    pub(crate) is_filtered: bool,
     thresholds: Thresholds,
     detectors: Vec<Box<dyn Detector<'p>>>,
     /// Detectors by API key, and at the end those for messages without a known one.
@@ -132,6 +132,9 @@ pub(crate) struct Examined {
     pub(crate) messages: u64,
     /// Messages with missing bytes or an unknown layout, and responses with faults that no finding is about.
     pub(crate) undecoded: u64,
+    /// Requests that need a response, and responses whose request is known.
+    pub(crate) asked: u64,
+    pub(crate) answered: u64,
     /// Responses with error codes.
     pub(crate) errors: u64,
     /// Areas with any traffic.
@@ -252,6 +255,8 @@ impl Checker<'_> {
 impl Examined {
     fn add(&mut self, message: &Observation<'_>, has_error: bool) {
         self.messages += 1;
+        self.asked += u64::from(message.is_request() && message.expects_response());
+        self.answered += u64::from(message.answers.is_some());
         let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
         self.undecoded += u64::from(!message.is_decoded || is_faulty);
         self.errors += u64::from(has_error);
