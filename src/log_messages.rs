@@ -42,6 +42,22 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
         (r"adjusted frame length exceeds (\d+): (\d+)", |_, found| {
             Some(explain_size(integer(found, 2)?.checked_sub(4)?, integer(found, 1)))
         }),
+        // Any other program
+        (
+            concat!(
+                r"(?:bad|illegal|invalid|unexpected|wrong) ",
+                r"(?:frame|message|packet|request|response) (?:length|size)[ :=(]+(-?[1-9]\d*)\b"
+            ),
+            oversized,
+        ),
+        (
+            concat!(
+                r"(?:frame|message|packet|request|response) (?:length|size)[ :=(]+([1-9]\d*)",
+                r"[ )a-z]{1,12}(?:too (?:big|large)|exceeds)"
+            ),
+            oversized,
+        ),
+        (r"(?:frame|message|packet|request|response) (?:is )?too (?:big|large|long)[ :=(]+([1-9]\d*)\b", oversized),
     ],
     &[
         (
@@ -183,12 +199,22 @@ fn explain_size(number: i64, limit: Option<i64>) -> String {
     if let Some(other) = other_protocol(bytes) {
         return format!("{number} is not a frame size, but the bytes {}: {other}", hex(bytes));
     }
+    if (0..4).contains(&number) {
+        return format!("{number} is not a frame size: the correlation id alone has four bytes.");
+    }
+    if limit.is_none() && (0..=DEFAULT_LIMIT).contains(&number) {
+        return format!(
+            "{number} is a valid frame size: brokers accept up to {DEFAULT_LIMIT} by default. A program that rejects \
+             it has a lower limit, or lost its position in the stream."
+        );
+    }
     let limit = limit.unwrap_or(DEFAULT_LIMIT);
     if (0..=limit).contains(&number) {
         return format!("{number} is a valid frame size: {number} bytes follow, and the limit is {limit}.");
     }
     let causes = misreadings(bytes);
-    if !causes.is_empty() {
+    let may_be_real = number > 0 && number / 16 <= limit;
+    if !may_be_real && !causes.is_empty() {
         return format!(
             "{number} (bytes {}) is probably not a frame size, but {}. Check how the program finds the start of a \
              message: it must read exactly as many bytes as each size says.",
@@ -196,17 +222,21 @@ fn explain_size(number: i64, limit: Option<i64>) -> String {
             causes.join(", or ")
         );
     }
-    if number < 0 || number / 16 > limit {
+    if !may_be_real {
         return format!(
             "{number} (bytes {}) is not a frame size, and not the start of a known protocol. The reader probably lost \
              its position in the stream, or the data is encrypted or damaged.",
             hex(bytes)
         );
     }
+    let otherwise = match causes.as_slice() {
+        [] => String::new(),
+        causes => format!(" If no message is that large, its bytes {} are {}.", hex(bytes), causes.join(", or ")),
+    };
     format!(
         "{number} may be a real frame size that exceeds the limit of {limit}. Send or fetch less at once \
          (max.request.size, fetch.max.bytes), or raise the limit: socket.request.max.bytes on brokers, \
-         receive.message.max.bytes in librdkafka, MaxResponseSize in sarama."
+         receive.message.max.bytes in librdkafka, MaxResponseSize in sarama.{otherwise}"
     )
 }
 

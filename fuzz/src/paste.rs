@@ -1,7 +1,7 @@
 //! Parses the input as pasted text or bytes and explains the result.
 
 use kafkascope::dissect::{Tree, dissect};
-use kafkascope::explain::{Finding, Hint, explain};
+use kafkascope::explain::{Finding, Hint, conversations, explain};
 use kafkascope::paste;
 use kafkascope::protocol::ApiKey;
 
@@ -13,6 +13,10 @@ const MAX_EXPLAINED: usize = 4096;
 
 /// The input is the pasted text.
 pub fn run(data: &[u8]) {
+    traffic(data);
+    if let Err(error) = paste::parse_log(data) {
+        check_text(&error.to_string());
+    }
     let pasted = match paste::parse(data) {
         Ok(pasted) => pasted,
         Err(error) => return check_text(&error.to_string()),
@@ -54,5 +58,19 @@ pub fn run(data: &[u8]) {
             }
             Err(error) => check_text(&error.to_string()),
         }
+    }
+}
+
+/// Reads the input as a dump of packets or streams.
+fn traffic(data: &[u8]) {
+    let traffic = match paste::parse_traffic(data) {
+        Ok(traffic) => traffic,
+        Err(error) => return check_text(&error.to_string()),
+    };
+    let catalog = super::catalog();
+    let Some(found) = conversations(catalog, &traffic, &Hint::None) else { return };
+    found.notes.iter().for_each(|note| check_text(note));
+    for message in found.messages {
+        check(catalog, &Way::Message(message.envelope.layout), &message.frame);
     }
 }

@@ -1,5 +1,7 @@
 //! `kafkascope explain`: decodes pasted bytes.
 
+mod traffic;
+
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 
@@ -8,14 +10,15 @@ use anyhow::{Context, anyhow, bail};
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
+use crate::capture::{Captures, Reread};
 use crate::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
-use crate::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
+use crate::explain::{Candidate, Explained, Finding, Hint, api_and_version, conversations, explain};
 use crate::output::json::{JsonWriter, close_bracket};
 use crate::output::ndjson::{self, PastedMessage};
 use crate::output::tree_formatter::{TreeFormatter, layout_title, payload_type};
 use crate::output::tree_json;
 use crate::output::tree_text::{TreeOptions, write_tree_with};
-use crate::paste::{PastedBytes, parse_log};
+use crate::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
 use crate::pipeline::LARGE;
 use crate::protocol::Catalog;
 use crate::{files, log_messages, signals};
@@ -23,7 +26,16 @@ use crate::{files, log_messages, signals};
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
     let hint = hint(arguments, catalog)?;
-    let mut input = input(arguments)?;
+    let input = input(arguments)?;
+    let mut input = paste::decode(&input).map_or(input, String::into_bytes);
+    let find = |traffic: &Traffic| conversations(catalog, traffic, &hint);
+    if let Some(mut found) = find(&parse_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?) {
+        if input.len() > MAX_SEARCHED {
+            found = find(&parse_traffic(&input)?).unwrap_or(found);
+        }
+        return traffic::write(&found, &hint, arguments, common);
+    }
+    refuse_capture(&input)?;
     if hint == Hint::None && input.len() > MAX_SEARCHED {
         input.truncate(MAX_SEARCHED);
         let last = |separator| memchr::memrchr(separator, &input).filter(|end| MAX_SEARCHED - end < 1024);
@@ -45,26 +57,54 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
         }
         _ => return write_errors(&errors, arguments.format, common),
     };
-    signals::listen(None)?;
     for error in &errors {
         common::note(error, common);
     }
     if let Some(error) = &log.skipped {
         common::note(&format!("skipped a part: {error}"), common);
     }
+    if let Some(first) = log.parts.first() {
+        refuse_capture(&first.bytes)?;
+    }
+    // Packets can also be copied as hex or as arrays.
+    if let Some(found) = find(&Traffic::Packets(log.parts.iter().map(|part| part.bytes.clone()).collect())) {
+        return traffic::write(&found, &hint, arguments, common);
+    }
+    let parts: Vec<_> = log.parts.iter().map(|part| (description(part), part.bytes.as_slice())).collect();
+    write_parts(&parts, &hint, arguments, common)
+}
+
+fn refuse_capture(bytes: &[u8]) -> anyhow::Result<()> {
+    // Enough for the first block of a compressed file.
+    let start = io::Cursor::new(bytes.get(..1 << 20).unwrap_or(bytes).to_vec());
+    if !bytes.is_empty() && Captures::new().add_stream("input", start, Reread::No).is_ok() {
+        bail!("this is a capture file; to read it: kafkascope show FILE");
+    }
+    Ok(())
+}
+
+/// Identifies and writes the messages in dumps, each of which has a description.
+fn write_parts(
+    parts: &[(String, &[u8])],
+    hint: &Hint,
+    arguments: &ExplainArgs,
+    common: &Common,
+) -> anyhow::Result<End> {
+    let catalog = common::catalog(common)?;
+    signals::listen(None)?;
     let mut out = common::output(common, false)?;
     let mut unknown = Vec::new();
     let mut requests = Requests::default();
-    for (number, pasted) in (1..).zip(&log.parts) {
-        let part = if log.parts.len() > 1 { format!("part {number}: ") } else { String::new() };
-        common::note(&format!("{part}{}", description(pasted)), common);
+    for (number, (description, all)) in (1..).zip(parts) {
+        let part = if parts.len() > 1 { format!("part {number}: ") } else { String::new() };
+        common::note(&format!("{part}{description}"), common);
         let segments = match hint {
-            Hint::None => requests.split(catalog, &pasted.bytes),
-            _ => vec![(0..pasted.bytes.len(), hint.clone())],
+            Hint::None => requests.split(catalog, all),
+            _ => vec![(0..all.len(), hint.clone())],
         };
         for (range, segment_hint) in segments {
-            let bytes = pasted.bytes.get(range.clone()).unwrap_or_default();
-            let part = Part { name: &part, bytes, start: range.start, is_whole: bytes.len() == pasted.bytes.len() };
+            let bytes = all.get(range.clone()).unwrap_or_default();
+            let part = Part { name: &part, bytes, start: range.start, is_whole: bytes.len() == all.len() };
             part.write(&mut out, &segment_hint, arguments, common, &mut unknown)?;
         }
     }
@@ -162,7 +202,8 @@ fn file_named(arguments: &ExplainArgs) -> Option<&str> {
 /// Explains why bytes aren't decoded, and what to do.
 fn not_kafka(remarks: &[String]) -> String {
     let why = if remarks.is_empty() { String::new() } else { format!(": {}", remarks.join("; ")) };
-    format!("not a Kafka message{why}; to decode it anyway, use --response-of API[:VERSION], --request or --as NAME")
+    let options = "--response-of API[:VERSION], --request or --as NAME";
+    format!("not recognized as a Kafka message{why}; to decode it anyway, use {options}")
 }
 
 /// Length of unidentified input that can be examined within a second.
@@ -271,7 +312,7 @@ fn write_candidates(line: &mut Vec<u8>, candidates: &[Candidate]) {
     line.push(b'\n');
 }
 
-/// Writes a tree, as text with these options or else as JSON. Large trees are written in parts.
+/// Decodes bytes and writes their tree.
 fn write_tree(
     out: &mut dyn Write,
     explained: &Explained<'_>,
@@ -306,10 +347,19 @@ fn write_tree(
         topics: None,
         is_brief: false,
     };
+    write_formatted(out, &formatter, text_options)
+}
+
+/// Writes a tree, as text with these options or else as JSON. Large trees are written in parts.
+fn write_formatted(
+    out: &mut dyn Write,
+    formatter: &TreeFormatter<'_, '_>,
+    text_options: Option<TreeOptions>,
+) -> io::Result<()> {
     let mut done = Ok(());
     if let Some(options) = text_options {
         let mut text = String::new();
-        write_tree_with(&mut text, &formatter, options, |text| {
+        write_tree_with(&mut text, formatter, options, |text| {
             if text.len() > LARGE && done.is_ok() {
                 done = out.write_all(text.as_bytes());
                 text.clear();
@@ -319,7 +369,7 @@ fn write_tree(
         return out.write_all(text.as_bytes());
     }
     let mut json = Vec::new();
-    tree_json::write_subtree_with(&mut json, &formatter, 0, |json| {
+    tree_json::write_subtree_with(&mut json, formatter, 0, |json| {
         // The writer looks at the last byte.
         if json.len() > LARGE
             && done.is_ok()

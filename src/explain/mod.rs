@@ -2,20 +2,25 @@
 //!
 //! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
 //! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
+//! Dumps of packets and streams need no guessing: `traffic` reads them like a capture.
 
 mod payload_hint;
 mod readings;
 mod remarks;
 mod score;
+mod traffic;
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use self::payload_hint::hinted_plan;
-use self::readings::{Form, Reading, framings, payloads, payloads_as, requests, responses, responses_of};
+use self::readings::{
+    Form, Framing, Reading, framings, older_payloads, payloads, payloads_as, requests, responses, responses_of,
+};
 pub use self::remarks::Candidate;
 use self::score::{Score, score};
-use crate::dissect::{LayoutMatch, MessageLayout, RequestHead, ResponseLayouts};
+pub use self::traffic::{Conversations, DumpedMessage, conversations};
+use crate::dissect::{LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version};
 use crate::other_protocols::{self, OtherProtocol};
 use crate::paste::{frame_length, is_chain};
 use crate::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
@@ -215,6 +220,8 @@ const CONTEST: i32 = 4;
 const CONVINCING: i32 = 40;
 /// Less evidence than this is accidental.
 const MIN_EVIDENCE: i32 = 14;
+/// This many known codes are as good as a name. An ApiVersions response has nothing else.
+const MIN_CODES: u32 = 6;
 
 /// Scores all readings and sorts them, the best one first. Of readings with the same values, only the first is kept.
 fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item = Reading<'p>>) -> Vec<Ranked<'p>> {
@@ -242,27 +249,82 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
         if let Some(explained) = other_data(layouts, bytes) {
             return explained;
         }
-        let others = framings.iter().flat_map(|framing| responses(layouts, bytes, *framing));
-        ranked = rank(catalog, bytes, known.into_iter().chain(others).chain(payloads(catalog, bytes)));
-        ranked.retain(|(reading, score)| score.bits >= MIN_EVIDENCE && (score.is_sound || reading.is_request()));
-        // Payloads have no size, so nearly anything could be a truncated one.
-        ranked.retain(|(reading, score)| {
-            score.is_exact || score.bits >= CONVINCING || !matches!(reading.finding, Finding::Payload(_))
-        });
-        ranked.retain(|best| !is_doubtful_produce(best) || best.0.has_client_id(bytes));
-        // If the size and the end of a message match, nothing is missing.
-        if ranked.iter().any(|(reading, score)| score.is_exact && reading.form == Form::Complete) {
-            ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
-        }
+        ranked = search(layouts, bytes, &framings, known);
     }
     conclude(catalog, bytes, hint, &ranked)
 }
 
-/// Whether a reading is an incomplete Produce request with little evidence. Any response with a small correlation id
-/// starts like one.
+/// Compares the bytes with all schemas, and ranks the readings that there is evidence for.
+fn search<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    framings: &[Framing],
+    requests: Vec<Reading<'p>>,
+) -> Vec<Ranked<'p>> {
+    let catalog = layouts.catalog();
+    let responses: Vec<_> = framings.iter().flat_map(|framing| responses(layouts, bytes, *framing)).collect();
+    let payloads = payloads(catalog, bytes);
+    let mut ranked = rank(catalog, bytes, requests.into_iter().chain(responses.iter().chain(&payloads).copied()));
+    let is_whole = |(reading, score): &Ranked<'_>| score.is_exact && reading.form == Form::Complete;
+    if !ranked.iter().any(is_whole) {
+        // Common mistakes of senders count only if they explain every byte.
+        let complete = responses.iter().filter(|reading| reading.form == Form::Complete);
+        let headers = complete.map(|reading| reading.with_other_header(catalog));
+        let cut = ranked.iter().filter(|(_, score)| !score.is_exact && score.names > 0);
+        let mistakes = rank(catalog, bytes, headers.chain(cut.flat_map(|(cut, _)| older_payloads(catalog, cut))));
+        ranked.extend(mistakes.into_iter().filter(|(_, score)| score.is_exact && !score.is_odd));
+        ranked.sort_by_key(|(_, score)| Reverse(score.bits));
+    }
+    ranked.retain(|best| has_evidence(bytes, best));
+    if ranked.iter().any(is_whole) {
+        // The size and the end of a message match, so nothing is missing.
+        ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
+    } else if ranked.iter().any(is_cut_request) {
+        // A part of the bytes fits many schemas, but only a request says what it is.
+        ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
+    }
+    ranked
+}
+
+/// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
+fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
+    let has_size = matches!(reading.form, Form::Complete | Form::DoubledSize | Form::Misread(_));
+    let has_names = (score.names > 0 || score.codes >= MIN_CODES) && (score.is_exact || !score.is_odd);
+    let is_evident = match reading.finding {
+        _ if is_cut_request(best) => return true,
+        _ if reading.is_request() => score.is_exact || score.names > 0 || reading.form == Form::Complete,
+        Finding::Payload(plan) => {
+            let has_version = plan.kind != SchemaKind::CoordinatorKey
+                && matches!(payload_version(plan, bytes), PayloadVersion::Version(_));
+            // Payloads have no size, so nearly anything could be a truncated one.
+            let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
+            is_cut || score.is_exact && (has_names || has_version && !score.is_odd)
+        }
+        _ if score.is_exact && has_size => true,
+        // Neither sizes nor correlation ids are negative.
+        _ if bytes.first().is_some_and(|byte| *byte >= 0x80) => false,
+        _ => has_names && (score.is_exact || score.is_sound && reading.form != Form::WrongSize),
+    };
+    is_evident && score.bits >= MIN_EVIDENCE
+}
+
+/// Whether the bytes are the start of a request: a size, a known API and version, and nothing that contradicts them.
+fn is_cut_request(best @ (reading, score): &Ranked<'_>) -> bool {
+    let (Finding::Message { fit, .. }, Form::Truncated(missing)) = (reading.finding, reading.form) else {
+        return false;
+    };
+    let is_known = reading.is_request() && reading.has_schema() && fit.assumed_version.is_none();
+    // Many payloads start with a version, which may look like a large size.
+    let has_size = missing < 1 << 12 || score.names > 0;
+    is_known && has_size && score.is_sound && !score.is_exact && !is_doubtful_produce(best)
+}
+
+/// Whether a reading is a Produce request with too few names. A response with a small correlation id starts like one,
+/// with its topic in place of the client id.
 fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
     let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
-    is_produce && !score.is_exact && reading.form != Form::Complete && score.bits - reading.prior <= 2 * CONVINCING
+    let is_whole = score.is_exact || reading.form == Form::Complete;
+    is_produce && score.names < if is_whole { 1 } else { 2 }
 }
 
 /// Whether a request identifies itself: its header is valid and its body matches all bytes.
@@ -270,14 +332,21 @@ fn is_certain(catalog: &Catalog, (reading, score): &Ranked<'_>) -> bool {
     let Finding::Message { key, version, fit } = reading.finding else { return false };
     let is_known = catalog.api_plan(key, Side::Request, version).is_some();
     let is_newer = !is_known && fit.assumed_version.is_some() && reading.form == Form::Complete;
-    score.is_exact && fit.layout.body.is_some() && (is_newer || is_known && fit.assumed_version.is_none())
+    // The correlation id of a response reads as API key 0 and a version.
+    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0);
+    score.is_exact
+        && !may_be_response
+        && fit.layout.body.is_some()
+        && (is_newer || is_known && fit.assumed_version.is_none())
 }
 
 /// Recognizes data that isn't a Kafka message by itself: other protocols and captured packets.
 fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explained<'p>> {
     match other_protocols::identify_protocol(bytes)? {
         OtherProtocol::Packet(start) => {
-            let payload = bytes.get(start..).filter(|payload| !payload.is_empty())?;
+            let is_packet = |bytes| matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::Packet(_)));
+            // Packets in packets could exhaust the stack.
+            let payload = bytes.get(start..).filter(|payload| !payload.is_empty() && !is_packet(payload))?;
             let mut explained = identify(layouts, payload, &Hint::None);
             explained.remarks.insert(0, format!("skipped {start} bytes of packet headers, as printed by tcpdump -X"));
             explained.start += start;
@@ -293,7 +362,7 @@ fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explain
 }
 
 /// Whether a reading is as the message or the user says: the bytes match, or only their end is missing.
-fn is_supported(catalog: &Catalog, hint: &Hint, (reading, score): &Ranked<'_>) -> bool {
+fn is_supported(catalog: &Catalog, hint: &Hint, best @ (reading, score): &Ranked<'_>) -> bool {
     let is_expected = match reading.finding {
         Finding::Message { fit, .. } => fit.layout.body.is_none_or(|body| {
             let version = |header: Option<&Plan>| header.map(|header| header.version);
@@ -302,13 +371,7 @@ fn is_supported(catalog: &Catalog, hint: &Hint, (reading, score): &Ranked<'_>) -
         }),
         _ => true,
     };
-    let is_identified = *hint != Hint::None
-        || match reading.form {
-            Form::Complete => true,
-            // Many payloads start with a version, which may look like a large size.
-            Form::Truncated(missing) => missing < 1 << 12 || score.bits - reading.prior > CONVINCING,
-            _ => false,
-        };
+    let is_identified = *hint != Hint::None || reading.form == Form::Complete || is_cut_request(best);
     let is_truncated = score.is_sound && is_identified && remarks::other_version(hint, reading).is_none();
     is_expected && (is_truncated || score.is_exact)
 }
@@ -321,11 +384,20 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
     // Only requests state what they are.
     let is_inferred = *hint == Hint::None && !reading.is_request();
-    // Without the end, nothing proves that the first four bytes aren't a size.
-    let may_have_size = reading.form == Form::Unsized
-        && !score.is_exact
-        && ranked.iter().any(|(other, score)| matches!(other.form, Form::Truncated(_)) && score.is_sound);
-    let is_doubtful = may_have_size || *hint == Hint::None && is_doubtful_produce(best);
+    // Without the end, nothing proves whether the first four bytes are a size.
+    let is_size_unclear = !score.is_exact
+        && ranked.iter().filter(|(_, others)| others.is_sound).any(|(other, others)| {
+            match (reading.form, other.form) {
+                (Form::Unsized, Form::Truncated(_)) => true,
+                (Form::Truncated(_), Form::Unsized) => {
+                    !reading.is_request()
+                        && remarks::other_version(hint, other).is_none()
+                        && others.bits - other.prior + CONTEST > score.bits - reading.prior
+                }
+                _ => false,
+            }
+        });
+    let is_doubtful = is_size_unclear || *hint == Hint::None && is_doubtful_produce(best);
     // Without the header or hint, another version would be preferred.
     let is_contested = ranked.iter().any(|(other, others)| {
         others.is_exact
@@ -354,9 +426,14 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
         }
     }
     let mut remarks = remarks::remarks(catalog, bytes, hint, best);
+    if is_size_unclear && *hint != Hint::None {
+        remarks.push("without the end, it is uncertain whether the first four bytes are a size".to_owned());
+    }
     // If the user identified the message, the other remarks explain what doesn't match.
-    if guessed && (*hint == Hint::None || may_have_size || candidates.len() > 1 || remarks.is_empty()) {
-        remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_))));
+    if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
+        // Many messages start with a name.
+        let is_probable = !is_inferred || score.is_exact || score.names > 1;
+        remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_)), is_probable));
     }
     Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks }
 }

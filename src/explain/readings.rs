@@ -24,16 +24,19 @@ pub(super) struct Reading<'p> {
     pub(super) prior: i32,
 }
 
-impl Reading<'_> {
+impl<'p> Reading<'p> {
     pub(super) fn is_request(&self) -> bool {
         matches!(self.finding, Finding::Message { fit, .. } if fit.layout.side == Side::Request)
     }
 
-    /// Whether a request has a client id that is text.
-    pub(super) fn has_client_id(&self, bytes: &[u8]) -> bool {
-        let Finding::Message { fit, .. } = self.finding else { return false };
-        let head = RequestHead::read(Framing::new(self.start, fit.layout.has_size, self.form).message(bytes));
-        head.is_some_and(|head| head.has_text_client_id() && head.client_id.is_some_and(|id| !id.is_empty()))
+    /// Reads a response with the other version of the header.
+    pub(super) fn with_other_header(mut self, catalog: &'p Catalog) -> Self {
+        const OTHER_HEADER: i32 = -12;
+        if let Finding::Message { fit: LayoutMatch { layout, .. }, .. } = &mut self.finding {
+            let other = i16::from(layout.header.is_some_and(|header| header.version == 0));
+            layout.header = catalog.header(Side::Response, other);
+        }
+        Self { prior: self.prior + OTHER_HEADER, ..self }
     }
 
     /// Whether a response is read with another header version than its schema specifies.
@@ -180,16 +183,13 @@ pub(super) fn requests<'p>(catalog: &'p Catalog, bytes: &[u8], framing: Framing)
     let mut fit = fit_request(catalog, key, version, framing.frame(bytes), framing.has_size, 0);
     fit.layout.flag_possible_secrets(catalog, Some(key));
     let head = RequestHead::read(framing.message(bytes));
-    let known = match &head {
+    let has_odd_client = head.as_ref().is_some_and(|head| !head.has_text_client_id());
+    let known = match framing.message(bytes).get(8) {
         _ if key.0 == 0 => PRODUCE,
-        Some(head) if head.has_text_client_id() => KNOWN,
-        Some(_) => KNOWN / 2,
-        None => match framing.message(bytes).get(8..) {
-            // Client ids are short, so this one is not truncated.
-            Some([1..=u8::MAX, ..]) => KNOWN / 4,
-            Some([0, _, name @ ..]) if name.len() >= 3 && name.iter().all(|byte| matches!(byte, b' '..=b'~')) => KNOWN,
-            _ => KNOWN / 2,
-        },
+        // Client ids are short.
+        Some(1..=254) => KNOWN / 4,
+        _ if has_odd_client => KNOWN / 2,
+        _ => KNOWN,
     };
     let is_named = head.is_some_and(|head| is_named(&head));
     let prior = match (fit.layout.body, fit.assumed_version) {
@@ -231,7 +231,6 @@ pub(super) fn responses_of<'p>(
 ) -> Vec<Reading<'p>> {
     /// The user gave this version.
     const HINTED: i32 = 20;
-    const OTHER_HEADER: i32 = -12;
     const NO_HEADER: i32 = -16;
     /// Programs that print the size also print the header.
     const ONLY_SIZE: i32 = -40;
@@ -242,13 +241,12 @@ pub(super) fn responses_of<'p>(
         let mut fit = fit_response(catalog, key, version, framing.frame(bytes), framing.has_size, 0);
         fit.layout.flag_possible_secrets(catalog, Some(key));
         let prior = if Some(version) == hinted && fit.layout.body.is_some() { HINTED } else { 0 };
-        let mut add = |fit, prior| readings.push(framing.reading(Finding::Message { key, version, fit }, prior));
-        add(fit, prior);
+        let reading = |fit, prior| framing.reading(Finding::Message { key, version, fit }, prior);
+        readings.push(reading(fit, prior));
         if fit.layout.body.is_some() && (hinted.is_none() || Some(version) == hinted) {
-            let other = i16::from(fit.layout.header.is_some_and(|header| header.version == 0));
-            let with = |header| LayoutMatch { layout: MessageLayout { header, ..fit.layout }, ..fit };
-            add(with(catalog.header(Side::Response, other)), prior + OTHER_HEADER);
-            add(with(None), prior + if framing.has_size { ONLY_SIZE } else { NO_HEADER });
+            readings.push(reading(fit, prior).with_other_header(catalog));
+            let body = LayoutMatch { layout: MessageLayout { header: None, ..fit.layout }, ..fit };
+            readings.push(reading(body, prior + if framing.has_size { ONLY_SIZE } else { NO_HEADER }));
         }
     }
     readings
@@ -300,6 +298,17 @@ pub(super) fn payloads<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Vec<Reading<'p
     };
     let untyped = catalog.names().filter(is_untyped).filter_map(|name| payload_plan(catalog, name, bytes));
     typed.map(|plan| reading(plan, TYPED)).chain(untyped.map(|plan| reading(plan, 0))).collect()
+}
+
+/// Reads a payload in the versions before the one that it states: clients raise the version without adding its fields.
+pub(super) fn older_payloads<'p>(catalog: &'p Catalog, stated: &Reading<'p>) -> Vec<Reading<'p>> {
+    const OLDER: i32 = -4;
+    let plan = match stated.finding {
+        Finding::Payload(plan) if plan.kind == SchemaKind::Data => plan,
+        _ => return Vec::new(),
+    };
+    let older = (0..plan.version).rev().filter_map(|version| catalog.plan(&plan.name, version));
+    older.map(|plan| Reading { finding: Finding::Payload(plan), prior: stated.prior + OLDER, ..*stated }).collect()
 }
 
 /// Reads the bytes as a payload of a known schema, with its other versions as alternatives.

@@ -2,8 +2,8 @@
 
 use super::readings::{Form, Reading};
 use super::{Finding, Hint, Ranked};
-use crate::dissect::LayoutMatch;
-use crate::other_protocols;
+use crate::dissect::{LayoutMatch, PayloadVersion, payload_version};
+use crate::other_protocols::{self, OtherProtocol};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
 /// A possible reading of the bytes.
@@ -38,13 +38,16 @@ impl Candidate {
     }
 }
 
-/// Describes a guess: "probably" if nothing else is likely, otherwise "could be".
-pub(super) fn guess(candidates: &[Candidate], is_ambiguous: bool) -> String {
+/// Describes a guess: "probably" if the evidence is strong and nothing else is likely, otherwise "could be".
+pub(super) fn guess(candidates: &[Candidate], is_ambiguous: bool, is_probable: bool) -> String {
     let name = |candidate: &Candidate| format!("{} ({})", candidate.name, candidate.option);
     let names = |candidates: &[Candidate]| candidates.iter().map(name).collect::<Vec<_>>().join(", ");
     match candidates {
         _ if is_ambiguous => format!("could be one of many responses, such as {}", names(candidates)),
-        [best] => format!("probably {}; if not, use --response-of API[:VERSION], --request or --as NAME", best.name),
+        [best] => {
+            let how = if is_probable { "probably" } else { "could be" };
+            format!("{how} {}; if not, use --response-of API[:VERSION], --request or --as NAME", best.name)
+        }
         [best, last] => format!("could be {} or {}", best.name, name(last)),
         [best, others @ .., last] => format!("could be {}, {} or {}", best.name, names(others), name(last)),
         [] => String::new(),
@@ -68,7 +71,7 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, sc
         format!("{} as version {version}, not as version {hinted}", how_it_fits(score.is_exact))
     });
     let Finding::Message { key, version, fit } = reading.finding else {
-        return form.into_iter().chain(other).collect();
+        return form.into_iter().chain(other.or_else(|| stated_version(reading, bytes))).collect();
     };
     let layout = other.or_else(|| version_remark(catalog, key, version, &fit));
     let header =
@@ -84,6 +87,14 @@ pub(super) fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, 
         _ => return None,
     };
     (version != hinted).then_some((version, hinted))
+}
+
+/// Explains a payload that is read in another version than it states.
+fn stated_version(reading: &Reading<'_>, bytes: &[u8]) -> Option<String> {
+    let Finding::Payload(plan) = reading.finding else { return None };
+    let PayloadVersion::Version(stated) = payload_version(plan, bytes) else { return None };
+    (stated != i64::from(plan.version))
+        .then(|| format!("the data says version {stated}, but is decoded as version {}", plan.version))
 }
 
 fn how_it_fits(is_exact: bool) -> &'static str {
@@ -143,7 +154,10 @@ fn version_remark(catalog: &Catalog, key: ApiKey, version: i16, fit: &LayoutMatc
 /// Explains bytes that match nothing.
 pub(super) fn unknown(bytes: &[u8]) -> Option<String> {
     let size = i32::from_be_bytes(*bytes.first_chunk()?);
-    if let Some(problem) = other_protocols::explain_size(size, bytes) {
+    // A small size and a correlation id read like the header of a Produce request.
+    let is_size =
+        matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::MissingSize { api_key: 0, .. }));
+    if let Some(problem) = other_protocols::explain_size(size, bytes).filter(|_| !is_size) {
         return Some(problem);
     }
     let (size, available) = (usize::try_from(size).ok()?, bytes.len() - 4);

@@ -22,6 +22,12 @@ pub(super) struct Score {
     pub(super) is_sound: bool,
     /// All bytes match the layout.
     pub(super) is_exact: bool,
+    /// Number of strings that are text of the stated length. Other data hardly ever has one in the right place.
+    pub(super) names: u32,
+    /// Number of known codes other than 0 and -1, such as API keys.
+    pub(super) codes: u32,
+    /// Values are invalid, beyond what an unknown error code or two explain.
+    pub(super) is_odd: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
     pub(super) fields: u64,
 }
@@ -45,6 +51,8 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         missing: reading.missing(),
         bits: reading.prior,
         values: 0,
+        names: 0,
+        codes: 0,
         doubts: 0,
         contradictions: 0,
         is_cut: false,
@@ -81,7 +89,16 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         (false, _) => -CONTRADICTION / 2 - trailing,
     };
     let bits = evidence.bits - evidence.doubts + ending;
-    Score { bits, is_sound, is_exact, fields: evidence.fields.finish() }
+    let is_odd = evidence.doubts >= CONTRADICTION;
+    Score {
+        bits,
+        is_sound,
+        is_exact,
+        names: evidence.names,
+        codes: evidence.codes,
+        is_odd,
+        fields: evidence.fields.finish(),
+    }
 }
 
 struct Evidence<'b, 'p> {
@@ -91,6 +108,8 @@ struct Evidence<'b, 'p> {
     missing: Option<u32>,
     bits: i32,
     values: u32,
+    names: u32,
+    codes: u32,
     /// Evidence against the reading. Limited, so that a layout that fails early doesn't win by decoding less.
     doubts: i32,
     contradictions: u32,
@@ -100,20 +119,35 @@ struct Evidence<'b, 'p> {
 }
 
 impl Evidence<'_, '_> {
-    /// Random bytes are text with a probability of about one half per byte.
-    fn text(text: &[u8]) -> i32 {
+    /// Weighs a string, or the start of one that is cut. `span` includes its length.
+    fn text(&mut self, text: &[u8], span: Span, is_cut: bool) -> i32 {
         const CHECKED: usize = 64;
         let start = text.get(..CHECKED).unwrap_or(text);
         let valid = match str::from_utf8(start) {
             Ok(text) => text,
             // The last character may continue after the checked part.
-            Err(error) if error.error_len().is_none() && start.len() < text.len() => {
+            Err(error) if error.error_len().is_none() && (is_cut || start.len() < text.len()) => {
                 str::from_utf8(start.get(..error.valid_up_to()).unwrap_or_default()).unwrap_or_default()
             }
             Err(_) => return -CONTRADICTION,
         };
         let controls = valid.chars().filter(|char| char.is_control()).count() as i32;
-        6 + start.len() as i32 - 8 * controls
+        // In the middle of a text, any character passes for the length of a compact string.
+        let is_binary = |at: u32| self.bytes.get(at as usize).map(|byte| !(b' '..=b'~').contains(byte));
+        let has_start = is_binary(span.start) == Some(true);
+        let has_end = is_binary(span.end()).unwrap_or(has_start);
+        let is_long_length = self.bytes.get(span.start as usize) == Some(&0);
+        if controls == 0 && !has_start && !has_end {
+            return 0;
+        }
+        self.names += u32::from(controls == 0 && valid.len() >= 3 && (is_long_length || has_end && !is_cut));
+        // Random bytes are text with a probability of about one half per byte.
+        (if is_cut { 0 } else { 6 }) + start.len() as i32 - 8 * controls
+    }
+
+    fn add(&mut self, bits: i32) {
+        self.bits += bits.max(0);
+        self.doubts = (self.doubts - bits.min(0)).min(CONTRADICTION);
     }
 
     /// Whether this many more bytes may follow the end of the input.
@@ -144,18 +178,20 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             Value::Int(code) => match member.enumeration() {
                 // Most bytes of a message are zeros.
                 _ if span.len == 1 && code == 0 => 0,
-                Some(id) if self.catalog.enumerations().label(id, code).is_some() => 2 + span.len.min(4) as i32,
+                Some(id) if self.catalog.enumerations().label(id, code).is_some() => {
+                    self.codes += u32::from(code > 0);
+                    2 + span.len.min(4) as i32
+                }
                 Some(_) => -10,
                 None if code == 0 || code == -1 => 1,
                 None => 0,
             },
-            Value::String(Some(text)) if !text.is_empty() => Self::text(text),
+            Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
             Value::String(_) => 2,
             Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
             _ => 0,
         };
-        self.bits += bits.max(0);
-        self.doubts = (self.doubts - bits.min(0)).min(CONTRADICTION);
+        self.add(bits);
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
@@ -191,6 +227,12 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
                 if self.may_be_missing(length - i64::from(available)) =>
             {
                 self.is_cut = true;
+                if fault.ty.contains("string") && fault.span.buffer == 0 {
+                    let end = fault.span.end() as usize;
+                    let text = self.bytes.get(end.saturating_sub(available as usize)..end).unwrap_or_default();
+                    let bits = self.text(text, fault.span, true);
+                    self.add(bits);
+                }
             }
             kind if kind.is_limit() => {}
             _ => {

@@ -38,6 +38,11 @@ fn explains_sizes() {
     check("251658240", &["the size 15 in little-endian byte order"]);
     check("Invalid receive (size = 251673600 larger than 104857600)", &["API key 60 that was read three bytes late"]);
     check("2147483647", &["not a frame size, and not the start of a known protocol"]);
+    // A fetch limit of 128 MiB and 61 bytes of headers.
+    check("134217789", &["may be a real frame size", "08 00 00 3d", "read one byte early"]);
+    for error in ["bad frame length: 15728711", "Response size 15728711 is too large", "packet too big (15728711)"] {
+        check(error, &["15728711 is a valid frame size", "has a lower limit"]);
+    }
     check("100000", &["a valid frame size"]);
 }
 

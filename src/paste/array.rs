@@ -14,6 +14,7 @@ use super::{
     dump::is_annotated,
     escapes,
     text::{is_space, lines, slice, suffix, unexpected_word},
+    work,
 };
 
 const WHAT: &str = "array";
@@ -46,6 +47,26 @@ pub(super) fn parse_bare(text: &str) -> Option<Result<PastedBytes, PasteError>> 
     }
     let is_decimal = style.cast || style.suffix || style.radix(' ') == Radix::Decimal;
     (is_decimal && brackets.count > 1).then(|| parse_items(text, &brackets))
+}
+
+/// The strings and innermost arrays of a JSON text, in order.
+pub(super) fn json_values(text: &str) -> impl Iterator<Item = &str> {
+    let mut open = None;
+    Tokens::new(text).filter_map(move |token| {
+        let start = match token.kind {
+            TokenKind::Open(bracket) => {
+                open = (bracket == '[').then_some(token.start);
+                return None;
+            }
+            TokenKind::Text => {
+                open = None;
+                token.start
+            }
+            TokenKind::Close(_) => open.take()?,
+            _ => return None,
+        };
+        Some(slice(text, start..token.end))
+    })
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -136,6 +157,7 @@ impl Iterator for Tokens<'_> {
                     }
                 }
             };
+            work::add(length);
             self.at = start + length;
             return Some(Token { kind, start, end: self.at });
         }
@@ -155,6 +177,7 @@ fn comment(text: &str) -> Option<usize> {
 fn quoted(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {
+        work::add(1);
         match c {
             '\n' => break,
             _ if escaped => escaped = false,

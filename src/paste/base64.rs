@@ -59,6 +59,20 @@ pub(super) fn looks_like(text: &str, range: Range<usize>) -> bool {
     not_hex && ((upper && lower) || padded) && invalid * 16 <= valid
 }
 
+/// Whether a line is as long as encoders make those that are continued.
+pub(super) fn is_full_line(line: &str) -> bool {
+    let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/');
+    let is_hex = || !line.starts_with("AA") && line.bytes().all(|byte| byte.is_ascii_hexdigit());
+    matches!(line.len(), 60 | 64 | 76) && line.bytes().all(is_digit) && !is_hex()
+}
+
+/// Decodes a message that follows other text. Its first bytes are zeros, which are `AA` in base64.
+pub(super) fn after_words(text: &str) -> Option<PastedBytes> {
+    let is_start = |at: &usize| slice(text, 0..*at).ends_with(|c| is_space(c) || matches!(c, '=' | ':'));
+    let range = text.match_indices("AA").map(|(at, _)| at).find(is_start)?..text.len();
+    looks_like(text, range.clone()).then(|| parse(text, range).ok())?
+}
+
 /// Decodes a part of the text.
 pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, PasteError> {
     let start = range.start;

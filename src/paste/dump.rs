@@ -2,6 +2,7 @@
 
 use super::{
     MAX_EXPANDED, PasteError, PasteFormat, PastedBytes,
+    log::may_hold_zeros,
     row::{Group, MAX_GROUPS, Offset, Row, is_ascii_column, is_border, is_log_line, margin},
     text::{Line, is_space, lines, slice, unexpected, unexpected_word},
 };
@@ -53,6 +54,18 @@ pub(super) fn parse(text: &str) -> Option<Result<PastedBytes, PasteError>> {
             return None;
         }
     }
+}
+
+/// The bytes of a row in the notation of packet analyzers: hex, in order.
+pub(super) fn row_bytes(row: &Row<'_>) -> Vec<u8> {
+    let format = DumpFormat::new(GroupFormat::Bytes);
+    let (count, is_proven) = format.count(row);
+    let mut bytes = format.bytes(row, count);
+    if !is_proven {
+        // An ASCII column that was cut may look like more bytes.
+        bytes.truncate(16);
+    }
+    bytes
 }
 
 /// Finds the first escape in the output of `od -c` or `hexdump -c`, which print characters in cells of four columns.
@@ -279,8 +292,16 @@ impl<'a> Parser<'a> {
                 repeat = Some(line.start + line.text.len());
                 continue;
             }
-            let Some(row) = Row::read(line) else {
-                if is_log_line(trimmed) {
+            // A number at the end of a sentence isn't the final offset.
+            let is_row = |row: &Row<'_>| {
+                !row.groups.is_empty()
+                    || row.offset.start == margin(line.text)
+                    || (row.offset.start, row.offset.digits.len())
+                        == (pending.offset.start, pending.offset.digits.len())
+            };
+            let Some(row) = Row::read(line).filter(is_row) else {
+                // Other text is ignored, unless it may be a damaged row or another message.
+                if is_log_line(trimmed) || !may_hold_zeros(trimmed) {
                     continue;
                 }
                 let at = line.start + margin(line.text);

@@ -8,7 +8,7 @@ use nom::{
     branch::alt,
     bytes::complete::{tag, take_while_m_n},
     character::complete::{anychar, char},
-    combinator::{map, map_opt},
+    combinator::map_opt,
     sequence::{delimited, preceded},
 };
 
@@ -16,6 +16,7 @@ use super::{
     PasteError, PasteFormat, PastedBytes,
     row::margin,
     text::{Line, is_space, lines, slice, suffix, unexpected},
+    work,
 };
 
 const WHAT: &str = "string";
@@ -126,6 +127,12 @@ pub(super) fn parse(text: &str, literal: &StringLiteral) -> Result<PastedBytes, 
     Ok(PastedBytes { bytes, format: PasteFormat::Escapes, missing: Some(0) })
 }
 
+/// Decodes the inside of a C string.
+pub(super) fn c_string(text: &str) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    decode(text, 0..text.len(), false, false, &mut bytes).ok().map(|()| bytes)
+}
+
 /// Whether a string was printed by Rust, where `\0` is a single zero even before a digit. Other bytes have two hex
 /// digits there, while octal numbers have all of their digits or don't occur together with hex.
 fn is_rust(text: &str) -> bool {
@@ -145,9 +152,10 @@ fn is_rust(text: &str) -> bool {
 }
 
 /// The position of the closing quote.
-fn closing_quote(text: &str, start: usize, quote: char) -> Option<usize> {
+pub(super) fn closing_quote(text: &str, start: usize, quote: char) -> Option<usize> {
     let mut escaped = false;
     for (at, c) in suffix(text, start).char_indices() {
+        work::add(1);
         match c {
             '\n' if !escaped => return None,
             _ if escaped => escaped = false,
@@ -326,7 +334,6 @@ fn escape(input: &str) -> IResult<&str, Escape> {
             map_opt(delimited(tag("u{"), hex(6), char('}')), wide),
             map_opt(preceded(char('u'), take_while_m_n(4, 4, |c: char| c.is_ascii_hexdigit())), wide),
             map_opt(octal, |digits| u8::from_str_radix(digits, 8).ok().map(Escape::Byte)),
-            map(tag("\r\n"), |_| Escape::Nothing),
             map_opt(anychar, named_escape),
         )),
     )

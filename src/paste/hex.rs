@@ -23,7 +23,8 @@ pub(super) fn byte(digits: [u8; 2]) -> u8 {
 pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, PasteError> {
     let mut hex = Hex { text, bytes: Vec::new(), half: None, in_comment: false };
     for line in lines(text, range) {
-        hex.line(line)?;
+        // Otherwise, each search for an ASCII column would pass over the space at the end.
+        hex.line(Line { text: line.text.trim_end_matches(is_space), ..line })?;
     }
     match hex.half {
         // Loggers cut long lines anywhere.
@@ -114,12 +115,11 @@ impl Hex<'_> {
         let (pairs, odd) = digits.as_chunks::<2>();
         self.bytes.extend(pairs.iter().map(|digits| byte(*digits)));
         if let [digit] = odd {
-            let fills_line =
-                slice(line.text, margin(line.text)..at).is_empty() && slice(bare, length..bare.len()).trim().is_empty();
-            let is_last = suffix(self.text, end).trim().is_empty();
+            let is_blank = |text: &str| text.chars().all(is_space);
+            let fills_line = || is_blank(suffix(bare, length)) && margin(line.text) >= at;
             match prefix {
                 2 if length == 1 => self.bytes.push(byte([b'0', *digit])),
-                0 if fills_line && length > 2 || is_last && self.bytes.len() >= MIN_CUT => {
+                0 if length > 2 && fills_line() || is_blank(suffix(self.text, end)) && self.bytes.len() >= MIN_CUT => {
                     self.half = Some((*digit, end));
                 }
                 _ => return Err(unexpected(self.text, WHAT, end, "a second hex digit")),

@@ -2,11 +2,14 @@
 
 use super::{
     PasteError, PasteFormat, PastedBytes,
+    array::json_values,
+    base64,
     escapes::starts_with_bytes,
     hex, parse, parse_text,
     row::{Row, is_border, margin, may_be_log_line, timestamps_len},
     text::{decode, is_space, lines, slice, suffix},
 };
+use crate::other_protocols::identify_protocol;
 
 /// The dumps in a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,14 +30,20 @@ impl PastedLog {
 /// Parses text like [`parse`], but keeps the dumps of a log apart and ignores everything between them.
 pub fn parse_log(input: &[u8]) -> Result<PastedLog, PasteError> {
     let text = decode(input);
+    if let Some(log) = text.as_deref().and_then(json_log) {
+        return Ok(log);
+    }
     // Large texts that don't start with bytes are logs. Parsing them as a whole would take longer than all of the rest.
     let start = text.as_deref().and_then(start_of_large).map_or(Ok(()), |start| parse(start.as_bytes()).map(|_| ()));
     let whole = start.and_then(|()| parse(input));
+    let is_number = |whole: &PastedBytes| text.as_deref().is_some_and(|text| is_number_in_sentence(text, whole));
+    let whole = whole.and_then(|whole| if is_number(&whole) { Err(PasteError::Empty) } else { Ok(whole) });
     // Frames have their sizes, so they don't have to be split here.
     let is_complete = whole.as_ref().is_ok_and(|whole| {
         matches!(whole.format, PasteFormat::Raw | PasteFormat::Dump | PasteFormat::WordDump) || is_chain(&whole.bytes)
     });
-    let log = text.as_deref().filter(|_| !is_complete).map(split).filter(|log| !log.parts.is_empty());
+    let log =
+        text.as_deref().filter(|_| !is_complete).map(|text| split(text, true)).filter(|log| !log.parts.is_empty());
     match (whole, log) {
         (Err(_), Some(log)) => Ok(log),
         (Err(error), None) if text.is_some_and(|text| is_prose(&text, &error)) => Err(PasteError::Empty),
@@ -43,8 +52,49 @@ pub fn parse_log(input: &[u8]) -> Result<PastedLog, PasteError> {
             let total: usize = log.parts.iter().map(|part| part.bytes.len()).sum();
             Ok(if total == whole.bytes.len() { log } else { PastedLog { parts: vec![whole], skipped: None } })
         }
+        // A number in the words around complete frames isn't more data.
+        (Ok(whole), Some(log)) if whole.format == PasteFormat::Hex && has_stray_number(&whole, &log) => Ok(log),
         (whole, _) => Ok(PastedLog { parts: vec![whole?], skipped: None }),
     }
+}
+
+/// Finds the dumps in the values of JSON objects. `None` if the text is something else, or has none.
+fn json_log(text: &str) -> Option<PastedLog> {
+    let mut objects = serde_json::Deserializer::from_str(text).into_iter::<serde::de::IgnoredAny>();
+    if !text.trim_start().starts_with('{') || !objects.all(|object| object.is_ok()) {
+        return None;
+    }
+    // As the lines of a log, because a dump may continue in the next object.
+    let mut values = String::new();
+    for value in json_values(text) {
+        let string = serde_json::from_str::<String>(value).ok().and_then(|string| decode(string.as_bytes()));
+        match string.filter(|string| string.contains(|c| is_space(c) || c == '\\')) {
+            Some(string) => values.push_str(string.trim_end()),
+            None if parse_text(value).is_ok_and(|part| may_be_message(&part)) => values.push_str(value),
+            None => continue,
+        }
+        values.push('\n');
+    }
+    Some(split(&values, false)).filter(|log| !log.parts.is_empty())
+}
+
+/// Whether a few bytes after words are more likely a number, as in `unsupported magic (2)`.
+fn is_number_in_sentence(text: &str, found: &PastedBytes) -> bool {
+    let is_number = match (found.format, found.bytes.as_slice()) {
+        (PasteFormat::DecimalArray | PasteFormat::HexArray, [_]) => true,
+        (PasteFormat::Hex | PasteFormat::DecimalArray, bytes @ [1..=u8::MAX, ..]) => {
+            bytes.len() < 8 && identify_protocol(bytes).is_none()
+        }
+        _ => false,
+    };
+    is_number && may_be_log_line(suffix(text, margin(text)).trim_start_matches('['))
+}
+
+fn has_stray_number(whole: &PastedBytes, log: &PastedLog) -> bool {
+    let [part] = log.parts.as_slice() else { return false };
+    let frames = part.bytes.as_slice();
+    let rest = whole.bytes.strip_prefix(frames).or_else(|| whole.bytes.strip_suffix(frames));
+    is_chain(frames) && rest.is_some_and(|rest| rest.len() < 8 && !rest.starts_with(&[0]))
 }
 
 /// The first lines of a large text, or a part of the first line if it is longer.
@@ -99,7 +149,7 @@ fn may_be_message(part: &PastedBytes) -> bool {
 
 /// Whether a line of a log may contain zero bytes in any notation. All messages start with some, and all dumps with an
 /// offset of zeros. Passes over timestamps.
-fn may_hold_zeros(line: &str) -> bool {
+pub(super) fn may_hold_zeros(line: &str) -> bool {
     let line = suffix(line, margin(line));
     let bytes = suffix(line, timestamps_len(line)).as_bytes();
     bytes.starts_with(b"0")
@@ -111,11 +161,11 @@ fn may_hold_zeros(line: &str) -> bool {
 }
 
 /// Splits a log into dumps. A new one starts after prose, with a log prefix, a comment or a quote, or when offsets
-/// start again at 0.
-fn split(text: &str) -> PastedLog {
+/// start again at 0. `reads_json` is false within JSON, which could otherwise be nested without end.
+fn split(text: &str, reads_json: bool) -> PastedLog {
     let mut log = PastedLog { parts: Vec::new(), skipped: None };
     let (mut start, mut has_rows, mut has_zeros) = (0, false, false);
-    let mut is_data = false;
+    let (mut is_data, mut is_wrapped) = (false, false);
     for line in lines(text, 0..text.len()) {
         if is_border(line.text) {
             continue;
@@ -127,18 +177,25 @@ fn split(text: &str) -> PastedLog {
             !row.groups.is_empty() && (row.offset.is_delimited || row.offset.is_od() || has_bytes)
         });
         let was_data = std::mem::replace(&mut is_data, row.is_some() || starts_with_bytes(line.text));
+        let continues_base64 =
+            is_wrapped && !rest.trim_end().contains(is_space) && rest.trim_end().len().is_multiple_of(4);
+        is_wrapped = base64::is_full_line(rest.trim_end());
         let starts_part = match &row {
+            None if continues_base64 => false,
             Some(row) => has_rows && row.offset.value(16) == Some(0),
             None => {
                 // The first line of data after prose.
                 may_hold_zeros && is_data && !was_data
                     || may_be_log_line(rest)
-                    || ["#", "//", "<", "\"", "b\"", "b'"].iter().any(|mark| rest.starts_with(mark))
+                    // A prompt, a closing bracket or a remark after the data.
+                    || rest.starts_with(['$', ')', '~', '❯'])
+                    || rest.starts_with('(') && rest.trim_end().ends_with(')')
+                    || ["#", "//", "<", "{\"", "\"", "b\"", "b'"].iter().any(|mark| rest.starts_with(mark))
             }
         };
         if starts_part {
             if has_zeros {
-                log.add(text, start, line.start, has_rows);
+                log.add(text, start, line.start, has_rows, reads_json);
             }
             (start, has_rows, has_zeros) = (line.start, false, false);
         }
@@ -146,15 +203,20 @@ fn split(text: &str) -> PastedLog {
         has_rows |= row.is_some();
     }
     if has_zeros {
-        log.add(text, start, text.len(), has_rows);
+        log.add(text, start, text.len(), has_rows, reads_json);
     }
     log
 }
 
 impl PastedLog {
     /// Adds a part of the text if it is a dump.
-    fn add(&mut self, text: &str, start: usize, end: usize, has_rows: bool) {
-        match parse_text(slice(text, start..end)) {
+    fn add(&mut self, text: &str, start: usize, end: usize, has_rows: bool, reads_json: bool) {
+        let part = slice(text, start..end);
+        // Loggers append JSON to a prefix.
+        if reads_json && let Some(json) = part.find("{\"").and_then(|at| json_log(suffix(part, at))) {
+            return self.parts.extend(json.parts);
+        }
+        match parse_text(part).or_else(|error| base64::after_words(part).ok_or(error)) {
             Ok(part) if may_be_message(&part) => self.parts.push(part),
             Err(PasteError::Syntax { what, at, line, column, found, expected })
                 if has_rows && self.skipped.is_none() =>

@@ -2,8 +2,8 @@
 //!
 //! The format is detected automatically. The first of these rules that applies wins:
 //!
-//! 1. **Raw bytes**: the input isn't text, because it is invalid UTF-8 or has control characters other than tabs and
-//!    line ends. UTF-16 with a byte order mark and terminal colors still count as text.
+//! 1. **Raw bytes**: the input isn't text, because much of it is invalid or it has control characters other than tabs
+//!    and line ends. UTF-16 and terminal colors still count as text.
 //! 2. **Dump**: a line starts with an offset, possibly after a margin (`> `, `|`) or a log prefix.
 //!    - An offset has a colon, is 0 or a multiple of 16, or has seven digits as in `od` and `hexdump`. It may be
 //!      hexadecimal, octal or decimal; it must match the number of bytes in the lines before.
@@ -26,15 +26,21 @@
 //! 6. **Base64**: text without spaces in mixed case or with `=` at the end, and with characters that hex doesn't have.
 //! 7. **Plain hex**: everything else. Separators are spaces, commas, colons, dashes, dots and underscores; comments
 //!    start with `#`, `//`, `;`, `--` or ` = `. A byte may continue on the next line.
+//!
+//! [`parse_traffic`] reads dumps of packets and streams, which say more than their bytes.
 
 mod array;
 mod base64;
 mod dump;
 mod escapes;
+mod follow;
 mod hex;
 mod log;
 mod row;
+mod strace;
 mod text;
+mod traffic;
+mod work;
 
 #[cfg(test)]
 mod tests;
@@ -43,6 +49,8 @@ use std::fmt;
 
 pub use log::{PastedLog, parse_log};
 pub(crate) use log::{frame_length, is_chain};
+pub(crate) use text::decode;
+pub use traffic::{Stream, Streams, Traffic, Transfer, parse_traffic};
 
 /// Parsed bytes and the format they were in.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -179,7 +179,7 @@ pub(super) fn is_ascii_column(bytes: &[u8], tail: &str) -> bool {
     if bytes.is_empty() || bytes.len() > MAX_ROW {
         return false;
     }
-    let column = tail.trim();
+    let column = tail.trim_matches(is_space);
     if column.is_empty() {
         return false;
     }
@@ -235,13 +235,20 @@ pub(super) fn log_prefix(line: &str, start: usize) -> Option<usize> {
 /// Whether a line may be from a log: it starts with a word, or [`is_log_line`] is true.
 pub(super) fn may_be_log_line(rest: &str) -> bool {
     const MAX_WORD: usize = 128;
-    let is_word_char = |c: char| c.is_alphabetic() || matches!(c, '_' | '.' | '(' | ')' | '<' | '>' | '-');
-    let start = slice(rest, 0..rest.floor_char_boundary(MAX_WORD));
+    // Labels may have a bullet or an arrow, and commands a prompt.
+    let label = rest.strip_prefix("-->").or_else(|| rest.strip_prefix("- ")).unwrap_or(rest);
+    let label = label.trim_start_matches(|c| is_space(c) || matches!(c, '*' | '$' | '=' | '>' | '!' | '•' | '→' | '←'));
+    let is_word_char = |c: char| c.is_alphanumeric() || "_.()<>-*@\u{fffd}".contains(c);
+    let start = slice(label, 0..label.floor_char_boundary(MAX_WORD));
     let word = slice(start, 0..start.find(|c| !is_word_char(c)).unwrap_or(start.len()));
-    let next = suffix(rest, word.len()).chars().next();
-    let is_word = next.is_none_or(|c| is_space(c) || matches!(c, ':' | '=' | '|'))
-        && word.len() > 1
-        && word.chars().any(|c| c.is_alphabetic() && !c.is_ascii_hexdigit());
+    let next = suffix(label, word.len()).chars().next();
+    // A word with digits may also be hex with a typo, or a line of base64.
+    let letters = word.split(|c: char| c.is_ascii_digit()).next().unwrap_or_default();
+    let is_plain = letters.len() == word.len();
+    let is_word = next
+        .map_or(is_plain, |c| is_space(c) || matches!(c, ':' | '|') || matches!(c, '=' | ',' | '!' | '?') && is_plain)
+        && letters.len() > 1
+        && letters.chars().any(|c| c.is_alphabetic() && !c.is_ascii_hexdigit());
     is_word || is_log_line(rest)
 }
 

@@ -1,5 +1,7 @@
 //! The samples are the actual output of the named tools.
 
+mod surroundings;
+
 use super::*;
 
 /// An `ApiVersions` v3 request with client id `rdkafka`, followed by text that looks like hex.
@@ -499,7 +501,7 @@ fn reports_invalid_dumps() {
          expected offset 00000010, because the line before has 16 bytes"
     );
     assert!(error(&format!("{first}00000000: 2063 64  cd")).contains("if a second dump starts here"));
-    assert!(error(&format!("{first}hello")).contains("expected an offset"));
+    assert!(error(&format!("{first}0000001g: 2063")).contains("expected an offset"));
     assert!(error("00000000: 00 0 00").contains("column 14): found \"0\", expected two hex digits"));
     assert!(error("00000000: 00 0g 00 00").contains("column 14)"));
     assert!(error("0x4010 <d>:\t0x0f000000\t0x02003c00").contains("x/…xb"));
@@ -645,7 +647,7 @@ fn memory_is_bounded() {
     assert!(error(&format!("0000: {}", "00 ".repeat((1 << 20) + 1))).contains("the end of the line"));
 }
 
-/// With quadratic time, these inputs would take minutes.
+/// Four times the input must not take much more than four times the work.
 #[test]
 fn takes_linear_time() {
     for piece in [
@@ -686,11 +688,23 @@ fn takes_linear_time() {
         "0000  ",
         "│",
         "..  ",
+        "0x0 ",
+        "x\n0000: 00 0g\n",
+        "00000000  00\n\t00000000  00\n",
+        "write(3, \"\\q\", 1) = 1\n",
+        "{iov_base=\"\\0\"}, ",
+        "{\"a\":[0,0]}\n",
     ] {
-        let input = piece.repeat(20_000 / piece.len());
-        let _ = parse(input.as_bytes());
-        let _ = parse(format!("0000: {input}").as_bytes());
-        let _ = parse(format!("[2026-11-29] sent: {input}").as_bytes());
+        for prefix in ["", "0000: ", "[2026-11-29] sent: ", "writev(3, ", "Follow: tcp,raw\n"] {
+            let [small, large] = [2000, 8000].map(|length| {
+                let space = " ".repeat(length / 8);
+                let input = format!("{space}{prefix}{}{space}", piece.repeat(length / piece.len()));
+                work::take();
+                let _ = (parse_log(input.as_bytes()), parse_traffic(input.as_bytes()));
+                work::take()
+            });
+            assert!(small > 0 && large <= 5 * small, "{prefix:?} {piece:?}: {small}, then {large}");
+        }
     }
 }
 

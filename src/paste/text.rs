@@ -1,39 +1,51 @@
 //! Text utilities: decoding of the input, lines, and errors with positions.
 
-use std::{borrow::Cow, ops::Range};
+use std::ops::Range;
 
-use super::PasteError;
+use super::{PasteError, work};
+use crate::saved_text::Encoding;
 
-/// Decodes the input as text. `None` if it is binary.
-pub(super) fn decode(input: &[u8]) -> Option<Cow<'_, str>> {
-    if let Some(text) = utf16(input) {
-        return Some(Cow::Owned(text));
+/// Decodes the input as text, without what terminals and Markdown add. `None` if it is binary.
+pub(crate) fn decode(input: &[u8]) -> Option<String> {
+    let encoding = Encoding::detect(input);
+    // Spares large binary input from being copied.
+    if encoding == Encoding::Utf8 && input.contains(&0) {
+        return None;
     }
-    let text = std::str::from_utf8(input).ok()?;
-    // A byte order mark counts as space. Keeping it keeps positions correct.
-    if text.contains('\x1b') {
-        let plain = without_colors(text);
-        return is_text(&plain).then_some(Cow::Owned(plain));
+    let text = without_colors(&encoding.decode_lossy(input));
+    // The words around a dump may be in a legacy code page.
+    let is_binary = text.matches(char::REPLACEMENT_CHARACTER).count() * 8 > input.len();
+    (!is_binary && is_text(&text)).then(|| without_decoration(&text))
+}
+
+/// Replaces code fences and the names of containers with spaces, so that positions stay the same.
+fn without_decoration(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    for line in text.split_inclusive('\n') {
+        let length = fence(line).or_else(|| container_name(line)).unwrap_or(0);
+        plain.extend(slice(line, 0..length).chars().map(|_| ' '));
+        plain.push_str(suffix(line, length));
     }
-    is_text(text).then_some(Cow::Borrowed(text))
+    plain
+}
+
+/// The length of a Markdown code fence with its language.
+fn fence(line: &str) -> Option<usize> {
+    let language = ["```", "~~~"].iter().find_map(|fence| line.trim().strip_prefix(fence))?;
+    language.bytes().all(|byte| byte.is_ascii_lowercase()).then(|| line.trim_end().len())
+}
+
+/// The length of the prefix that Docker Compose gives each line: `broker-1  |`.
+fn container_name(line: &str) -> Option<usize> {
+    let rest = line.trim_start_matches(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
+    let name = slice(line, 0..line.len() - rest.len());
+    let is_name = name.starts_with(char::is_alphabetic) && !name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let after = rest.strip_prefix(' ')?.trim_start_matches(' ').strip_prefix('|')?;
+    (is_name && after.chars().next().is_none_or(is_space)).then_some(line.len() - after.len())
 }
 
 fn is_text(text: &str) -> bool {
     !text.bytes().any(|byte| (byte < 0x20 && !matches!(byte, b'\t' | b'\n' | b'\r')) || byte == 0x7f)
-}
-
-/// Decodes UTF-16 with a byte order mark, as written by PowerShell redirections.
-fn utf16(input: &[u8]) -> Option<String> {
-    let (mark, rest) = input.split_at_checked(2)?;
-    let unit: fn([u8; 2]) -> u16 = match mark {
-        [0xff, 0xfe] => u16::from_le_bytes,
-        [0xfe, 0xff] => u16::from_be_bytes,
-        _ => return None,
-    };
-    let (units, odd) = rest.as_chunks::<2>();
-    let text: String = char::decode_utf16(units.iter().map(|pair| unit(*pair))).collect::<Result<_, _>>().ok()?;
-    // Binary data may start with the same bytes, but doesn't decode to text.
-    (odd.is_empty() && is_text(&text)).then_some(text)
 }
 
 /// Removes terminal control sequences (`ESC [ … letter`), so that positions match what the user sees.
@@ -63,7 +75,8 @@ pub(super) fn lines(text: &str, range: Range<usize>) -> impl Iterator<Item = Lin
     slice(text, range).split('\n').map(move |line| {
         let start = next;
         next += line.len() + 1;
-        Line { start, text: line.strip_suffix('\r').unwrap_or(line) }
+        work::add(line.len());
+        Line { start, text: line }
     })
 }
 
@@ -80,6 +93,7 @@ pub(super) fn suffix(text: &str, at: usize) -> &str {
 /// Whether a character is space, including invisible ones that copying may add: no-break spaces, zero-width characters,
 /// byte order marks.
 pub(super) fn is_space(c: char) -> bool {
+    work::add(1);
     if c.is_ascii() {
         return matches!(c, ' ' | '\t'..='\r');
     }
@@ -114,6 +128,7 @@ pub(super) fn unexpected_word(
 }
 
 fn syntax_error(text: &str, what: &'static str, at: usize, found: String, expected: impl Into<String>) -> PasteError {
+    work::add(at);
     let before = slice(text, 0..at);
     let line_start = before.rfind('\n').map_or(0, |end| end + 1);
     PasteError::Syntax {

@@ -282,10 +282,10 @@ fn wrong_sizes() {
         assert!(found.out.contains(&fault(wrong, size)), "{}", found.out);
     }
 
-    // The API of a truncated response can only be guessed.
+    // A truncated response without names could be anything.
     let hex = minimal("Metadata", 12, "response");
     let found = run(&[&hex[..hex.len() - 8]]);
-    assert_eq!(found.code, 0);
+    assert_eq!(found.code, 2);
     assert!(found.err.contains("truncated") && found.err.contains("--response-of"), "{}", found.err);
     let found = run(&["--response-of", "Metadata:12", &hex[..hex.len() - 8]]);
     assert_eq!(found.code, 0);

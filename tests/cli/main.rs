@@ -11,6 +11,7 @@ mod decode;
 mod escapes;
 mod exchanges;
 mod explain;
+mod explain_dumps;
 #[cfg(unix)]
 mod files;
 mod filter;

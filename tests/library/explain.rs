@@ -64,13 +64,13 @@ impl<'p> Truth<'p> {
 }
 
 /// What the user pastes and says, with the least acceptable percentages of right answers for requests, responses and
-/// payloads. Many responses have the same structure, and a truncated payload could be nearly anything.
+/// payloads. Many responses have the same structure, and truncated data without names could be nearly anything.
 const SITUATIONS: [(&str, [usize; 3]); 5] = [
     ("complete", [99, 99, 99]),
     ("truncated", [98, 93, 98]),
     ("neighbour", [96, 97, 90]),
     ("unidentified", [99, 60, 75]),
-    ("unidentified and truncated", [90, 15, 0]),
+    ("unidentified and truncated", [97, 10, 0]),
 ];
 
 /// Messages written by Kafka: complete or truncated, identified by the user, by a neighbouring version or not at all.
@@ -128,5 +128,61 @@ fn answers_are_right_or_marked_as_guesses() {
     for ((situation, kind, least), [samples, right]) in counts {
         println!("{situation} {kind}: {right} of {samples}");
         assert!(right * 100 >= samples * least, "{situation} {kind}: {right} of {samples}");
+    }
+}
+
+fn first<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint) -> Explained<'p> {
+    explain(catalog, bytes, hint).unwrap().next().unwrap()
+}
+
+#[test]
+fn recognizes_cut_requests_with_a_client_id() {
+    let catalog = Catalog::builtin();
+    let all: Vec<Value> = data("oracle/messages.jsonl.gz");
+    let mut count = 0;
+    for sample in all.iter().filter(|sample| sample["client_id"] == "rdkafka") {
+        let frame = hex(sample["frame_hex"].as_str().unwrap());
+        let cut = &frame[..(frame.len() * 3 / 5).max(14 + "rdkafka".len())];
+        let answer = first(&catalog, cut, &Hint::None);
+        assert!(
+            Truth::of(&catalog, sample).unwrap().is_answer(&catalog, cut, &answer),
+            "{cut:x?} {:?}",
+            answer.remarks
+        );
+        count += 1;
+    }
+    assert!(count > 50, "{count}");
+}
+
+#[test]
+fn other_data_is_not_recognized() {
+    let catalog = Catalog::builtin();
+    let mut random = fastrand::Rng::with_seed(1);
+    for _ in 0..50 {
+        let words = (0..random.usize(8..40)).map(|_| random.choice(["order ", "eu-central-1 ", "pears "]).unwrap());
+        let text: String = words.collect();
+        let noise = (0..random.usize(32..200)).map(|_| random.u8(..)).collect();
+        // A record value with the id of its schema.
+        let value = [&[0, 0, 0, 0, random.u8(1..)], format!(r#"{{"note":"{text}"}}"#).as_bytes()].concat();
+        for bytes in [text.into_bytes(), noise, value] {
+            let answer = first(&catalog, &bytes, &Hint::None);
+            assert!(matches!(answer.finding, Finding::Unknown), "{}: {:?}", bytes.escape_ascii(), answer.remarks);
+        }
+    }
+}
+
+#[test]
+fn names_mistakes_and_doubts() {
+    let catalog = Catalog::builtin();
+    for (bytes, remark) in [
+        // ApiVersions v3 with a flexible header.
+        ("0000001b 00000009 00 0000 03 0000 0003 0009 00 0003 0000 000c 00 00000000 00", "header version 1"),
+        // A subscription that says version 1, but has no owned partitions.
+        ("0001 00000001 0006 6f7264657273 ffffffff", "ConsumerProtocolSubscription v0"),
+        // An InitProducerId response, which is also a valid Produce request.
+        ("00000016 00000005 00 00000000 0000 0000000000000000 0000 00", "--response-of"),
+    ] {
+        let answer = first(&catalog, &hex(bytes), &Hint::None);
+        assert!(answer.guessed && answer.remarks.concat().contains(remark), "{:?}", answer.remarks);
     }
 }

@@ -1,0 +1,108 @@
+//! Writes the messages in a dump of packets or streams.
+
+use std::io::Write;
+use std::net::SocketAddr;
+
+use anyhow::bail;
+use serde_json::{Value, json};
+
+use super::{write_formatted, write_parts};
+use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
+use crate::cli::common::{self, End};
+use crate::conversation::{Envelope, MessageKind};
+use crate::dissect::{DecodeOptions, Tree, dissect};
+use crate::explain::{Conversations, DumpedMessage, Hint};
+use crate::output::json::{JsonWriter, close_bracket};
+use crate::output::ndjson::write_faults;
+use crate::output::tree_formatter::{TreeFormatter, layout_title};
+use crate::signals;
+
+pub(super) fn write(
+    found: &Conversations<'_>,
+    hint: &Hint,
+    arguments: &ExplainArgs,
+    common: &Common,
+) -> anyhow::Result<End> {
+    if found.messages.is_empty() && found.pieces.is_empty() {
+        bail!("no Kafka messages found: {}", found.notes.join("; "));
+    }
+    common::note(&found.notes.join("; "), common);
+    if found.messages.is_empty() {
+        let parts = found.pieces.iter().map(|piece| (format!("TCP data of length {}", piece.len()), piece.as_slice()));
+        return write_parts(&parts.collect::<Vec<_>>(), hint, arguments, common);
+    }
+    signals::listen(None)?;
+    let mut out = common::output(common, false)?;
+    let catalog = common::catalog(common)?;
+    let decoding = common::decoding(catalog, common).with_topics(&found.topics);
+    let text_options = (arguments.format == ExplainFormat::Text).then(|| common::tree_options(common));
+    for (number, DumpedMessage { envelope, frame, .. }) in (1..).zip(&found.messages) {
+        if envelope.inferred {
+            common::note(
+                &format!("message {number}: its start or API is guessed, because earlier data is missing"),
+                common,
+            );
+        }
+        if arguments.format == ExplainFormat::Json {
+            out.write_all(&json_line(decoding, envelope, frame))?;
+            continue;
+        }
+        if text_options.is_some() && found.messages.len() > 1 {
+            let ends = known(envelope.client).zip(known(envelope.broker));
+            let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
+            let space = if number > 1 { "\n" } else { "" };
+            writeln!(out, "{space}# message {number}, connection {}{ends}", envelope.connection.0)?;
+        }
+        let mut tree = Tree::with_options(decoding);
+        dissect(&envelope.layout, frame, &mut tree);
+        let (name, ty) = match envelope.kind {
+            MessageKind::Api { key, version, .. } => layout_title(catalog, &envelope.layout, key, version),
+            MessageKind::SaslToken => ("SaslToken".to_owned(), "message".to_owned()),
+        };
+        let (title, topics) = ((name.as_str(), ty.as_str()), Some(&found.topics));
+        let formatter = TreeFormatter { catalog, tree: &tree, frame, title, sample: false, topics, is_brief: false };
+        write_formatted(&mut out, &formatter, text_options)?;
+    }
+    out.flush()?;
+    out.publish()?;
+    Ok(End::Done)
+}
+
+fn known(address: SocketAddr) -> Option<String> {
+    (!address.ip().is_unspecified()).then(|| address.to_string())
+}
+
+/// A line with those keys of `export` that a dump has values for.
+fn json_line<'p>(decoding: DecodeOptions<'p>, envelope: &Envelope<'p>, frame: &[u8]) -> Vec<u8> {
+    let name = |key| decoding.catalog.api(key).map_or("unknown", |api| &api.name);
+    let (api, key, version) = match envelope.kind {
+        MessageKind::Api { key, version, .. } => (key.map(name), key.map(|key| key.0), version),
+        MessageKind::SaslToken => (Some("SaslToken"), None, None),
+    };
+    let members = [
+        ("connection", Some(json!(envelope.connection.0))),
+        ("client", known(envelope.client).map(Value::from)),
+        ("broker", known(envelope.broker).map(Value::from)),
+        ("type", Some(json!(envelope.layout.side.as_str()))),
+        ("api", Some(json!(api))),
+        ("apiKey", Some(json!(key))),
+        ("apiVersion", Some(json!(version))),
+        ("size", Some(json!(frame.len() as u64 + u64::from(envelope.layout.truncated)))),
+        ("assumedVersion", envelope.assumed_version.map(Value::from)),
+        ("guessed", envelope.inferred.then_some(json!(true))),
+        ("gap", (envelope.missing > 0).then_some(json!(envelope.missing))),
+    ];
+    let mut line = vec![b'{'];
+    for (key, value) in members {
+        if let Some(value) = value {
+            line.extend(format!("\"{key}\":{value},").into_bytes());
+        }
+    }
+    let mut writer = JsonWriter::new(decoding, &mut line);
+    dissect(&envelope.layout, frame, &mut writer);
+    let faults = writer.into_faults();
+    write_faults(&mut line, &faults);
+    close_bracket(&mut line, b'}');
+    line.push(b'\n');
+    line
+}

@@ -1,0 +1,95 @@
+//! Dumps of traffic: whole packets (`tcpdump -X`, `tshark -x`) or both directions of streams.
+
+use std::net::SocketAddr;
+
+use super::{
+    PasteError,
+    dump::row_bytes,
+    follow,
+    log::may_hold_zeros,
+    row::Row,
+    strace,
+    text::{decode, lines},
+};
+
+/// What a text contains if it is a dump of traffic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Traffic {
+    /// Dumps that are packets if they start with the headers of one.
+    Packets(Vec<Vec<u8>>),
+    /// Data that is already in order.
+    Streams(Streams),
+}
+
+/// The data of connections.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Streams {
+    /// Name of the notation.
+    pub format: &'static str,
+    /// How to get the bytes that are missing, if there is a way.
+    pub remedy: Option<&'static str>,
+    /// The connections.
+    pub streams: Vec<Stream>,
+    /// Their data, in the order of the text.
+    pub transfers: Vec<Transfer>,
+}
+
+/// A connection. Either of its sides may be the client.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Stream {
+    /// Address of the first side, if it was printed.
+    pub first: Option<SocketAddr>,
+    /// Address of the second side, if it was printed.
+    pub second: Option<SocketAddr>,
+}
+
+/// Bytes that one side of a connection sent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Transfer {
+    /// Index of the connection.
+    pub stream: usize,
+    /// The first side sent them.
+    pub is_first: bool,
+    /// The bytes that were printed.
+    pub bytes: Vec<u8>,
+    /// Number of bytes after them that weren't. `None` if it is unknown.
+    pub missing: Option<u32>,
+}
+
+/// Parses text as a dump of traffic. Other input has no packets.
+pub fn parse_traffic(input: &[u8]) -> Result<Traffic, PasteError> {
+    let text = decode(input).unwrap_or_default();
+    let streams = match strace::parse(&text) {
+        Some(streams) => Some(streams),
+        None => follow::parse(&text)?,
+    };
+    Ok(streams.map_or_else(|| Traffic::Packets(packets(&text)), Traffic::Streams))
+}
+
+/// Collects the dumps that start at offset 0. One with a lost or damaged row ends before it.
+fn packets(text: &str) -> Vec<Vec<u8>> {
+    let mut packets: Vec<Vec<u8>> = Vec::new();
+    let (mut is_open, mut is_derived) = (false, false);
+    for line in lines(text, 0..text.len()) {
+        let row = Some(line).filter(|line| is_open || may_hold_zeros(line.text)).and_then(Row::read);
+        let Some(row) = row.filter(|row| !row.groups.is_empty()) else {
+            // tshark also prints data that it made from packets: `Reassembled TCP (584 bytes):`.
+            is_derived = line.text.trim_end().ends_with(" bytes):")
+                && !["Frame (", "Packet ("].iter().any(|name| line.text.contains(name));
+            continue;
+        };
+        let offset = row.offset.value(16);
+        if offset == Some(0) {
+            is_open = !std::mem::take(&mut is_derived);
+            packets.extend(is_open.then(Vec::new));
+        }
+        match packets.last_mut() {
+            Some(packet) if is_open && offset == Some(packet.len() as u64) => packet.extend(row_bytes(&row)),
+            _ => is_open = false,
+        }
+    }
+    packets
+}
+
+#[cfg(test)]
+mod tests;

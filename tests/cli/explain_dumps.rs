@@ -1,0 +1,136 @@
+//! `kafkascope explain` with dumps of packets and streams.
+
+use std::fmt::Write;
+
+use kafkascope::capture::CaptureReader;
+use serde_json::{Value, json};
+
+use crate::support::project_path;
+
+/// Returns standard output, standard error and the exit code.
+fn explain(arguments: &[&str], input: impl Into<Vec<u8>>) -> (String, String, i32) {
+    let mut command = assert_cmd::cargo::cargo_bin_cmd!("kafkascope");
+    let output = command.arg("explain").args(arguments).write_stdin(input).output().unwrap();
+    (
+        String::from_utf8(output.stdout).unwrap(),
+        String::from_utf8(output.stderr).unwrap(),
+        output.status.code().unwrap(),
+    )
+}
+
+fn select(lines: &str, keys: &[&str]) -> Vec<Value> {
+    let messages = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    messages.map(|message| keys.iter().map(|key| message[key].clone()).collect()).collect()
+}
+
+fn messages(input: impl Into<Vec<u8>>, keys: &[&str]) -> Vec<Value> {
+    let (out, err, code) = explain(&["--format=json"], input);
+    assert_eq!(code, 0, "{err}");
+    select(&out, keys)
+}
+
+fn export(capture: &str, keys: &[&str]) -> Vec<Value> {
+    select(&crate::stdout(&["export", "-q", project_path(&format!("captures/{capture}.pcap")).to_str().unwrap()]), keys)
+}
+
+fn sample(name: &str) -> String {
+    std::fs::read_to_string(project_path(&format!("tests/data/dumps/{name}.txt"))).unwrap()
+}
+
+/// Prints a capture like `tcpdump -xx`.
+fn dump(capture: &str) -> String {
+    let file = std::fs::File::open(project_path(&format!("captures/{capture}.pcap"))).unwrap();
+    let (mut reader, mut text) = (CaptureReader::new(file).unwrap(), String::new());
+    while let Some(packet) = reader.next().unwrap() {
+        for (at, byte) in packet.data.iter().enumerate() {
+            if at % 16 == 0 {
+                write!(text, "\n\t0x{at:04x}: ").unwrap();
+            }
+            write!(text, "{}{byte:02x}", if at % 2 == 0 { " " } else { "" }).unwrap();
+        }
+    }
+    text
+}
+
+#[test]
+fn reads_the_output_of_tools() {
+    let keys = ["type", "api", "apiVersion", "size", "guessed", "header", "body", "faults"];
+    let expected = &export("44-kafkajs-gzip", &keys)[..6];
+    for name in ["tcpdump-X", "tshark-Px", "follow-hex", "follow-raw", "follow-yaml", "strace-writev", "strace-broker"]
+    {
+        let text = sample(name);
+        assert_eq!(messages(text.as_str(), &keys), expected, "{name}");
+        let quoted = format!("\u{feff}This is what I see:\r\n```\r\n> {}\r\n```\r\n$ ", text.replace('\n', "\r\n> "));
+        let utf16: Vec<u8> = quoted.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(messages(utf16, &keys), expected, "{name}, quoted");
+    }
+}
+
+#[test]
+fn prints_only_what_the_dump_says() {
+    let keys = ["client", "broker", "time"];
+    assert_eq!(messages(sample("follow-raw"), &keys)[0], json!(["127.0.0.1:51512", "127.0.0.1:9092", null]));
+    assert_eq!(messages(sample("strace-short"), &keys)[0], json!([null, null, null]));
+}
+
+#[test]
+fn packets_have_the_messages_of_their_capture() {
+    let keys = ["client", "type", "api", "apiVersion", "size", "gap", "header", "faults"];
+    for capture in ["44-java-ipv6", "44-any-sll2", "44-mss-librdkafka-shuffled", "44-java-txn-lost"] {
+        let [mut found, mut expected] = [messages(dump(capture), &keys), export(capture, &keys)];
+        found.sort_by_cached_key(Value::to_string);
+        expected.sort_by_cached_key(Value::to_string);
+        assert_eq!(found, expected, "{capture}");
+    }
+}
+
+#[test]
+fn marks_strings_that_strace_cut() {
+    let expected = json!([
+        ["ApiVersions", 17, null],
+        ["ApiVersions", 492, 492 - 32],
+        ["Metadata", 41, 41 - 32],
+        ["Metadata", 125, 125 - 32],
+        ["Produce", 557, 557 - 32],
+        ["Produce", 69, 69 - 32],
+    ]);
+    assert_eq!(json!(messages(sample("strace-short"), &["api", "size", "gap"])), expected);
+    assert!(explain(&[], sample("strace-short")).1.contains("5 gaps in the data: strace -s"));
+    let long_client_id = r#"write(9, "\0\0\0`\0\f\0\4\0\0\0\7\0\32consumer-harbor-ar"..., 100) = 100
+        read(9, "\0\0\0\f\0\0\0\7\0\0\0\0\0\0\33\0", 16) = 16"#;
+    let found = messages(long_client_id, &["api", "apiVersion", "body"]);
+    assert_eq!((&found[0][0], &found[1][1], &found[1][2]["errorCode"]), (&json!("Heartbeat"), &json!(4), &json!(27)));
+}
+
+#[test]
+fn responses_without_requests_are_guessed_or_named() {
+    let text = sample("tcpdump-X");
+    let rows = text.lines().skip_while(|line| !line.ends_with("length 125")).skip(1);
+    let packet = rows.take_while(|line| line.starts_with('\t')).collect::<Vec<_>>().join("\n");
+    assert_eq!(messages(packet.as_str(), &["api", "guessed"]), [json!(["Metadata", true])]);
+    assert!(explain(&["--response-of", "Metadata:6"], packet).0.starts_with("MetadataResponse message v6"));
+}
+
+#[test]
+fn withholds_bare_sasl_tokens() {
+    let trace = r#"write(3, "\0\0\0\22\0\21\0\0\0\0\0\1\0\1c\0\5PLAIN", 22) = 22
+        read(3, "\0\0\0\21\0\0\0\1\0\0\0\0\0\1\0\5PLAIN", 21) = 21
+        write(3, "\0\0\0\16\0alice\0hunter2", 18) = 18"#;
+    for format in ["--format=text", "--format=json", "--format=tree"] {
+        let (out, ..) = explain(&[format], trace);
+        assert!(out.contains("SaslToken") && out.contains("alice") && !out.contains("hunter2"), "{out}");
+        assert!(explain(&[format, "--show-secrets"], trace).0.contains("hunter2"));
+    }
+}
+
+#[test]
+fn names_what_it_cannot_read() {
+    for (input, cause) in [
+        (std::fs::read(project_path("captures/tour.pcapng")).unwrap(), "this is a capture file"),
+        (dump("44-java-tls13-nokeys").into_bytes(), "not decrypted"),
+        (b"Follow: tcp,ascii\n17\n.............kjs\n".to_vec(), "follow,tcp,hex"),
+    ] {
+        let (out, err, code) = explain(&[], input);
+        assert!(out.is_empty() && code == 2 && err.contains(cause), "{err}");
+    }
+}
