@@ -1,6 +1,6 @@
 //! The grammar of sizes and durations, for filters, options and prompts: `1.5 MiB`, `500 bytes`, `1h30m`.
 
-use crate::capture::Time;
+use crate::time::Time;
 
 /// The names of each unit, in any case, and its factor.
 #[derive(Debug)]

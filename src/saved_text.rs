@@ -86,22 +86,9 @@ fn normalize(text: &str) -> String {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
-
-    /// A text in all encodings and with all line ends.
-    pub(crate) fn variants(text: &str) -> Vec<Vec<u8>> {
-        let mut files = Vec::new();
-        for end in ["\n", "\r\n", "\r", "\r\r\n"] {
-            for mark in ["", "\u{feff}"] {
-                let text = format!("{mark}{}", text.replace('\n', end));
-                files.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
-                files.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
-                files.push(text.into_bytes());
-            }
-        }
-        files
-    }
+    use crate::testing::variants;
 
     #[test]
     fn reads_all_encodings_and_line_ends() {

@@ -43,3 +43,50 @@ fn read_up_to(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     crate::saved_text::decode(&read(path, 16 << 20)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
+
+#[cfg(test)]
+mod tests {
+    use tempfile::tempdir;
+
+    use super::*;
+
+    #[test]
+    fn limits_the_size_of_small_files() {
+        let folder = tempdir().unwrap();
+        let path = folder.path().join("small");
+        fs::write(&path, vec![b'x'; 3 << 20]).unwrap();
+        assert_eq!(read(&path, 3 << 20).unwrap().len(), 3 << 20);
+        assert_eq!(read(&path, 2 << 20).unwrap_err().to_string(), "larger than 2 MiB");
+        fs::write(&path, b"\xff").unwrap();
+        assert_eq!(
+            read_text(&path).unwrap_err().to_string(),
+            "line 1 isn't valid UTF-8 or UTF-16; save the file as UTF-8"
+        );
+        fs::write(&path, b"").unwrap();
+        assert_eq!(read_text(&path).unwrap(), "");
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn special_files_end() {
+        let folder = tempdir().unwrap();
+        let fifo = |name: &str| {
+            let path = folder.path().join(name);
+            assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
+            path
+        };
+        let error = read(Path::new("/dev/zero"), 1 << 20).unwrap_err().to_string();
+        assert_eq!(error, "larger than 1 MiB");
+        assert_eq!(read_text(Path::new("/dev/null")).unwrap(), "");
+        assert!(read(folder.path(), 1).is_err());
+        let error = read(&fifo("nobody writes"), 1 << 20).unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::TimedOut, "{error}");
+        let path = fifo("fifo");
+        let writer = thread::spawn({
+            let path = path.clone();
+            move || fs::write(path, "piped").unwrap()
+        });
+        assert_eq!(read_text(&path).unwrap(), "piped");
+        writer.join().unwrap();
+    }
+}

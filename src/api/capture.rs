@@ -7,9 +7,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{Error, Message, SCHEMAS};
-use crate::capture::{Captures, Reread, Time};
+use crate::capture::{Captures, Reread};
 use crate::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use crate::stream::KeyLog;
+use crate::time::Time;
 
 /// A capture file, read as an iterator over its Kafka messages.
 ///

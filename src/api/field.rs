@@ -4,9 +4,10 @@ use std::fmt::{self, Write};
 use std::ops::Range;
 
 use super::Message;
-use crate::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, display_text, uuid_text};
-use crate::output::token_text::{TokenText, is_token_text, token_text};
-use crate::output::units::counted;
+use crate::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, uuid_text};
+use crate::render::token_text::{TokenText, is_token_text, token_text};
+use crate::text::display_text;
+use crate::units::counted;
 
 /// A value in a message.
 #[derive(Debug, Clone, PartialEq)]

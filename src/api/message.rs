@@ -4,12 +4,14 @@ use std::fmt;
 
 use super::{Api, Error, Fault, Field, Fields, SCHEMAS};
 use crate::conversation::request_context;
-use crate::dissect::{DecodeOptions, LayoutMatch, MessageLayout, TopicNames, Tree, dissect, fit_request, fit_response};
-use crate::dissect::{RequestHead, is_client_id};
-use crate::output::json::{JsonWriter, close_bracket};
-use crate::output::tree_formatter::{TreeFormatter, layout_title};
-use crate::output::tree_text::{TreeOptions, write_tree};
+use crate::dissect::{
+    DecodeOptions, LayoutMatch, MessageLayout, RequestHead, TopicNames, Tree, dissect, fit_request, fit_response,
+    is_client_id,
+};
 use crate::protocol::{ApiKey, Side};
+use crate::render::json::{JsonWriter, close_bracket};
+use crate::render::tree_formatter::{TreeFormatter, layout_title};
+use crate::render::tree_text::{TreeOptions, write_tree};
 
 /// A request or response.
 ///

@@ -2,31 +2,33 @@
 
 /// Byte order of a capture file or pcapng section.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ByteOrder {
+pub(crate) enum ByteOrder {
+    /// Least significant byte first.
     Little,
+    /// Most significant byte first.
     Big,
 }
 
 impl ByteOrder {
-    pub(super) fn u16(self, bytes: [u8; 2]) -> u16 {
+    pub(crate) fn u16(self, bytes: [u8; 2]) -> u16 {
         match self {
             Self::Little => u16::from_le_bytes(bytes),
             Self::Big => u16::from_be_bytes(bytes),
         }
     }
 
-    pub(super) fn u32(self, bytes: [u8; 4]) -> u32 {
+    pub(crate) fn u32(self, bytes: [u8; 4]) -> u32 {
         match self {
             Self::Little => u32::from_le_bytes(bytes),
             Self::Big => u32::from_be_bytes(bytes),
         }
     }
 
-    pub(super) fn u64(self, bytes: [u8; 8]) -> u64 {
+    pub(crate) fn u64(self, bytes: [u8; 8]) -> u64 {
         self.i64(bytes).cast_unsigned()
     }
 
-    pub(super) fn i64(self, bytes: [u8; 8]) -> i64 {
+    pub(crate) fn i64(self, bytes: [u8; 8]) -> i64 {
         match self {
             Self::Little => i64::from_le_bytes(bytes),
             Self::Big => i64::from_be_bytes(bytes),
@@ -34,7 +36,7 @@ impl ByteOrder {
     }
 
     /// Reads `N` 32-bit integers from the start of `bytes`.
-    pub(super) fn words<const N: usize>(self, bytes: &[u8]) -> Option<[u32; N]> {
+    pub(crate) fn words<const N: usize>(self, bytes: &[u8]) -> Option<[u32; N]> {
         let (words, _) = bytes.as_chunks::<4>();
         let words = *words.first_chunk::<N>()?;
         Some(match self {
@@ -45,6 +47,6 @@ impl ByteOrder {
 }
 
 /// Rounds up to a multiple of four, as pcapng pads.
-pub(super) fn padded(length: usize) -> usize {
+pub(crate) fn padded(length: usize) -> usize {
     length.saturating_add(3) & !3
 }

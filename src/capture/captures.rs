@@ -10,7 +10,8 @@ use super::clocks::{self, Alignment, Overlap};
 use super::container::{Input as BoxedReader, unpacked};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
-use super::{CaptureError, CaptureReader, Location, Names, Packet, Time};
+use super::{CaptureError, CaptureReader, Location, Names, Packet};
+use crate::time::Time;
 
 #[cfg(test)]
 mod tests;

@@ -9,8 +9,9 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 
+use super::CaptureReader;
 use super::fingerprint::{Fingerprint, Viewpoint};
-use super::{CaptureReader, Time};
+use crate::time::Time;
 
 /// Bytes to take samples from, and to search them in. The captures have equal shares.
 const SAMPLED_BYTES: u64 = 64 << 20;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use memchr::{memchr_iter, memmem};
 
-use super::time::{NEAR_SECONDS, YEAR_2000};
+use super::pcap::{NEAR_SECONDS, YEAR_2000};
 use super::{Alteration, CaptureError};
 
 /// Number of bytes that [`not_a_capture`] needs.

@@ -1,7 +1,8 @@
 //! Recognizes a packet that was captured at two points, even if NAT has changed its addresses and ports.
 
 use super::layers::{Content, LayerParser};
-use super::{LinkType, Packet, Segment, Time};
+use super::{LinkType, Packet, Segment};
+use crate::time::Time;
 
 /// Generated captures start all connections with the same small sequence numbers. Real ones are random (RFC 6528).
 const MIN_RANDOM: u32 = 1 << 16;

@@ -9,8 +9,8 @@ use std::ops::Range;
 use etherparse::{IpNumber, ip_number};
 use foldhash::HashMap;
 
-use super::Time;
 use super::ip::{Fragment, Ip};
+use crate::time::Time;
 
 /// Maximum length of a datagram.
 const MAX_LENGTH: usize = 65_535;

@@ -10,7 +10,8 @@ use std::net::{IpAddr, SocketAddr};
 use etherparse::{TcpSlice, ip_number};
 
 use super::ip::{Fragment, Ip};
-use super::{LinkType, Location, Packet, Segment, SkipReason, Time, links};
+use super::{LinkType, Location, Packet, Segment, SkipReason, links};
+use crate::time::Time;
 
 const ETHER_IPV4: u16 = 0x0800;
 const ETHER_ARP: u16 = 0x0806;

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use super::InterfaceId;
 use super::bytes::{ByteOrder, padded};
-use super::{InterfaceId, Time};
+use crate::time::Time;
 
 /// Position of a byte in an input, from which it can be read again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -9,9 +9,14 @@ use std::ops::Range;
 use super::bytes::ByteOrder;
 use super::packet::PacketRange;
 use super::recover::LOOK_AHEAD;
-use super::time::{NEAR_SECONDS, YEAR_2000};
 use super::window::Window;
-use super::{CaptureError, InterfaceId, LinkType, Time};
+use super::{CaptureError, InterfaceId, LinkType};
+use crate::time::Time;
+
+/// Consecutive packets are rarely further apart.
+pub(super) const NEAR_SECONDS: u32 = 30 * 86_400;
+/// Earlier times come from clocks that were never set.
+pub(super) const YEAR_2000: u32 = 946_684_800;
 
 /// Default maximum packet length, also used when the snap length is smaller.
 const DEFAULT_PACKET_LIMIT: u32 = 262_144;

@@ -11,7 +11,8 @@ use std::sync::Arc;
 use super::bytes::{ByteOrder, padded};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, InterfaceId, LinkType, Names, Time};
+use super::{CaptureError, InterfaceId, LinkType, Names};
+use crate::time::Time;
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;

@@ -7,7 +7,8 @@ use super::packet::PacketRange;
 use super::pcap::Pcap;
 use super::pcapng::PcapNg;
 use super::window::Window;
-use super::{Alteration, CaptureError, Comments, Location, Names, Packet, Time, banner, diagnosis, recover};
+use super::{Alteration, CaptureError, Comments, Location, Names, Packet, banner, diagnosis, recover};
+use crate::time::Time;
 
 /// Reads the packets of a pcap, pcapng or snoop file. The format is detected from the first bytes.
 ///

@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::{LinkType, Location, Overlap, Time};
+use super::{LinkType, Location, Overlap};
+use crate::time::Time;
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,8 @@
 use super::fragments::FragmentBuffer;
 use super::ip::{Fragment, Ip};
 use super::layers::{Content, LayerParser};
-use super::{Location, Packet, Segment, SkipReason, Spool, Time};
+use super::{Location, Packet, Segment, SkipReason, Spool};
+use crate::time::Time;
 
 #[cfg(test)]
 mod tests;

@@ -9,20 +9,20 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
-use crate::capture::Time;
-use crate::capture::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 use crate::conversation::{Endpoint, EndpointError, Options};
-use crate::output::findings::CheckFormat;
-use crate::output::format::Format;
-use crate::output::list::TimeFormat;
-use crate::output::stats::{StatsFormat, StatsTable};
-use crate::output::tables::{Table, TableFormat};
-use crate::output::zone::Zone;
-use crate::output::{EXPORT_FORMATS, exchanges, list};
+use crate::findings::Severity;
+use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 use crate::pipeline::Numbers;
 use crate::quantity::{DURATIONS, SIZES};
-use crate::query::findings::Severity;
+use crate::report::findings::CheckFormat;
+use crate::report::format::Format;
+use crate::report::list::{self, TimeFormat};
+use crate::report::stats::{StatsFormat, StatsTable};
+use crate::report::tables::{Table, TableFormat};
+use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
+use crate::time::Time;
+use crate::zone::Zone;
 
 /// Maximum width of the help, in columns.
 pub(super) const HELP_WIDTH: usize = 100;

@@ -6,12 +6,13 @@ use anyhow::{Context, bail};
 
 use super::args::{CheckArgs, Common};
 use super::common::{self, End};
+use super::filter::FormatTraits;
 use super::input;
-use crate::files;
-use crate::output::findings::{self, Baseline, CheckOptions};
-use crate::query::findings::{Thresholds, infos};
+use crate::config::Config;
+use crate::findings::{Thresholds, infos};
+use crate::report::findings::{self, Baseline, CheckOptions};
+use crate::small_file;
 use crate::suggest::did_you_mean;
-use crate::tui::Config;
 
 /// Lines of a screen, for files and pipes.
 const HEIGHT: usize = 40;
@@ -32,7 +33,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         return common::print(&text, common);
     }
     let baseline = arguments.baseline.as_ref().map(|path| {
-        let text = files::read_text(path).map_err(anyhow::Error::from);
+        let text = small_file::read_text(path).map_err(anyhow::Error::from);
         let baseline = text.and_then(|text| Baseline::parse(&text).map_err(anyhow::Error::msg));
         baseline.with_context(|| format!("cannot read the baseline {}", path.display()))
     });
@@ -45,7 +46,12 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         source: common.capture.files.first().cloned().unwrap_or_default(),
         verdict: Cell::new(None),
     };
-    let outcome = input::read(&[], &|input, options, out| findings::write(input, &check, options, out), common);
+    let outcome = input::read_as(
+        FormatTraits::default(),
+        &[],
+        &|input, options, out| findings::write(input, &check, options, out),
+        common,
+    );
     let Some(level) = arguments.fail_on else { return outcome };
     // The exit code must not depend on whether the report is read, as in `check | head`.
     if outcome.as_ref().is_err_and(|error| !common::is_broken_pipe(error)) {

@@ -3,17 +3,21 @@
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
 
 use super::args::{Color, Common};
-use crate::dissect::{DecodeOptions, Decoders, is_unsafe};
-use crate::files::{Output, find_same};
-use crate::output::colors::Colors;
-use crate::output::tree_text::TreeOptions;
+use crate::dissect::{DecodeOptions, Decoders};
+use crate::live;
+use crate::os::files::{self, Output, find_same};
+use crate::os::signals;
 use crate::protocol::{Catalog, SchemaError};
-use crate::signals;
+use crate::render::tree_text::TreeOptions;
+use crate::report::colors::Colors;
+use crate::text::is_unsafe;
 
 /// How a successful command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,9 +137,18 @@ pub(super) fn output(common: &Common, grows: bool) -> anyhow::Result<Output> {
     Ok(output)
 }
 
+/// Ends the process on a signal without leaving incomplete messages, temporary files or capturing programs. With
+/// `stop`, the first signal only sets that.
+pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()> {
+    signals::listen(stop, || {
+        files::remove_unpublished();
+        live::stop_all();
+    })
+}
+
 /// Writes a short result.
 pub(super) fn print(text: &str, common: &Common) -> anyhow::Result<End> {
-    signals::listen(None)?;
+    handle_signals(None)?;
     let mut output = output(common, false)?;
     output.write_all(text.as_bytes())?;
     output.publish()?;

@@ -12,16 +12,16 @@ use super::common::{self, End};
 use super::requests::Requests;
 use crate::capture::{Captures, Reread};
 use crate::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
-use crate::explain::{Candidate, Explained, Finding, Hint, api_and_version, conversations, explain};
-use crate::output::json::{JsonWriter, close_bracket};
-use crate::output::ndjson::{self, PastedMessage};
-use crate::output::tree_formatter::{TreeFormatter, layout_title, payload_type};
-use crate::output::tree_json;
-use crate::output::tree_text::{TreeOptions, write_tree_with};
+use crate::dumps::conversations;
+use crate::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain, log_messages};
 use crate::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
 use crate::pipeline::LARGE;
 use crate::protocol::Catalog;
-use crate::{files, log_messages, signals};
+use crate::render::json::{JsonWriter, close_bracket};
+use crate::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
+use crate::render::tree_text::{TreeOptions, write_tree_with};
+use crate::report::ndjson::{self, PastedMessage};
+use crate::report::tree_json;
 
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
@@ -91,7 +91,7 @@ fn write_parts(
     common: &Common,
 ) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
-    signals::listen(None)?;
+    common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
     let mut unknown = Vec::new();
     let mut requests = Requests::default();
@@ -213,7 +213,7 @@ const MAX_INPUT: u64 = 256 << 20;
 
 fn input(arguments: &ExplainArgs) -> anyhow::Result<Vec<u8>> {
     if let Some(path) = &arguments.read {
-        return files::read(path, MAX_INPUT).with_context(|| format!("cannot read {}", path.display()));
+        return crate::small_file::read(path, MAX_INPUT).with_context(|| format!("cannot read {}", path.display()));
     }
     if !arguments.bytes.is_empty() && arguments.bytes != ["-"] {
         return Ok(arguments.bytes.join(" ").into_bytes());

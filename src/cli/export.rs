@@ -8,13 +8,13 @@ use super::args::{Common, ExportArgs, ExportFormat};
 use super::common::{self, End};
 use super::filter::FormatTraits;
 use super::input;
-use crate::output::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
+use crate::report::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End> {
     let numbers = &arguments.selection.message;
     let is_table = arguments.table.is_some() || !arguments.columns.is_empty();
     let format = match arguments.format {
-        ExportFormat::Messages(format) if !is_table => return input::read(numbers, &format.write, common),
+        ExportFormat::Messages(format) if !is_table => return input::read(numbers, format, common),
         ExportFormat::Messages(format) if format.name == "ndjson" => TableFormat::Ndjson,
         ExportFormat::Messages(format) => bail!("tables can't be written as {}", format.name),
         ExportFormat::Table(format) => format,

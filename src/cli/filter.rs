@@ -4,9 +4,9 @@ use anyhow::{Context, bail};
 
 use super::args::Common;
 use super::common;
-use crate::output::zone::Zone;
+use crate::filter::{FIELDS, Filter, Source};
 use crate::protocol::Catalog;
-use crate::query::filter::{FIELDS, Filter, Source};
+use crate::zone::Zone;
 
 /// Parses the filter, if there is one.
 pub(super) fn filter(common: &Common) -> anyhow::Result<Option<Filter>> {

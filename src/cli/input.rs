@@ -13,31 +13,31 @@ use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::summary;
-use crate::capture::{Captures, OpenError, Reread, Time};
+use crate::capture::{Captures, OpenError, Reread};
 use crate::dissect::DecodeOptions;
-use crate::files::Output;
-use crate::output::exchanges;
-use crate::output::format::FormatOptions;
+use crate::filter::{Filter, Matcher};
+use crate::os::signals;
 use crate::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
-use crate::query::filter::{Filter, Matcher};
-use crate::signals;
+use crate::report::format::{Format, FormatOptions};
 use crate::stream::KeyLog;
+use crate::time::Time;
 
-/// Writes messages, or something about them: [`Format::write`](crate::output::format::Format::write).
-pub(super) type Write<'w> = &'w dyn for<'p> Fn(Input<'_, 'p>, &FormatOptions<'p>, &mut Output) -> io::Result<Summary>;
+/// Writes messages, or something about them: [`Format::write`].
+pub(super) type Write<'w> =
+    &'w dyn for<'p> Fn(Input<'_, 'p>, &FormatOptions<'p>, &mut dyn io::Write) -> io::Result<Summary>;
 
 impl FormatTraits {
-    pub(super) fn of(format: Write<'_>) -> Self {
-        Self { has_exchanges: std::ptr::addr_eq(format, &raw const exchanges::FORMAT.write), is_whole: false }
+    pub(super) fn of(format: &Format) -> Self {
+        Self { has_exchanges: format.has_exchanges, is_whole: false }
     }
 }
 
 /// Writes the messages of captures, or those with the given numbers.
-pub(super) fn read(numbers: &[Numbers], format: Write<'_>, common: &Common) -> anyhow::Result<End> {
-    read_as(FormatTraits::of(format), numbers, format, common)
+pub(super) fn read(numbers: &[Numbers], format: &Format, common: &Common) -> anyhow::Result<End> {
+    read_as(FormatTraits::of(format), numbers, &format.write, common)
 }
 
-/// Like [`read`], for a format with traits of its own.
+/// Like [`read`], for a format that depends on arguments.
 pub(super) fn read_as(
     traits: FormatTraits,
     numbers: &[Numbers],
@@ -50,7 +50,7 @@ pub(super) fn read_as(
     let stop = Arc::default();
     let captures = open(&common.capture, Reread::No, Arc::clone(&stop))?;
     let keys = keys(common)?;
-    signals::listen(common.capture.follow.then_some(stop))?;
+    common::handle_signals(common.capture.follow.then_some(stop))?;
     write(captures, keys, (grows(&common.capture), traits), numbers, format, common)
 }
 
@@ -128,7 +128,8 @@ pub(super) fn write(
             end = End::Damaged;
         }),
     };
-    let summary = format(Input::Captures(Box::new(input)), &format_options, &mut output)?;
+    let summary =
+        format(Input::Captures(Box::new(input)), &format_options, &mut signals::WholeMessages::new(&mut output))?;
     // The remaining work takes no time, so it needn't be interrupted.
     let _complete = signals::defer();
     let is_json = options.summary == SummaryFormat::Json;

@@ -4,11 +4,11 @@ use anyhow::bail;
 
 use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
 use super::common::{self, End};
-use crate::output::hex_dump::write_hex;
-use crate::output::reference_page::{
+use crate::protocol::{Api, Catalog, Side, VersionRange};
+use crate::report::hex_dump::write_hex;
+use crate::report::reference_page::{
     BatchPage, PageOptions, ReferencePage, SampleValues, write_batch_page, write_page,
 };
-use crate::protocol::{Api, Catalog, Side, VersionRange};
 use crate::suggest::did_you_mean;
 
 pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {

@@ -10,16 +10,15 @@ use anyhow::bail;
 
 use super::args::{Common, LiveArgs};
 use super::common::{self, End};
-use super::filter::FormatTraits;
-use super::input::Write;
-use super::{check, filter, input, open};
-use crate::capture::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Ring, Stop};
+use super::filter::{self, FormatTraits};
+use super::input::{self, Write};
+use super::{check, open};
 use crate::capture::{Captures, Reread};
-use crate::files::find_same;
-use crate::output::table::sanitize;
-use crate::output::{exchanges, findings, list};
-use crate::query::findings::Thresholds;
-use crate::signals;
+use crate::findings::Thresholds;
+use crate::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Ring, Stop};
+use crate::os::files::find_same;
+use crate::report::{exchanges, findings, list};
+use crate::text::sanitize;
 use crate::tui::Subject;
 
 /// How often to check whether the capture has to end.
@@ -90,20 +89,17 @@ fn check_recording(path: &Path, is_ring: bool, common: &Common) -> anyhow::Resul
 fn stream(options: &LiveOptions, arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> {
     let thresholds = if arguments.check { check::thresholds(common)? } else { Thresholds::default() };
     let check: Write<'_> = &|input, options, out| findings::watch(input, &thresholds, options, out);
-    let format: Write<'_> = match arguments.export {
-        _ if arguments.check => check,
-        Some(format) => &format.write,
-        None if arguments.exchanges => &exchanges::FORMAT.write,
-        None => &list::FORMAT.write,
-    };
+    let lines = arguments.export.unwrap_or(if arguments.exchanges { &exchanges::FORMAT } else { &list::FORMAT });
+    let (format, traits): (Write<'_>, _) =
+        if arguments.check { (check, FormatTraits::default()) } else { (&lines.write, FormatTraits::of(lines)) };
     // Report an invalid filter before capturing.
-    filter::for_format(common, FormatTraits::of(format))?;
+    filter::for_format(common, traits)?;
     let keys = input::keys(common)?;
     let is_interrupted = Arc::default();
-    signals::listen(Some(Arc::clone(&is_interrupted)))?;
+    common::handle_signals(Some(Arc::clone(&is_interrupted)))?;
     let (captures, stop) = start(options, arguments, Reread::No)?;
     watch(stop.clone(), arguments.duration, Some(is_interrupted));
-    let end = input::write(captures, keys, (true, FormatTraits::of(format)), &[], format, common)?;
+    let end = input::write(captures, keys, (true, traits), &[], format, common)?;
     if let Some(drops) = stop.drops() {
         common::note(&drops, common);
     }

@@ -13,9 +13,10 @@ use super::args::{Color, Common};
 use super::common::{self, End};
 use super::{filter, input};
 use crate::capture::{Captures, Reread};
+use crate::config::Config;
 use crate::dissect::DecodeOptions;
 use crate::index::{Indexer, MessageIndex};
-use crate::tui::{self, Config, Subject};
+use crate::tui::{self, Subject};
 
 pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
@@ -107,7 +108,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         }
         let end = end(outcome, index);
         if is_working() || !indexing.is_finished() {
-            crate::files::remove_unpublished();
+            crate::os::files::remove_unpublished();
             std::process::exit(common::exit(end).into());
         }
         end

@@ -12,9 +12,9 @@ use super::args::{
     StatsArgs,
 };
 use super::normalize::normalize;
+use crate::config::Config;
 use crate::protocol::schema_files;
 use crate::suggest::did_you_mean;
-use crate::tui::Config;
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(

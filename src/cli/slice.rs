@@ -9,13 +9,13 @@ use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
 use super::{filter, input};
 use crate::capture::Reread;
+use crate::filter::Filter;
+use crate::index::matching::matching;
 use crate::index::{Indexer, MessageIndex};
-use crate::output::tls_notes::tls_notes;
-use crate::output::units::counted;
-use crate::query::filter::Filter;
-use crate::signals;
+use crate::os::signals;
+use crate::report::tls_notes::tls_notes;
 use crate::slice::{self, Withheld};
-use crate::tui;
+use crate::units::counted;
 
 pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
@@ -34,7 +34,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let captures = input::open(options, Reread::Yes, std::sync::Arc::default())?;
     let keys = input::keys(common)?;
     let has_keys = keys.has_sources();
-    signals::listen(None)?;
+    common::handle_signals(None)?;
     let mut output = common::output(common, false)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     Indexer::new(&index, captures, options.conversation()).with_keys(keys).run(&AtomicBool::new(false));
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     }
 
     let mut numbers = match filter {
-        Some(filter) => tui::matching(&index, decoding, filter),
+        Some(filter) => matching(&index, decoding, filter),
         None => (1..=index.len()).collect(),
     };
     numbers.truncate(options.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));

@@ -4,8 +4,9 @@ use anyhow::bail;
 
 use super::args::{Common, StatsArgs};
 use super::common::End;
+use super::filter::FormatTraits;
 use super::input;
-use crate::output::stats::{self, StatsFormat, StatsView};
+use crate::report::stats::{self, StatsFormat, StatsView};
 
 pub(super) fn run(arguments: &StatsArgs, common: &Common) -> anyhow::Result<End> {
     let (format, by) = (arguments.format, arguments.by.map(StatsView::Table));
@@ -13,5 +14,10 @@ pub(super) fn run(arguments: &StatsArgs, common: &Common) -> anyhow::Result<End>
     if view == StatsView::Overview && format == StatsFormat::Csv {
         bail!("--format csv needs a single table: add --by or --interval");
     }
-    input::read(&[], &|input, options, out| stats::write(input, view, format, options, out), common)
+    input::read_as(
+        FormatTraits::default(),
+        &[],
+        &|input, options, out| stats::write(input, view, format, options, out),
+        common,
+    )
 }

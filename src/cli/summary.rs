@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::capture::Overlap;
-use crate::output::tls_notes::tls_notes;
 use crate::pipeline::{Summary, UNKNOWN_PROTOCOL};
+use crate::report::tls_notes::tls_notes;
 
 /// The summary for programs: all counts, also if they are 0.
 pub(super) fn json(summary: &Summary) -> String {

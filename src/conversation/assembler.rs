@@ -7,11 +7,12 @@ use super::connection_event::TLS;
 use super::shared::{Counters, MessageSink, Options, Shared};
 use super::stream::Chunk;
 use super::undecided::{Decision, UndecidedConnection};
-use crate::capture::{Names, Time};
+use crate::capture::Names;
 use crate::dissect::TopicNames;
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::protocol::{Catalog, Side};
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
+use crate::time::Time;
 
 /// Turns streams into messages.
 #[derive(Debug)]

@@ -13,10 +13,10 @@ use super::message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::topics::names_metadata_log;
-use crate::capture::Time;
 use crate::dissect::{DecodeContext, LayoutMatch, MessageLayout, RequestHead, fit_request};
 use crate::protocol::{ApiKey, Catalog, Side};
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
+use crate::time::Time;
 
 /// A connection that was identified as Kafka.
 #[derive(Debug)]

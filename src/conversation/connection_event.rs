@@ -2,9 +2,19 @@
 
 use std::net::SocketAddr;
 
-use crate::capture::Time;
+use super::Unanswered;
 use crate::protocol::Side;
 use crate::stream::ConnectionId;
+use crate::time::Time;
+
+/// Something that isn't a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Event {
+    /// A request has no response, which became apparent at this time.
+    Unanswered(u64, Unanswered, Time),
+    /// The end of a connection, or a failed attempt to connect.
+    Connection(ConnectionEvent),
+}
 
 /// The end of a connection, a failed attempt to connect, or a sign that the server isn't a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use foldhash::{HashMap, HashMapExt};
 use super::client_id::ClientId;
 use super::message::{Unanswered, Wait};
 use super::pool::Pool;
-use crate::capture::Time;
 use crate::dissect::DecodeContext;
 use crate::protocol::ApiKey;
+use crate::time::Time;
 
 /// Maximum number of requests to remember per connection. Kafka clients have about 5 in flight.
 const MAX_IN_FLIGHT: usize = 4096;

@@ -4,10 +4,12 @@ use std::net::SocketAddr;
 use std::ops::Deref;
 
 use super::Chunk;
-use crate::capture::{Names, Time};
+use crate::capture::Names;
 use crate::dissect::{MessageLayout, TopicList, TopicNames};
 use crate::protocol::{ApiKey, Side};
+use crate::render::tree_formatter::Framed;
 use crate::stream::{ConnectionId, Tls};
+use crate::time::Time;
 
 /// A request or response, borrowed from the buffers of its connection.
 ///
@@ -143,6 +145,16 @@ pub enum Unanswered {
     NotCaptured,
     /// The capture ended first.
     EndOfCapture,
+}
+
+impl<'a> Framed<'a> for Message<'a, '_> {
+    fn frame(&self) -> &'a [u8] {
+        self.frame
+    }
+
+    fn topics(&self) -> &'a TopicNames {
+        self.topics
+    }
 }
 
 impl<'a> Message<'a, '_> {

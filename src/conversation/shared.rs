@@ -14,11 +14,12 @@ use super::message::{Message, Unanswered};
 use super::pool::Pool;
 use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
-use crate::capture::{Names, Time};
+use crate::capture::Names;
 use crate::dissect::TopicNames;
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::protocol::{Catalog, Side};
 use crate::stream::{Close, Connection, Direction, End, FirstClose};
+use crate::time::Time;
 
 /// Receives the messages of a capture.
 pub trait MessageSink<'p> {

@@ -1,9 +1,10 @@
 //! One direction of a connection: its buffered bytes, and the packets that they came from.
 
 use super::pool::Pool;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::dissect::DecodeBudget;
 use crate::stream::Origin;
+use crate::time::Time;
 
 /// Bytes of a stream that were not decoded yet.
 #[derive(Debug, Default)]

@@ -5,9 +5,10 @@ use std::net::SocketAddr;
 
 use super::assembler::State;
 use super::*;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::protocol::Catalog;
 use crate::stream::{Close, Connection, ConnectionId, Direction, Extent, Gap, GapCause, Origin, StreamSink};
+use crate::time::Time;
 
 #[derive(Debug, PartialEq)]
 /// What a test checks of a message.

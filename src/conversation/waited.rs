@@ -1,8 +1,8 @@
 //! Separates the time that a broker waits by design from the time that it needs to respond.
 
 use super::message::{Message, Wait};
-use crate::capture::Time;
 use crate::dissect::{BatchInfo, Member, MessageLayout, Span, Value, Visitor, dissect};
+use crate::time::Time;
 
 /// Responses with a lower latency didn't wait.
 const MIN_WAIT: i64 = 5 * Time::MILLISECOND;

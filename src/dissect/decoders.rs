@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess};
 
-use super::{display_text, is_unsafe};
+use crate::text::{display_text, is_unsafe};
 
 /// Format of record keys or values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

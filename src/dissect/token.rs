@@ -10,8 +10,9 @@ use serde::de::IgnoredAny;
 
 use super::array::StructArray;
 use super::walk::{Halt, Walker};
-use super::{FaultKind, Member, Part, Scope, Visitor, display_text};
+use super::{FaultKind, Member, Part, Scope, Visitor};
 use crate::protocol::{Field, Plan};
+use crate::text::display_text;
 use crate::wire::Bytes;
 
 /// Longer tokens are not decoded. Brokers reject them (`sasl.server.max.receive.size`).

@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use foldhash::HashMap;
 
 /// Topic names by topic id, as learned from messages.
@@ -86,6 +88,11 @@ pub(crate) fn topic_name(bytes: &[u8]) -> Option<&str> {
     let is_legal = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     let fits = (1..=MAX_NAME).contains(&bytes.len()) && bytes.iter().all(is_legal);
     std::str::from_utf8(bytes).ok().filter(|_| fits)
+}
+
+/// Formats a UUID like Kafka: 22 characters of base64url.
+pub fn uuid_text(bytes: [u8; 16]) -> String {
+    URL_SAFE_NO_PAD.encode(bytes)
 }
 
 #[cfg(test)]

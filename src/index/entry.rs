@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::ops::AddAssign;
 
-use crate::capture::Time;
 use crate::conversation::{Chunk, Unanswered, Wait, chunks_before};
 use crate::dissect::MessageLayout;
 use crate::protocol::{ApiKey, Side};
 use crate::stream::{ConnectionId, Tls};
+use crate::time::Time;
 
 /// Properties of a message that are available without reading it again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

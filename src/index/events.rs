@@ -1,16 +1,6 @@
 //! What happens in a capture besides messages.
 
-use crate::capture::Time;
-use crate::conversation::{ConnectionEvent, Unanswered};
-
-/// Something that isn't a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Event {
-    /// A request has no response, which became apparent at this time.
-    Unanswered(u64, Unanswered, Time),
-    /// The end of a connection, or a failed attempt to connect.
-    Connection(ConnectionEvent),
-}
+use crate::conversation::Event;
 
 /// Events in capture order.
 #[derive(Debug, Default)]
@@ -51,6 +41,8 @@ impl EventLog {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::conversation::Unanswered;
+    use crate::time::Time;
 
     #[test]
     fn number_of_events_is_limited() {

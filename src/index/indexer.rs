@@ -2,24 +2,22 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 
 use super::checker::{CheckedPage, Checker, UncheckedPage};
 use super::entry::{Endpoints, Entry, MessageType, Record};
-use super::events::Event;
 use super::message_index::{MessageIndex, PacketComments};
 use super::page::Page;
-use crate::capture::{Captures, Packet, Spool, Time};
+use crate::capture::{Captures, Packet, Spool};
 use crate::conversation::{
-    ConnectionEvent, Envelope, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
+    ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
 use crate::dissect::{DecodeContext, MessageLayout};
-use crate::pipeline::queue::Queue;
-use crate::pipeline::{CloseGuard, PanicGuard};
+use crate::pool::{Feeder, Pool};
 use crate::protocol::{ApiKey, Plan, Side};
 use crate::stream::{ConnectionId, KeyLog};
+use crate::time::Time;
 
 /// Reads captures and adds their messages to an index.
 pub struct Indexer<'i, 'p> {
@@ -69,22 +67,14 @@ impl<'i, 'p> Indexer<'i, 'p> {
 
     /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
     pub fn run(mut self, stop: &AtomicBool) {
-        let jobs = self.session.sink().index.jobs().get();
-        let queue = Arc::new(PageQueue::new(jobs * PAGES_PER_JOB));
         let index = self.session.sink().index;
-        thread::scope(|scope| {
-            let _close = CloseGuard(&queue);
-            if jobs > 1 {
-                for number in 1..=jobs {
-                    // The reading thread takes a core as well, so the last one only helps out when pages pile up.
-                    let backlog = if number == jobs { queue.limit() / 2 } else { 1 };
-                    let queue = queue.clone();
-                    scope.spawn(move || work(&queue, Checker::new(index), backlog));
-                }
-                self.session.sink().queue = Some(queue.clone());
-            }
-            self.read(stop);
-        });
+        let pool = Arc::new(PagePool::new(index.jobs(), Feeder::Busy));
+        let worker = |_| {
+            let mut checker = Checker::new(index);
+            move |_, page: &mut UncheckedPage| checker.pack(page)
+        };
+        self.session.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
+        pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
     }
 
     fn read(&mut self, stop: &AtomicBool) {
@@ -132,22 +122,10 @@ impl<'i, 'p> Indexer<'i, 'p> {
 }
 
 /// Full pages on their way to the other threads, and compressed ones on their way back.
-type PageQueue = Queue<UncheckedPage, CheckedPage>;
+type PagePool = Pool<UncheckedPage, CheckedPage>;
 
 /// Packets between updates of the status.
 const PACKETS_PER_UPDATE: u64 = 1024;
-/// Pages in the queue for each thread.
-const PAGES_PER_JOB: usize = 4;
-
-/// Checks and compresses pages until the queue is closed, whenever at least `backlog` of them are waiting.
-fn work(queue: &PageQueue, mut checker: Checker<'_, '_>, backlog: usize) {
-    let guard = PanicGuard(queue);
-    while let Some((number, mut page)) = queue.take(backlog) {
-        let packed = checker.pack(&mut page);
-        queue.finish(number, packed, page);
-    }
-    std::mem::forget(guard);
-}
 
 /// Identifies a message type: side, addresses of the plans for header and body, presence of the length prefix, assumed
 /// version, whether it's a bare SASL token, and context, which is large and mostly empty.
@@ -167,7 +145,7 @@ struct Writer<'i, 'p> {
     /// Checks messages that aren't left to other threads.
     checker: Checker<'i, 'p>,
     /// Full pages, if there are other threads.
-    queue: Option<Arc<PageQueue>>,
+    pool: Option<Arc<PagePool>>,
     types: HashMap<TypeKey, u32>,
     /// Connections that the index has.
     connections: HashSet<ConnectionId>,
@@ -183,7 +161,7 @@ impl<'i, 'p> Writer<'i, 'p> {
             current,
             spare: UncheckedPage::default(),
             checker: Checker::new(index),
-            queue: None,
+            pool: None,
             types,
             connections,
         }
@@ -202,10 +180,10 @@ impl<'i, 'p> Writer<'i, 'p> {
 
     /// Makes messages visible to readers: all so far, or those that need no waiting for other threads.
     fn publish(&mut self, all: bool) {
-        if let Some(queue) = &self.queue {
-            self.add(queue.pop(false));
-            while all && !queue.is_empty() && !queue.has_failed() {
-                self.add(queue.pop(true));
+        if let Some(pool) = &self.pool {
+            self.add(pool.pop(false));
+            while all && !pool.is_empty() && !pool.has_failed() {
+                self.add(pool.pop(true));
             }
         }
         // The first messages are visible at once, even if few packets are Kafka. Later ones appear a page at a time.
@@ -221,14 +199,14 @@ impl<'i, 'p> Writer<'i, 'p> {
     /// Queues the current page for compression, and starts the next one.
     fn finish_page(&mut self) {
         let end = self.current.page.end();
-        if let Some(queue) = &self.queue {
-            while queue.is_full() && !queue.has_failed() {
-                self.add(queue.pop(true));
+        if let Some(pool) = &self.pool {
+            while pool.is_full() && !pool.has_failed() {
+                self.add(pool.pop(true));
             }
             // A page that another core has used is slow to write to in small steps, so `current` stays on this thread.
             self.current.move_to(&mut self.spare);
-            self.spare = queue.push(std::mem::take(&mut self.spare));
-            self.add(queue.pop(false));
+            self.spare = pool.push(std::mem::take(&mut self.spare));
+            self.add(pool.pop(false));
         } else {
             let page = self.checker.pack(&mut self.current);
             self.add(vec![page]);
@@ -248,7 +226,7 @@ impl<'i, 'p> Writer<'i, 'p> {
 
     /// Returns true if another thread panicked, so that pages are missing.
     fn has_failed(&self) -> bool {
-        self.queue.as_ref().is_some_and(|queue| queue.has_failed())
+        self.pool.as_ref().is_some_and(|pool| pool.has_failed())
     }
 
     fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {

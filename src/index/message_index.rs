@@ -7,18 +7,19 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGua
 use foldhash::HashMap;
 
 use super::entry::{Endpoints, Entry, MessageType, Problems};
-use super::events::{Event, EventLog};
+use super::events::EventLog;
 use super::find::Wanted;
 use super::notifier::Notifier;
 use super::page::{PackedPage, Page};
 use super::read::{IndexError, IndexedMessage, MessageBuffer, read_comments};
 use super::unanswered::UnansweredRequests;
-use crate::capture::{CommentsAt, Names, PacketCounters, Source, Time};
-use crate::conversation::{self, Message, Unanswered};
+use crate::capture::{CommentsAt, Names, PacketCounters, Source};
+use crate::conversation::{self, Event, Message, Unanswered};
 use crate::dissect::TopicNames;
 use crate::pipeline::Summary;
 use crate::protocol::{Catalog, Side};
 use crate::stream::{self, ConnectionId};
+use crate::time::Time;
 
 /// Number of pages that stay unpacked, of up to 200 kB each.
 const MAX_UNPACKED: usize = 24;

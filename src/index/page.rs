@@ -9,11 +9,12 @@ use zstd::bulk::{Compressor, decompress};
 use super::entry::{Entry, MessageType, Record};
 use super::find::PageContents;
 use super::unanswered::UnansweredRequests;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::conversation::{Chunk, Wait};
 use crate::encode::varlong;
 use crate::protocol::Side;
 use crate::stream::ConnectionId;
+use crate::time::Time;
 use crate::wire::{self, Bytes};
 
 /// Messages of a page, at most.

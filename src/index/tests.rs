@@ -9,12 +9,13 @@ use proptest::prelude::*;
 use super::entry::{Entry, MessageType, Record};
 use super::page::{Packer, Page};
 use super::{Indexer, MessageBuffer, MessageIndex, Step, Wanted};
-use crate::capture::{Captures, InterfaceId, Location, Reread, Time};
+use crate::capture::{Captures, InterfaceId, Location, Reread};
 use crate::conversation::{Chunk, Options, Wait};
 use crate::dissect::{DecodeOptions, MessageLayout, Visitor, dissect};
-use crate::output::summary::Summarizer;
 use crate::protocol::{ApiKey, Catalog, Side};
 use crate::stream::ConnectionId;
+use crate::summary::Summarizer;
+use crate::time::Time;
 
 fn types() -> [MessageType<'static>; 2] {
     [Side::Request, Side::Response].map(|side| MessageType {
@@ -46,7 +47,7 @@ fn chunk() -> impl Strategy<Value = Chunk> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32 * crate::thoroughness()))]
+    #![proptest_config(ProptestConfig::with_cases(32 * crate::testing::thoroughness()))]
     #[test]
     fn unpacked_pages_equal_the_original(
         first in prop_oneof![Just(1_u64), 1..1_u64 << 60],

@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
-use crate::capture::{Names, Time};
-use crate::conversation::{Chunk, ConnectionEvent, Envelope, Message, Unanswered};
+use super::Item;
+use crate::capture::Names;
+use crate::conversation::{Chunk, Envelope, Message};
 use crate::dissect::TopicNames;
-use crate::query::filter::Conditions;
+use crate::filter::Conditions;
 
 /// Bytes after which a batch is full.
 const FULL: usize = 384 << 10;
@@ -18,24 +19,15 @@ pub(super) struct Batch<'p> {
     bytes: Vec<u8>,
     chunks: Vec<Chunk>,
     packets: Vec<u64>,
-    items: Vec<Item<'p>>,
+    items: Vec<Item<Stored<'p>>>,
     /// Topic and host names as they were known when the messages arrived.
     topics: Vec<TopicNames>,
     names: Vec<Names>,
 }
 
-#[derive(Debug)]
-#[allow(clippy::large_enum_variant, reason = "most items are messages")]
-enum Item<'p> {
-    Message(Stored<'p>),
-    Unanswered(u64, Unanswered, Time),
-    Connection(ConnectionEvent),
-    Comment(Box<str>),
-}
-
 /// A message whose borrowed parts are ranges of its batch's buffers.
 #[derive(Debug)]
-struct Stored<'p> {
+pub(super) struct Stored<'p> {
     envelope: Envelope<'p>,
     frame: Range<usize>,
     client_id: Option<Range<usize>>,
@@ -43,22 +35,12 @@ struct Stored<'p> {
     packets: Range<usize>,
     topics: usize,
     names: usize,
-    known: Conditions,
-}
-
-/// An item of a batch.
-#[allow(clippy::large_enum_variant, reason = "most items are messages")]
-pub(super) enum Entry<'b, 'p> {
-    /// A message, and the conditions of the filter that were already evaluated.
-    Message(Message<'b, 'p>, Conditions),
-    /// A request without a response, see [`MessageSink::unanswered`](crate::conversation::MessageSink::unanswered).
-    Unanswered(u64, Unanswered, Time),
-    Connection(&'b ConnectionEvent),
-    Comment(&'b str),
+    /// The conditions of the filter that were already evaluated.
+    pub(super) known: Conditions,
 }
 
 impl<'p> Batch<'p> {
-    pub(super) fn push(&mut self, message: &Message<'_, 'p>, known: Conditions) {
+    pub(super) fn push_message(&mut self, message: &Message<'_, 'p>, known: Conditions) {
         if !self.names.last().is_some_and(Names::is_current) {
             self.names.push(message.names.snapshot());
         }
@@ -78,16 +60,8 @@ impl<'p> Batch<'p> {
         self.items.push(Item::Message(stored));
     }
 
-    pub(super) fn push_unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
-        self.items.push(Item::Unanswered(request, reason, time));
-    }
-
-    pub(super) fn push_connection(&mut self, event: ConnectionEvent) {
-        self.items.push(Item::Connection(event));
-    }
-
-    pub(super) fn push_comment(&mut self, text: &str) {
-        self.items.push(Item::Comment(text.into()));
+    pub(super) fn push(&mut self, item: Item<Stored<'p>>) {
+        self.items.push(item);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -98,29 +72,21 @@ impl<'p> Batch<'p> {
         self.bytes.len() >= FULL || self.items.len() >= MAX_ITEMS
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.items.len()
+    pub(super) fn items(&self) -> &[Item<Stored<'p>>] {
+        &self.items
     }
 
     #[inline]
-    pub(super) fn entry(&self, position: usize) -> Option<Entry<'_, 'p>> {
-        match self.items.get(position)? {
-            Item::Comment(text) => Some(Entry::Comment(text)),
-            Item::Connection(event) => Some(Entry::Connection(event)),
-            Item::Unanswered(request, reason, time) => Some(Entry::Unanswered(*request, *reason, *time)),
-            Item::Message(stored) => {
-                let message = Message {
-                    envelope: stored.envelope,
-                    client_id: stored.client_id.clone().map(|range| self.bytes.get(range).unwrap_or_default()),
-                    frame: self.bytes.get(stored.frame.clone())?,
-                    packets: self.packets.get(stored.packets.clone())?,
-                    chunks: self.chunks.get(stored.chunks.clone())?,
-                    topics: self.topics.get(stored.topics)?,
-                    names: self.names.get(stored.names)?,
-                };
-                Some(Entry::Message(message, stored.known))
-            }
-        }
+    pub(super) fn message(&self, stored: &Stored<'p>) -> Option<Message<'_, 'p>> {
+        Some(Message {
+            envelope: stored.envelope,
+            client_id: stored.client_id.clone().map(|range| self.bytes.get(range).unwrap_or_default()),
+            frame: self.bytes.get(stored.frame.clone())?,
+            packets: self.packets.get(stored.packets.clone())?,
+            chunks: self.chunks.get(stored.chunks.clone())?,
+            topics: self.topics.get(stored.topics)?,
+            names: self.names.get(stored.names)?,
+        })
     }
 
     pub(super) fn clear(&mut self) {

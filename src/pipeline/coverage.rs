@@ -1,7 +1,7 @@
 //! What a capture can't show. That no problem was found is only evidence for the rest.
 
 use super::Summary;
-use crate::output::units::counted;
+use crate::units::counted;
 
 /// Something that is missing from a capture, or can't be read.
 #[derive(Debug, Clone, Copy)]

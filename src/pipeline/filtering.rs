@@ -1,8 +1,8 @@
 //! The part of a filter that needs messages in capture order.
 
 use crate::conversation::{Message, MessageKind};
+use crate::filter::{Conditions, ConnectionConditions, Field, Matcher, Source};
 use crate::protocol::{ApiKey, Side};
-use crate::query::filter::{Conditions, ConnectionConditions, Field, Matcher, Source};
 
 /// Evaluates conditions that depend on earlier messages: on the request of a response, and on the user and software of
 /// a connection.

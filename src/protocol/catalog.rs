@@ -276,7 +276,6 @@ impl Catalog {
     }
 
     /// All schemas, including those that the user's replace in part.
-    #[cfg(feature = "cli")]
     pub(crate) fn schemas(&self) -> impl Iterator<Item = &Schema> {
         self.entries.iter().flat_map(|entry| &entry.layers).filter_map(Layer::schema)
     }

@@ -15,8 +15,8 @@ use crate::conversation::Message;
 use crate::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
 };
-use crate::output::units::counted;
 use crate::protocol::{Catalog, FieldRole, Plan, Secret};
+use crate::units::counted;
 
 /// What to withhold. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]

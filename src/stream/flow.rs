@@ -4,11 +4,11 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
-use crate::capture::{Segment, Time};
-
 use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink};
+use crate::capture::Segment;
+use crate::time::Time;
 
 /// A connection is closed this many packets after a RST.
 const RESET_PACKETS: u64 = 32;

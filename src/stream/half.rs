@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use crate::capture::{Location, Segment, Time};
-
 use super::output::StreamOutput;
 use super::{GapCause, Origin, StreamSink};
+use crate::capture::{Location, Segment};
+use crate::time::Time;
 
 /// Segments further away are dropped, unless the next one continues them.
 const WINDOW: u64 = 16 << 20;

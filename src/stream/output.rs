@@ -1,9 +1,8 @@
 //! Delivers streams to the sink.
 #![allow(clippy::inline_always, reason = "the outputs would be copied for each packet")]
 
-use crate::capture::Time;
-
 use super::{Connection, ConnectionId, Counters, Direction, End, Extent, Gap, GapCause, Limits, Origin, StreamSink};
+use crate::time::Time;
 
 /// The current packet, and where results go.
 pub(super) struct Output<'a, S: ?Sized> {

@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 
 use super::tls::Tls;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
+use crate::time::Time;
 
 /// Number of a connection, from 1 in order of appearance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

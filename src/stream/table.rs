@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use foldhash::HashMap;
 
-use crate::capture::{Packet, Segment, Time};
-
 use super::flow::{Endpoint, Flow, Key};
 use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::{Close, Counters, Limits, StreamSink};
+use crate::capture::{Packet, Segment};
+use crate::time::Time;
 
 mod nat;
 

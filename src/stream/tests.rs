@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 
 use super::*;
-use crate::capture::{Location, Segment, Time};
+use crate::capture::{Location, Segment};
+use crate::time::Time;
 
 mod ends;
 mod properties;

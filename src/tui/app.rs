@@ -5,34 +5,39 @@ use std::ops::Range;
 use std::thread::{Scope, ScopedJoinHandle, sleep};
 use std::time::{Duration, Instant};
 
-use super::action::{Action, Motion};
-use super::condition::Condition;
-use super::decoded::DecodedMessage;
-use super::filter::{self, ActiveFilter, FilterReply};
-use super::help::Help;
-use super::keys::{Key, Keymap, Pressed};
-use super::layout::{Arrangement, Pane, Panes};
-use super::list::ListPane;
-use super::pattern::Pattern;
-use super::piped::{InputState, PipedInput, Reaction};
-use super::prompt::{Input, Prompt, Question};
-use super::rate::Rate;
-use super::save::{Export, Saver, Selection};
-use super::search::Search;
-use super::seen::{Collector, SeenValues};
-use super::sort::{SortBy, SortJob};
-use super::target::Target;
-use super::theme::Theme;
-use super::view::MessagePanes;
-use super::views::exchanges::{self, Pairing};
+use self::rate::Rate;
+use super::draw::layout::{Layout, Pane, Panes};
+use super::draw::theme::Theme;
+use super::input::piped::{InputState, PipedInput, Reaction};
+use super::input::prompt::{Input, Prompt, Question};
+use super::input::seen::{Collector, SeenValues};
+use super::jobs::exchanges::{self, Pairing};
+use super::jobs::filter::{self, ActiveFilter};
+use super::jobs::rows;
+use super::jobs::save::{Export, Saver, Selection};
+use super::jobs::search::{self, Search};
+use super::jobs::sort::{self, SortBy, SortJob};
+use super::jobs::target::Target;
+use super::jobs::worker::{Threads, Worker};
+use super::message::condition::Condition;
+use super::message::decoded::DecodedMessage;
+use super::message::pattern::Pattern;
+use super::panes::help::Help;
+use super::panes::list::ListPane;
+use super::panes::view::MessagePanes;
 use super::views::{Job, LadderScope, PagePane, ViewKind, Views, findings, ladder, overview};
-use super::worker::{Threads, Worker};
-use super::{Options, Subject, rows, search, sort};
+use super::{Options, Subject};
+use crate::config::action::{Action, Motion};
+use crate::config::keys::{Key, Keymap, Pressed};
+use crate::config::screen::Arrangement;
 use crate::dissect::DecodeOptions;
+use crate::filter::Filter;
+use crate::index::matching::Matches as FilterReply;
 use crate::index::{MessageBuffer, MessageIndex, Status, Step};
-use crate::output::list::row::{Row, RowBuilder};
-use crate::output::table::sanitize;
-use crate::query::filter::Filter;
+use crate::row::{Row, RowBuilder};
+use crate::text::sanitize;
+use leaving::Leaving;
+use reading::Reading;
 
 mod draw;
 mod export;
@@ -40,13 +45,11 @@ mod filtering;
 mod leaving;
 mod mouse;
 mod navigation;
+pub(crate) mod rate;
 mod reading;
 mod searching;
 mod sorting;
 mod viewing;
-
-use leaving::Leaving;
-use reading::Reading;
 
 /// The UI.
 pub(super) struct App<'b, 'p> {
@@ -256,7 +259,7 @@ impl<'b, 'p> App<'b, 'p> {
             subject: options.subject.clone(),
             keymap: config.keymap.clone(),
             theme,
-            panes: Panes::new(config.layout),
+            panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
             list: ListPane::new(config.columns.clone(), config.time, options.zone.clone()),
             message: MessagePanes::default(),
             capture: CaptureState { follow: options.follow, ..CaptureState::default() },

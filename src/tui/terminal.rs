@@ -1,5 +1,8 @@
 //! Runs the UI on the terminal, and restores the terminal when it ends.
 
+#[cfg_attr(not(unix), path = "terminal/no_signals.rs")]
+mod signals;
+
 use std::io::{self, Write, stdout};
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
@@ -18,11 +21,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
 
+use self::signals::{LONGEST_SLEEP, SignalHandler, block_suspend, wake};
 use super::Options;
 use super::app::{App, Request};
-use super::keys::Key;
-use super::signals::{LONGEST_SLEEP, SignalHandler, block_suspend, wake};
-use super::theme::{Background, ColorDepth, Theme};
+use super::draw::theme::Theme;
+use crate::config::keys::Key;
+use crate::config::screen::{Background, ColorDepth};
 use crate::index::MessageIndex;
 
 /// Interval between updates while messages keep arriving.

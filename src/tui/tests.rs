@@ -16,17 +16,19 @@ use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Style};
 
 use super::app::App;
-use super::decoded::DecodedMessage;
-use super::keys::Key;
-use super::theme::{Background, ColorDepth, Theme};
-use super::tree::TreePane;
-use super::{Config, Options, Subject, action};
+use super::draw::theme::Theme;
+use super::message::decoded::DecodedMessage;
+use super::panes::tree::TreePane;
+use super::{Options, Subject};
 use crate::capture::{Captures, Reread};
+use crate::config::keys::Key;
+use crate::config::screen::{Background, ColorDepth};
+use crate::config::{Config, action};
 use crate::conversation;
 use crate::dissect::DecodeOptions;
 use crate::index::{Indexer, MessageBuffer, MessageIndex};
-use crate::output::zone::Zone;
 use crate::protocol::Catalog;
+use crate::zone::Zone;
 
 mod export;
 mod filter;
@@ -279,7 +281,7 @@ fn random_keys_and_sizes_never_panic() {
     keys.extend(["H", "V", "a", "1", "}", "backspace"]);
     keys.retain(|key| *key != "enter");
     with_ui(&capture("tour.pcapng"), (80, 24), Theme::new(ColorDepth::Named, Background::Dark), |ui| {
-        for _ in 0..800 * crate::thoroughness() {
+        for _ in 0..800 * crate::testing::thoroughness() {
             if random.u8(..) < 8 {
                 ui.terminal.backend_mut().resize(random.u16(0..140), random.u16(0..50));
             }

@@ -2,7 +2,6 @@
 //!
 //! Both are pages that a worker makes from the index. They cover the listed messages, so a filter applies to them.
 
-pub(super) mod exchanges;
 pub(super) mod findings;
 pub(super) mod ladder;
 pub(super) mod overview;
@@ -10,13 +9,12 @@ pub(super) mod page;
 
 use std::ops::Range;
 
-use self::exchanges::Pairing;
 use self::page::Page;
-pub(super) use super::action::ViewKind;
-use super::messages::pipeline_input;
-use super::theme::Theme;
-use super::worker::{JobContext, Worker};
-use crate::files::Output;
+use super::draw::theme::Theme;
+use super::jobs::exchanges::Pairing;
+use super::jobs::messages::pipeline_input;
+use super::jobs::worker::{JobContext, Worker};
+pub(super) use crate::config::action::ViewKind;
 use crate::index::MessageIndex;
 use crate::pipeline::{self, Input, Report};
 
@@ -178,7 +176,7 @@ fn examine<'p, R: Report<'p>>(
                 input.events = events;
             }
             // Only writing could fail.
-            let _ = pipeline::run(input, report, &mut Output::discard());
+            let _ = pipeline::run(input, report);
             examined.messages = end;
             examined.is_limited = are_limited;
             if is_last {

@@ -3,9 +3,8 @@
 use proptest::prelude::*;
 
 use super::super::bytes::ByteOrder;
-use super::super::{
-    Comments, LinkType, Location, Packet, PacketCounters, Segment, Segments, SkipReason, Time, segment,
-};
+use super::super::{Comments, LinkType, Location, Packet, PacketCounters, Segment, Segments, SkipReason, segment};
+use crate::time::Time;
 
 proptest! {
     #[test]

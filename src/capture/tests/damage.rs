@@ -106,7 +106,7 @@ fn edit() -> impl Strategy<Value = Edit> {
 /// The same cases always: a few of the random bytes that can be inserted are a record.
 fn cases() -> ProptestConfig {
     ProptestConfig {
-        cases: 1000 * crate::thoroughness(),
+        cases: 1000 * crate::testing::thoroughness(),
         failure_persistence: None,
         rng_seed: proptest::test_runner::RngSeed::Fixed(2026),
         ..ProptestConfig::default()

@@ -11,11 +11,11 @@ use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
 use crate::conversation::{Envelope, MessageKind};
 use crate::dissect::{DecodeOptions, Tree, dissect};
-use crate::explain::{Conversations, DumpedMessage, Hint};
-use crate::output::json::{JsonWriter, close_bracket};
-use crate::output::ndjson::write_faults;
-use crate::output::tree_formatter::{TreeFormatter, layout_title};
-use crate::signals;
+use crate::dumps::{Conversations, DumpedMessage};
+use crate::explain::Hint;
+use crate::render::json::{JsonWriter, close_bracket};
+use crate::render::tree_formatter::{TreeFormatter, layout_title};
+use crate::report::ndjson::write_faults;
 
 pub(super) fn write(
     found: &Conversations<'_>,
@@ -31,7 +31,7 @@ pub(super) fn write(
         let parts = found.pieces.iter().map(|piece| (format!("TCP data of length {}", piece.len()), piece.as_slice()));
         return write_parts(&parts.collect::<Vec<_>>(), hint, arguments, common);
     }
-    signals::listen(None)?;
+    common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
     let catalog = common::catalog(common)?;
     let decoding = common::decoding(catalog, common).with_topics(&found.topics);

@@ -9,12 +9,13 @@ use anyhow::bail;
 use super::super::args::Common;
 use super::super::common::note_unknown_attributes;
 use super::lookup::{Style, joined};
-use crate::output::table::{columns, sanitize, wrap};
 use crate::protocol::diff::{
     Change, Comparison, Compatibility, DescriptionChange, FieldChange, MessageChange, WireRange, compare,
     compare_versions,
 };
 use crate::protocol::{Catalog, Schema, TypeName, VersionRange};
+use crate::report::table::{columns, wrap};
+use crate::text::sanitize;
 use subject::{Subject, subjects};
 
 pub(super) fn text(

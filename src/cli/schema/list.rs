@@ -3,8 +3,8 @@
 use anyhow::bail;
 
 use super::lookup::{Style, joined, newest};
-use crate::output::table::{Align, Table, wrap};
 use crate::protocol::{Api, Catalog, SchemaKind, Side};
+use crate::report::table::{Align, Table, wrap};
 
 /// Minimum width for the column that describes messages.
 const WIDE: usize = 110;

@@ -2,8 +2,8 @@
 
 use anyhow::anyhow;
 
-use crate::output::colors::Colors;
 use crate::protocol::{Catalog, Schema, Side, VersionRange};
+use crate::report::colors::Colors;
 use crate::suggest::did_you_mean;
 
 /// How text is laid out.

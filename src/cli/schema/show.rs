@@ -4,12 +4,13 @@ use anyhow::bail;
 use serde_json::{Value, json};
 
 use super::lookup::{self, Style, joined, newest, schema_for, unknown};
-use crate::output::schema_text::write_schema;
-use crate::output::table::{Align, Table, columns, sanitize, wrap};
 use crate::protocol::{
     ApiKey, Catalog, Code, Element, Enumeration, EnumerationId, Field, Plan, Prefix, Schema, SchemaField, SchemaKind,
     Side, Struct, Type, VersionRange,
 };
+use crate::render::schema_text::write_schema;
+use crate::report::table::{Align, Table, columns, wrap};
+use crate::text::sanitize;
 
 pub(super) fn text(
     catalog: &Catalog,

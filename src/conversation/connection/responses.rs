@@ -1,7 +1,6 @@
 //! Pairs responses with their requests.
 
 use super::{Frame, Identity, KafkaConnection, Position, header_only};
-use crate::capture::Time;
 use crate::conversation::in_flight::{Call, InFlightRequest, correlation_id};
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
@@ -9,6 +8,7 @@ use crate::conversation::stream::Origins;
 use crate::conversation::waited::is_empty_poll;
 use crate::dissect::{MessageLayout, fit_response};
 use crate::protocol::{ApiKey, Side};
+use crate::time::Time;
 
 /// A response that waits for its request.
 #[derive(Debug)]

@@ -3,14 +3,12 @@
 use std::net::SocketAddr;
 
 use super::super::{Message, MessageAssembler, MessageSink, Options};
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::dissect::{VALUES_PER_BYTE, WORK};
 use crate::protocol::Catalog;
-use crate::stream::{
-    Close, Connection, ConnectionId,
-    Direction::{self, Backward, Forward},
-    Extent, Gap, GapCause, Origin, StreamSink,
-};
+use crate::stream::Direction::{self, Backward, Forward};
+use crate::stream::{Close, Connection, ConnectionId, Extent, Gap, GapCause, Origin, StreamSink};
+use crate::time::Time;
 
 struct Ignore;
 
@@ -138,7 +136,7 @@ const SCENARIOS: [(&str, u16, bool, Scenario); 9] = [
 fn work_is_linear_in_the_input() {
     /// Positions are checked several times as the buffer grows, and again after replaying an undecided connection.
     const MAX_WORK: u64 = 2 * VALUES_PER_BYTE + 16;
-    let shortest = 15_000 * crate::thoroughness() as usize;
+    let shortest = 15_000 * crate::testing::thoroughness() as usize;
     let catalog = Catalog::builtin();
     for (name, port, handshake, scenario) in SCENARIOS {
         for length in [shortest, shortest * 4] {

@@ -1,6 +1,7 @@
 use super::*;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::stream::Close;
+use crate::time::Time;
 
 const CONNECT: &[u8] = b"CONNECT broker:9092 HTTP/1.1\r\nHost: broker:9092\r\n\r\n";
 const CONNECTED: &[u8] = b"HTTP/1.1 200 Connection established\r\n\r\n";

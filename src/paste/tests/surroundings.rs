@@ -58,7 +58,7 @@ fn wrapped_base64_stays_together() {
 #[test]
 fn reads_saved_text() {
     for bytes in NOTATIONS {
-        for file in crate::saved_text::tests::variants(bytes) {
+        for file in crate::testing::variants(bytes) {
             assert!(is_frame(&file), "{}", file.escape_ascii());
         }
     }

@@ -30,7 +30,7 @@ fn rows(indent: &str, offset: usize, bytes: &[u8]) -> String {
 #[test]
 fn random_data_round_trips() {
     let mut random = fastrand::Rng::with_seed(1);
-    for _ in 0..200 * crate::thoroughness() {
+    for _ in 0..200 * crate::testing::thoroughness() {
         let (mut hex, mut raw, mut trace) = (String::new(), "Follow: tcp,raw\n".to_owned(), String::new());
         let (mut sides, mut packets, mut dump) = ([Vec::<u8>::new(), Vec::new()], Vec::new(), String::new());
         for turn in 0..6 {

@@ -6,7 +6,8 @@ use proptest::prelude::*;
 
 use super::super::*;
 use super::{BROKER, CLIENT, Capture};
-use crate::capture::{Location, Segment, Time};
+use crate::capture::{Location, Segment};
+use crate::time::Time;
 
 /// Collects the streams of one connection and checks the origin of each byte.
 #[derive(Default)]
@@ -48,7 +49,7 @@ impl StreamSink for Collector {
 type Part = (usize, usize, usize);
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(100 * crate::thoroughness()))]
+    #![proptest_config(ProptestConfig::with_cases(100 * crate::testing::thoroughness()))]
 
     /// Segments of any size may be reordered, duplicated and overlap.
     #[test]

@@ -12,8 +12,9 @@ mod recording;
 use std::net::SocketAddr;
 
 use super::*;
-use crate::capture::{Location, Time};
+use crate::capture::Location;
 use crate::stream::{Close, Connection, ConnectionId, Direction, End, Extent, Gap, GapCause, Origin, StreamSink};
+use crate::time::Time;
 use recording::{Recording, Scenario};
 
 const DIRECTIONS: [Direction; 2] = [Direction::Forward, Direction::Backward];
@@ -224,7 +225,7 @@ fn continues_after_any_lost_segment() {
         let all = segments(&recording, 700);
         // Both hello messages are needed.
         let hellos = DIRECTIONS.map(|of| all.iter().position(|(direction, _)| *direction == of).unwrap());
-        for number in (0..all.len()).step_by(crate::step(3)) {
+        for number in (0..all.len()).step_by(crate::testing::step(3)) {
             let what = format!("{suite:?}, seed {seed}, segment {number} of {}", all.len());
             let mut segments = all.clone();
             lose(&mut segments[number]);

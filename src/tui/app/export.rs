@@ -2,13 +2,13 @@
 
 use super::{App, Mode, Request};
 use crate::index::MessageBuffer;
-use crate::output::ndjson::NdjsonWriter;
-use crate::output::units::counted;
-use crate::tui::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, copy};
-use crate::tui::messages::MessageList;
-use crate::tui::prompt::Question;
-use crate::tui::save::{Pending, SaveJob, SaveReply, Selection, formats};
-use crate::tui::target::Target;
+use crate::report::ndjson::NdjsonWriter;
+use crate::tui::input::prompt::Question;
+use crate::tui::jobs::messages::MessageList;
+use crate::tui::jobs::save::{Pending, SaveJob, SaveReply, Selection, formats};
+use crate::tui::jobs::target::Target;
+use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, copy};
+use crate::units::counted;
 
 impl App<'_, '_> {
     pub(super) fn open_copy_menu(&mut self) {

@@ -1,13 +1,13 @@
 //! Filtering.
 
 use super::{App, Mode};
+use crate::filter::Filter;
 use crate::index::MessageBuffer;
-use crate::output::units::counted;
-use crate::query::filter::Filter;
-use crate::tui::completion::Completion;
-use crate::tui::condition::Condition;
-use crate::tui::layout::Pane;
-use crate::tui::prompt::Question;
+use crate::tui::draw::layout::Pane;
+use crate::tui::input::completion::Completion;
+use crate::tui::input::prompt::Question;
+use crate::tui::message::condition::Condition;
+use crate::units::counted;
 
 impl App<'_, '_> {
     /// Lists only matching messages; all if the filter is empty.

@@ -1,12 +1,12 @@
 //! Quitting, which asks first if messages would be lost.
 
 use super::{App, Mode, Request};
+use crate::config::action::Action;
+use crate::config::keys::{Key, Pressed};
 use crate::slice::Level;
-use crate::tui::action::Action;
-use crate::tui::keys::{Key, Pressed};
-use crate::tui::messages::MessageList;
-use crate::tui::prompt::Question;
-use crate::tui::save::{Pending, SaveFormat, Selection};
+use crate::tui::input::prompt::Question;
+use crate::tui::jobs::messages::MessageList;
+use crate::tui::jobs::save::{Pending, SaveFormat, Selection};
 
 /// What was saved of a capture that can't be read again.
 #[derive(Debug, Clone, Copy, Default)]

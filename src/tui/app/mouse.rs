@@ -6,9 +6,9 @@ use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
 use ratatui::layout::Position;
 
 use super::{App, Mode};
-use crate::tui::action::Action;
-use crate::tui::layout::{Border, Pane};
-use crate::tui::sort::SortBy;
+use crate::config::action::Action;
+use crate::tui::draw::layout::{Border, Pane};
+use crate::tui::jobs::sort::SortBy;
 
 /// Rows per step of the wheel.
 const WHEEL: u16 = 3;

@@ -1,12 +1,12 @@
 //! Going to other messages.
 
 use super::App;
-use crate::capture::Time;
 use crate::index::{Step, Wanted};
-use crate::output::list::TimeFormat;
-use crate::tui::pattern::Pattern;
-use crate::tui::place::{Place, message_at};
-use crate::tui::view::Destination;
+use crate::report::list::TimeFormat;
+use crate::time::Time;
+use crate::tui::input::place::{Place, message_at};
+use crate::tui::message::pattern::Pattern;
+use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
 
 const MAX_HISTORY: usize = 100;

@@ -8,16 +8,16 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{App, Mode};
+use crate::config::action::{Action, Motion};
 use crate::dissect::{DecodeOptions, DecodedValue, Member, NodeKind, Value};
 use crate::index::{MessageBuffer, MessageIndex, Step, Wanted};
-use crate::output::units::counted;
 use crate::protocol::Side;
-use crate::tui::action::{Action, Motion};
-use crate::tui::comparison::Comparison;
-use crate::tui::decoded::DecodedMessage;
-use crate::tui::prompt::Question;
-use crate::tui::viewer::Viewer;
-use crate::tui::worker::Worker;
+use crate::tui::input::prompt::Question;
+use crate::tui::jobs::worker::Worker;
+use crate::tui::message::decoded::DecodedMessage;
+use crate::tui::panes::comparison::Comparison;
+use crate::tui::panes::viewer::Viewer;
+use crate::units::counted;
 
 /// What covers the panes.
 pub(in crate::tui) struct Reading<'p> {

@@ -1,11 +1,11 @@
 //! Searching.
 
 use super::App;
-use crate::output::units::counted;
-use crate::tui::layout::Pane;
-use crate::tui::messages::MessageList;
-use crate::tui::search::{Count, CountJob, CountReply, SearchJob, SearchReply};
-use crate::tui::view::Destination;
+use crate::tui::draw::layout::Pane;
+use crate::tui::jobs::messages::MessageList;
+use crate::tui::jobs::search::{Count, CountJob, CountReply, SearchJob, SearchReply};
+use crate::tui::panes::view::Destination;
+use crate::units::counted;
 
 impl App<'_, '_> {
     /// Searches for the last pattern.

@@ -1,9 +1,9 @@
 //! Sorting the list, and selecting several rows.
 
 use super::App;
-use crate::output::units::counted;
-use crate::tui::scroll::Scroll;
-use crate::tui::sort::{SortBy, SortJob};
+use crate::tui::draw::scroll::Scroll;
+use crate::tui::jobs::sort::{SortBy, SortJob};
+use crate::units::counted;
 
 impl App<'_, '_> {
     /// Sorts the list, or restores the order of the capture.
@@ -43,7 +43,7 @@ impl App<'_, '_> {
                 self.sorting.rows.insert(number);
             }
         }
-        self.move_in_list(crate::tui::action::Motion::Down);
+        self.move_in_list(crate::config::action::Motion::Down);
         let count = counted(self.sorting.rows.len() as u64, "message", "messages");
         self.notify(format!("{count} selected; s saves, Esc clears the selection"));
     }

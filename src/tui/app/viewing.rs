@@ -5,17 +5,18 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::App;
-use crate::output::units::counted;
-use crate::query::findings::Finding;
-use crate::tui::action::{
+use crate::config::action::{
     Action, CLIENT_HINTS, EVIDENCE_HINTS, FINDINGS_HINTS, GROUP_HINTS, LIST_HINTS, MESSAGE_HINTS, Motion,
     OVERVIEW_HINTS,
 };
-use crate::tui::layout::Pane;
-use crate::tui::text::{Pen, draw_title};
-use crate::tui::view::Destination;
+use crate::findings::Finding;
+use crate::tui::draw::layout::Pane;
+use crate::tui::draw::text::{Pen, draw_title};
+use crate::tui::jobs::exchanges;
+use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
-use crate::tui::views::{LadderScope, PagePane, ViewKind, exchanges, findings, ladder};
+use crate::tui::views::{LadderScope, PagePane, ViewKind, findings, ladder};
+use crate::units::counted;
 
 /// Width of windows that show the keys of the views.
 const MIN_WINDOW_FOR_TABS: u16 = 60;

@@ -8,15 +8,15 @@ use super::{MONOCHROME, TestUi, capture, read, with_ui};
 use crate::conversation::MessageKind;
 use crate::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
 use crate::index::MessageBuffer;
-use crate::output::ndjson::NdjsonWriter;
-use crate::output::tree_json;
 use crate::protocol::{Catalog, Side, Type};
+use crate::report::ndjson::NdjsonWriter;
+use crate::report::tree_json;
 use crate::tui::app::{Mode, Request};
-use crate::tui::copy::{COPY_MENU, Copied, MAX_CLIPBOARD};
-use crate::tui::decoded::DecodedMessage;
-use crate::tui::node_path;
-use crate::tui::prompt::Question;
-use crate::tui::target::Target;
+use crate::tui::input::prompt::Question;
+use crate::tui::jobs::target::Target;
+use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD};
+use crate::tui::message::decoded::DecodedMessage;
+use crate::tui::message::node_path;
 
 impl TestUi<'_, '_> {
     /// Selects a node of a message by its path.
@@ -152,7 +152,7 @@ fn finds_fields_in_json() {
             NdjsonWriter::new(decoding).message(&mut line, &message);
             let decoded = DecodedMessage::new(&message, decoding, &index, &Arc::default());
             // Parsing the JSON for every node of a long message would take too long.
-            let step = crate::step(1 + decoded.tree.nodes().len() / 30);
+            let step = crate::testing::step(1 + decoded.tree.nodes().len() / 30);
             for (index, node) in (0..).zip(decoded.tree.nodes()).step_by(step) {
                 let json = node_path::find_json(&decoded, index, &line);
                 let path = node_path::path(&decoded, index);
@@ -203,7 +203,7 @@ fn secrets_are_never_copied() {
                 });
                 let Some((node, secret)) = secret.filter(|(_, secret)| secret.len() > 3) else { continue };
                 secrets += 1;
-                if secrets % crate::step(4) != 0 {
+                if secrets % crate::testing::step(4) != 0 {
                     continue;
                 }
                 let end = &secret[secret.len() - 4..];

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::index::{MessageBuffer, Step};
-use crate::tui::pattern::Pattern;
+use crate::tui::message::pattern::Pattern;
 
 /// Runs a test with a copy of a capture that can be modified.
 fn with_copy(test: impl FnOnce(&mut TestUi<'_, '_>, &Path)) {

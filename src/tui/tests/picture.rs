@@ -8,7 +8,8 @@ use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Modifier};
 
 use super::{capture, root, with_ui};
-use crate::tui::theme::{Background, ColorDepth, Theme};
+use crate::config::screen::{Background, ColorDepth};
+use crate::tui::draw::theme::Theme;
 
 /// Size of a cell. Odd numbers put the lines in its middle on whole pixels.
 const WIDTH: usize = 9;

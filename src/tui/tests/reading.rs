@@ -1,7 +1,7 @@
 //! Reading values: what tree elements contain.
 
 use super::{MONOCHROME, capture, with_ui};
-use crate::tui::contents::{Piece, contents};
+use crate::tui::message::contents::{Piece, contents};
 
 #[test]
 fn elements_show_what_they_contain() {

@@ -5,15 +5,15 @@ use ratatui::style::{Modifier, Style};
 use super::page::{Page, Target};
 use super::{Content, Examined, Reply, Subset, examine};
 use crate::dissect::DecodeOptions;
+use crate::findings::{Checker, Finding, Severity, Thresholds};
 use crate::index::MessageIndex;
-use crate::output::findings::closing;
-use crate::output::regions::Region;
-use crate::output::table::{columns, wrap};
-use crate::output::units::counted;
 use crate::pipeline::Summary;
-use crate::query::findings::{Checker, Finding, Severity, Thresholds};
-use crate::tui::theme::Theme;
-use crate::tui::worker::JobContext;
+use crate::render::regions::Region;
+use crate::report::findings::closing;
+use crate::report::table::{columns, wrap};
+use crate::tui::draw::theme::Theme;
+use crate::tui::jobs::worker::JobContext;
+use crate::units::counted;
 
 /// What was found.
 struct Findings {

@@ -9,18 +9,18 @@ use super::page::{Page, Target};
 use super::{Content, Job, Reply};
 use crate::conversation::Unanswered;
 use crate::dissect::DecodeOptions;
+use crate::facts::{Fact, FactReader};
 use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
-use crate::output::list::layout::{end, start, width};
-use crate::output::list::row::{Cell, Row, RowBuilder};
-use crate::output::regions::Region;
-use crate::output::table::sanitize;
-use crate::output::units;
 use crate::protocol::{ApiKey, Side};
-use crate::query::facts::{Fact, FactReader};
+use crate::render::regions::Region;
+use crate::row::{Cell, Row, RowBuilder};
 use crate::stream::ConnectionId;
-use crate::tui::list::{NO_RESPONSE, shorten_members};
-use crate::tui::theme::Theme;
-use crate::tui::worker::JobContext;
+use crate::text::sanitize;
+use crate::tui::draw::theme::Theme;
+use crate::tui::jobs::worker::JobContext;
+use crate::tui::panes::list::{NO_RESPONSE, shorten_members};
+use crate::units;
+use crate::width::{end, start, width};
 
 /// The messages of a group's members, or of a client, near a message.
 struct Ladder {

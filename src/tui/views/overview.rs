@@ -6,11 +6,11 @@ use super::page::{Page, Target};
 use super::{Content, Reply, Subset, examine};
 use crate::dissect::DecodeOptions;
 use crate::index::MessageIndex;
-use crate::output::stats::{OverviewTable, overview_tables};
-use crate::output::zone::Zone;
-use crate::query::stats::Statistics;
-use crate::tui::theme::Theme;
-use crate::tui::worker::JobContext;
+use crate::report::stats::{OverviewTable, overview_tables};
+use crate::stats::Statistics;
+use crate::tui::draw::theme::Theme;
+use crate::tui::jobs::worker::JobContext;
+use crate::zone::Zone;
 
 /// Totals and tables.
 struct Overview {

@@ -6,11 +6,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
-use super::super::action::Motion;
-use super::super::scroll::Scroll;
-use super::super::text::Pen;
-use super::super::theme::Theme;
-use crate::query::findings::Finding;
+use crate::config::action::Motion;
+use crate::findings::Finding;
+use crate::tui::draw::scroll::Scroll;
+use crate::tui::draw::text::Pen;
+use crate::tui::draw::theme::Theme;
 
 /// Lines, some of which belong to items.
 #[derive(Debug, Default)]

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, bail};
 
 use super::super::lookup::{self, newest, schema_for, unknown};
-use crate::files::read_text;
 use crate::protocol::{Catalog, Schema, VersionRange, parse_schema, schema_files};
+use crate::small_file::read_text;
 
 /// One side of a comparison.
 pub(super) struct Subject {

@@ -117,7 +117,7 @@ fn rereads_replaced_file_with_long_line() {
 
 #[test]
 fn reads_growing_files_in_any_encoding() {
-    for bytes in crate::saved_text::tests::variants(&(line(1) + "# ü\n" + &line(2))) {
+    for bytes in crate::testing::variants(&(line(1) + "# ü\n" + &line(2))) {
         let mut file = tempfile::NamedTempFile::new().unwrap();
         let (mut followed, mut piped) = (KeyLog::default(), KeyLog::default());
         followed.follow(file.path());

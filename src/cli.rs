@@ -1,0 +1,91 @@
+//! The command line: one file per command.
+//!
+//! `args` defines arguments, `common` has what all commands share, and `input` runs those that print messages of
+//! captures.
+
+mod args;
+mod check;
+mod common;
+mod explain;
+mod export;
+mod filter;
+mod input;
+mod layout;
+mod live;
+mod manual;
+mod normalize;
+mod open;
+mod parser;
+mod requests;
+mod schema;
+mod slice;
+mod stats;
+mod summary;
+
+use std::ffi::OsString;
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use anyhow::Context;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use crate::report::tree_text;
+use args::{Command, Common};
+use common::End;
+
+/// Runs the command that the process was started with. Returns its exit code: 0 to 3.
+pub fn main() -> ExitCode {
+    let default_command = if common::is_interactive() { Command::Open } else { Command::list };
+    ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
+        Ok((command, common)) => common::exit(run(&command, &common)),
+        Err(error) => usage(error),
+    })
+}
+
+fn run(command: &Command, common: &Common) -> anyhow::Result<End> {
+    if common.capture.filter.as_deref() == Some("help") {
+        return common::print(&filter::fields(), common);
+    }
+    match command {
+        Command::Open(_) => open::run(common),
+        Command::Live(live) => live::run(live, common),
+        Command::List(list) => input::read(&[], list.format(), common),
+        Command::Show(show) => input::read(&show.selection.message, &tree_text::FORMAT, common),
+        Command::Export(export) => export::run(export, common),
+        Command::Stats(arguments) => stats::run(arguments, common),
+        Command::Check(arguments) => check::run(arguments, common),
+        Command::Slice(arguments) => slice::run(arguments, common),
+        Command::Explain(arguments) => explain::run(arguments, common),
+        Command::Layout(layout) => layout::run(layout, common),
+        Command::Schema(schema) => schema::run(schema, common),
+        Command::Completions { shell } => manual::completions(*shell, common),
+        Command::Man(arguments) => manual::man(arguments, common),
+    }
+}
+
+/// Prints a usage error, or the help that was asked for. Returns the exit code.
+fn usage(mut error: clap::Error) -> u8 {
+    let is_of_show = matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(argument))
+        if argument.starts_with("-m") || argument.starts_with("--message"));
+    if error.kind() == ErrorKind::UnknownArgument && is_of_show {
+        let hint = "'-m N' needs a command: kafkascope show -m N FILE";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
+    }
+    if !error.use_stderr() {
+        let printed = error.print().and_then(|()| io::stdout().flush());
+        return common::exit(printed.map(|()| End::Done).context("cannot write the help"));
+    }
+    // clap repeats arguments as they are and adds colors: escape both unless the arguments are printable.
+    let is_printable = |argument: OsString| {
+        let argument = argument.to_string_lossy();
+        common::visible(&argument) == argument
+    };
+    let printed = if std::env::args_os().all(is_printable) {
+        error.print()
+    } else {
+        write!(io::stderr(), "{}", common::visible(&error.render().to_string()))
+    };
+    // Nothing can be done about a closed standard error.
+    drop(printed);
+    2
+}

@@ -1,0 +1,349 @@
+//! Actions that keys can be bound to. One table has their keys, their names in the settings, and their help.
+//!
+//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). Then update the tables
+//! in `docs/tui.md` with `KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys`.
+
+/// Something that a key does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Action {
+    Move(Motion),
+    Show(ViewKind),
+    NextPane,
+    PreviousPane,
+    Open,
+    View,
+    SideBySide,
+    Compare,
+    Toggle,
+    ToggleAll,
+    Escape,
+    Back,
+    GoTo,
+    NextMessage,
+    PreviousMessage,
+    Pair,
+    NextProblem,
+    PreviousProblem,
+    NextInConnection,
+    PreviousInConnection,
+    SetMark,
+    GoToMark,
+    Search,
+    SearchNext,
+    SearchPrevious,
+    Filter,
+    Include,
+    Exclude,
+    Zoom,
+    CycleLayout,
+    Narrower,
+    Wider,
+    Taller,
+    Shorter,
+    Detail,
+    NextBuffer,
+    HexWidth,
+    Offsets,
+    TimeFormat,
+    Columns,
+    Mouse,
+    Follow,
+    Pause,
+    Sort,
+    Copy,
+    Save,
+    Help,
+    Redraw,
+    Suspend,
+    Cancel,
+    Quit,
+}
+
+impl Action {
+    /// Whether the action is about the selected message or the panes that show it.
+    pub(crate) fn needs_message(self) -> bool {
+        !matches!(
+            self,
+            Self::Show(_)
+                | Self::Filter
+                | Self::Follow
+                | Self::Pause
+                | Self::TimeFormat
+                | Self::Mouse
+                | Self::Help
+                | Self::Redraw
+                | Self::Suspend
+                | Self::Cancel
+                | Self::Quit
+        )
+    }
+}
+
+/// What the upper part of the window shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum ViewKind {
+    #[default]
+    Messages,
+    Exchanges,
+    Overview,
+    Findings,
+    Ladder,
+}
+
+impl ViewKind {
+    /// All views with their names, in the order of their keys.
+    pub(crate) const ALL: [(Self, &'static str); 5] = [
+        (Self::Messages, "messages"),
+        (Self::Exchanges, "exchanges"),
+        (Self::Overview, "overview"),
+        (Self::Findings, "findings"),
+        (Self::Ladder, "ladder"),
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
+    }
+}
+
+/// A movement in the focused pane.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Motion {
+    Up,
+    Down,
+    Left,
+    Right,
+    PageUp,
+    PageDown,
+    HalfPageUp,
+    HalfPageDown,
+    First,
+    Last,
+    LineStart,
+    LineEnd,
+}
+
+/// An action and its default keys.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Entry {
+    pub(crate) action: Action,
+    /// Name in the settings.
+    pub(crate) name: &'static str,
+    /// In the format of [`Keys`](super::keys::Keys).
+    pub(crate) keys: &'static [&'static str],
+    pub(crate) help: &'static str,
+}
+
+const fn entry(action: Action, name: &'static str, keys: &'static [&'static str], help: &'static str) -> Entry {
+    Entry { action, name, keys, help }
+}
+
+use Action::{Move, Show};
+
+/// All actions by topic, in the order of the help.
+pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
+    (
+        "Movement",
+        &[
+            entry(Move(Motion::Up), "up", &["up", "k"], "Up"),
+            entry(Move(Motion::Down), "down", &["down", "j"], "Down"),
+            entry(Move(Motion::Left), "left", &["left", "h"], "Left; in the tree: fold, or go to the parent"),
+            entry(
+                Move(Motion::Right),
+                "right",
+                &["right", "l"],
+                "Right; in the tree: unfold, or go to the first child",
+            ),
+            entry(Move(Motion::PageUp), "page-up", &["pageup", "ctrl-b"], "Page up"),
+            entry(Move(Motion::PageDown), "page-down", &["pagedown", "ctrl-f"], "Page down"),
+            entry(Move(Motion::HalfPageUp), "half-page-up", &["ctrl-u"], "Half a page up"),
+            entry(Move(Motion::HalfPageDown), "half-page-down", &["ctrl-d"], "Half a page down"),
+            entry(Move(Motion::First), "first", &["g g", "ctrl-home"], "Go to the beginning"),
+            entry(Move(Motion::Last), "last", &["G", "ctrl-end"], "Go to the end"),
+            entry(
+                Move(Motion::LineStart),
+                "line-start",
+                &["home", "0"],
+                "Go to the beginning; in the bytes: of the row",
+            ),
+            entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end; in the bytes: of the row"),
+            entry(Action::NextPane, "next-pane", &["tab"], "Next pane"),
+            entry(Action::PreviousPane, "previous-pane", &["shift-tab"], "Previous pane"),
+            entry(Action::GoTo, "go-to", &[":"], "Go to a message, time or correlation id; in bytes: offset"),
+            entry(Action::Back, "back", &["ctrl-o"], "Go back to where you were before a jump"),
+        ],
+    ),
+    (
+        "Views",
+        &[
+            entry(Show(ViewKind::Messages), "messages", &["1"], "Messages"),
+            entry(Show(ViewKind::Exchanges), "exchanges", &["2"], "Requests with their responses"),
+            entry(Show(ViewKind::Overview), "overview", &["3"], "Clients, APIs, topics, groups, errors"),
+            entry(Show(ViewKind::Findings), "findings", &["4"], "Problems and the messages that prove them"),
+            entry(
+                Show(ViewKind::Ladder),
+                "ladder",
+                &["5"],
+                "Arrows between clients and brokers; again: client or group",
+            ),
+        ],
+    ),
+    (
+        "Messages",
+        &[
+            entry(Action::Pair, "pair", &["p"], "Go from a request to its response, or back"),
+            entry(Action::SideBySide, "side-by-side", &["r"], "Show request and response side by side"),
+            entry(Action::Compare, "compare", &["="], "Compare with a marked message"),
+            entry(Action::NextProblem, "next-fault", &["e"], "Next fault or error code"),
+            entry(Action::PreviousProblem, "previous-fault", &["E"], "Previous fault or error code"),
+            entry(Action::NextInConnection, "next-in-connection", &["]"], "Next message of the connection"),
+            entry(Action::PreviousInConnection, "previous-in-connection", &["["], "Previous message of the connection"),
+            entry(Action::NextMessage, "next-message", &["J", "shift-down"], "Next message, from any pane"),
+            entry(Action::PreviousMessage, "previous-message", &["K", "shift-up"], "Previous message, from any pane"),
+            entry(Action::SetMark, "set-mark", &["m"], "Mark the message with a letter"),
+            entry(Action::GoToMark, "go-to-mark", &["'"], "Go to the message marked with a letter"),
+            entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
+            entry(Action::Sort, "sort", &["S"], "Sort by latency, by size, or as captured"),
+            entry(Action::Pause, "pause", &["P"], "Pause or resume; new messages are kept"),
+        ],
+    ),
+    (
+        "Tree and bytes",
+        &[
+            entry(Action::Open, "open", &["enter"], "Go to the message's tree; in the tree: unfold or read"),
+            entry(Action::View, "view", &["v"], "Read a long value: text or JSON, and its bytes"),
+            entry(Action::Toggle, "toggle", &["space"], "Fold or unfold; in the list: select several rows"),
+            entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
+            entry(Action::NextBuffer, "next-buffer", &["b"], "Switch between the frame and decompressed data"),
+        ],
+    ),
+    (
+        "Search",
+        &[
+            entry(Action::Search, "search", &["/"], "Search for text, 0x00ff or /regex/"),
+            entry(Action::SearchNext, "search-next", &["n"], "Next match"),
+            entry(Action::SearchPrevious, "search-previous", &["N"], "Previous match"),
+            entry(Action::Filter, "filter", &["f"], "List only messages that match a filter"),
+            entry(Action::Include, "include", &["a"], "Add the selected value to the filter"),
+            entry(Action::Exclude, "exclude", &["A"], "Exclude the selected value"),
+        ],
+    ),
+    (
+        "Display",
+        &[
+            entry(Action::Zoom, "zoom", &["\\"], "Show only this pane, or all again"),
+            entry(Action::CycleLayout, "layout", &["|"], "Change how the panes are arranged"),
+            entry(Action::Narrower, "narrower", &["<"], "Make the tree narrower"),
+            entry(Action::Wider, "wider", &[">"], "Make the tree wider"),
+            entry(Action::Taller, "taller", &["+"], "Make the list taller"),
+            entry(Action::Shorter, "shorter", &["-"], "Make the list shorter"),
+            entry(Action::Detail, "detail", &["i"], "Show or hide field details"),
+            entry(Action::HexWidth, "hex-width", &["w"], "Bytes per row: 8, 16, 32, or as many as fit"),
+            entry(Action::Offsets, "offsets", &["o"], "Offsets in the frame, the TCP stream or the file"),
+            entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
+            entry(Action::Columns, "columns", &["C"], "Choose the columns of the list"),
+            entry(Action::Mouse, "mouse", &["M"], "Turn the mouse off to select text, or on again"),
+        ],
+    ),
+    (
+        "Copy and save",
+        &[
+            entry(Action::Copy, "copy", &["c"], "Copy the selected field: hex, value, path, JSON, code"),
+            entry(Action::Save, "save", &["s"], "Save messages to a file"),
+        ],
+    ),
+    (
+        "General",
+        &[
+            entry(Action::Help, "help", &["?", "f1"], "Show this help"),
+            entry(Action::Escape, "escape", &["esc"], "Stop a search; undo zoom, selection, sort or filter"),
+            entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
+            entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
+            entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or an export; quit if there is none"),
+            entry(Action::Quit, "quit", &["q"], "Quit"),
+        ],
+    ),
+];
+
+/// Keys for the bottom line, the most useful first.
+type Hints<const N: usize> = [(Action, &'static str); N];
+
+pub(crate) const LIST_HINTS: Hints<16> = [
+    (Action::Open, "open"),
+    (Action::Filter, "filter"),
+    (Action::Search, "search"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::NextProblem, "problem"),
+    (Action::View, "view"),
+    (Action::Pair, "pair"),
+    (Action::SideBySide, "side by side"),
+    (Action::Sort, "sort"),
+    (Action::Save, "save"),
+    (Action::GoTo, "go to"),
+    (Action::Toggle, "select"),
+    (Action::NextPane, "pane"),
+    (Action::Follow, "follow"),
+    (Action::CycleLayout, "layout"),
+];
+/// For the tree and the bytes.
+pub(crate) const MESSAGE_HINTS: Hints<14> = [
+    (Action::Open, "unfold"),
+    (Action::View, "view"),
+    (Action::Copy, "copy"),
+    (Action::Search, "search"),
+    (Action::Escape, "list"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::NextPane, "pane"),
+    (Action::NextMessage, "next message"),
+    (Action::Include, "filter by value"),
+    (Action::Pair, "pair"),
+    (Action::Zoom, "zoom"),
+    (Action::Detail, "detail"),
+    (Action::NextBuffer, "decompressed"),
+];
+pub(crate) const OVERVIEW_HINTS: Hints<6> = [
+    (Action::Open, "list messages"),
+    (Action::Move(Motion::Right), "next table"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+pub(crate) const FINDINGS_HINTS: Hints<5> = [
+    (Action::Open, "evidence"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// While a message that proves a finding is shown.
+pub(crate) const EVIDENCE_HINTS: Hints<7> = [
+    (Action::Open, "next evidence"),
+    (Action::SearchPrevious, "previous"),
+    (Action::NextPane, "message"),
+    (Action::Show(ViewKind::Ladder), "ladder"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// For the ladder of a client.
+pub(crate) const CLIENT_HINTS: Hints<5> = [
+    (Action::Open, "open message"),
+    (Action::Show(ViewKind::Ladder), "its group"),
+    (Action::Show(ViewKind::Overview), "other clients"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// For the ladder of a group.
+pub(crate) const GROUP_HINTS: Hints<5> = [
+    (Action::Open, "open message"),
+    (Action::Show(ViewKind::Ladder), "only this client"),
+    (Action::Show(ViewKind::Overview), "other groups"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+
+pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {
+    TOPICS.iter().flat_map(|(_, entries)| *entries)
+}

@@ -1,0 +1,4 @@
+//! Output files and signals.
+
+pub(crate) mod files;
+pub(crate) mod signals;

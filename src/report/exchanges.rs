@@ -1,0 +1,394 @@
+//! One line per exchange: a request and its response.
+
+mod table;
+
+use std::io::{self, Write};
+use std::sync::Arc;
+
+use self::table::ExchangeTable;
+pub(crate) use self::table::OUTCOME_COLUMNS;
+use super::format::{Format, FormatOptions};
+use super::list::layout::{Canvas, Column, Ink};
+use super::list::{Line, ListOptions, Table};
+use super::tables::{RowReader, TableLayout};
+use crate::conversation::{AnsweredRequest, Event, Message, Unanswered, waited};
+use crate::dissect::{DecodeOptions, FaultSummary};
+use crate::exchange::filter::ExchangeFilter;
+use crate::exchange::pairing::{self, Exchange, Half, Item, Outcome, Pairing};
+use crate::exchange::resends::ProduceReader;
+use crate::filter::{Conditions, Matcher};
+use crate::pipeline::{self, Input, Part, Renderer, Report, Summary};
+use crate::row::{Cell, RowBuilder};
+use crate::time::Time;
+use crate::units;
+use crate::width::{start, width};
+
+/// One line per request and response.
+pub(crate) static FORMAT: Format = Format {
+    name: "exchanges",
+    about: "One line per request and response",
+    has_exchanges: true,
+    write: |input, options, out| {
+        let FormatOptions { width, color, time, .. } = *options;
+        let writer = Writer::new(ListOptions { width, color, time, zone: options.zone.clone() });
+        write(input, Destination::Lines(writer), options, out)
+    },
+};
+
+/// Writes one row per request and response.
+pub(crate) fn write_table<'p>(
+    input: Input<'_, 'p>,
+    layout: &Arc<TableLayout>,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    write(input, Destination::Table(ExchangeTable::new(Arc::clone(layout))?), options, out)
+}
+
+fn write<'p>(
+    mut input: Input<'_, 'p>,
+    destination: Destination,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let (mut left, mut filter) = (u64::MAX, None);
+    if let Input::Captures(input) = &mut input {
+        // They apply to exchanges instead of messages.
+        left = input.selection.take_count();
+        filter = input.filter.take().map(ExchangeFilter::new);
+    }
+    let (decoding, pairing) = (options.decoding, Pairing::new(!options.is_live));
+    let mut report = ExchangeReport { decoding, pairing, filter, destination, left, text: Vec::new(), out };
+    let summary = pipeline::run(input, &mut report)?;
+    let no_match = report.filter.and_then(|filter| filter.explain_no_match());
+    Ok(Summary { no_match: no_match.filter(|_| summary.messages.messages > 0), ..summary })
+}
+
+/// What exchanges are written as.
+enum Destination {
+    Lines(Writer),
+    Table(ExchangeTable),
+}
+
+/// Workers summarize messages, which are paired when they are merged.
+struct ExchangeReport<'o, 'p> {
+    decoding: DecodeOptions<'p>,
+    pairing: Pairing,
+    filter: Option<ExchangeFilter<'p>>,
+    destination: Destination,
+    /// Exchanges still to write.
+    left: u64,
+    /// Lines that weren't written yet.
+    text: Vec<u8>,
+    out: &'o mut dyn Write,
+}
+
+impl ExchangeReport<'_, '_> {
+    /// Writes the exchanges that are complete.
+    fn write(&mut self) -> io::Result<()> {
+        while let Some(item) = self.pairing.next() {
+            if self.left > 0 && self.filter.as_mut().is_none_or(|filter| filter.matches(&item)) {
+                match &mut self.destination {
+                    Destination::Lines(writer) => writer.item(&mut self.text, &item),
+                    Destination::Table(table) => table.item(&item, self.out)?,
+                }
+                self.left -= u64::from(matches!(item, Item::Exchange(_)));
+            }
+            if self.text.len() >= pipeline::LARGE {
+                self.write_text()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_text(&mut self) -> io::Result<()> {
+        self.out.write_all(&self.text)?;
+        self.text.clear();
+        Ok(())
+    }
+}
+
+impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
+    type Renderer = ExchangeRenderer<'p>;
+
+    fn start(&mut self, time: Time) {
+        if let Destination::Lines(writer) = &mut self.destination {
+            writer.table.start = Some(time);
+        }
+    }
+
+    fn renderer(&self) -> ExchangeRenderer<'p> {
+        let cells = match &self.destination {
+            Destination::Lines(_) => None,
+            Destination::Table(table) => Some(RowReader::new(Arc::clone(&table.layout), self.decoding)),
+        };
+        ExchangeRenderer {
+            rows: RowBuilder::new(self.decoding.catalog),
+            cells,
+            requests: ProduceReader::default(),
+            filter: self.filter.as_ref().map(|filter| filter.matcher.for_thread()),
+            // Faults of later messages would be counted as well.
+            counts_faults: self.left == u64::MAX,
+        }
+    }
+
+    fn merge(&mut self, part: &mut Events) -> io::Result<()> {
+        for mut event in part.events.drain(..) {
+            if let Some(filter) = &mut self.filter {
+                filter.add_connection(&mut event);
+            }
+            self.pairing.add(event);
+            // After each event, so that the order doesn't depend on the size of a part.
+            self.write()?;
+        }
+        part.size = 0;
+        self.write_text()
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
+    fn is_done(&self) -> bool {
+        self.left == 0
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.pairing.finish();
+        self.write()?;
+        if let Destination::Table(table) = &mut self.destination {
+            table.finish(self.out)?;
+        }
+        self.write_text()
+    }
+}
+
+/// Summarizes messages on one thread.
+struct ExchangeRenderer<'p> {
+    rows: RowBuilder<'p>,
+    /// Reads the values for a table.
+    cells: Option<RowReader<'p>>,
+    requests: ProduceReader<'p>,
+    filter: Option<Matcher<'p>>,
+    counts_faults: bool,
+}
+
+/// Messages, unanswered requests and comments in capture order.
+#[derive(Debug, Default)]
+struct Events {
+    events: Vec<pairing::Input>,
+    /// Size in memory.
+    size: usize,
+}
+
+impl Part for Events {
+    fn size(&self) -> usize {
+        self.size
+    }
+}
+
+impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
+    type Part = Events;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Events,
+        _: &mut dyn FnMut(&mut Events),
+    ) -> FaultSummary {
+        let row = self.rows.row(message);
+        let tally = FaultSummary { faulty: row.is_faulty && self.counts_faults, limited: false };
+        let request = self.requests.read(message);
+        // Brokers report errors without waiting.
+        let waited = waited(message).filter(|_| row.get(Cell::Errors).is_empty()).unwrap_or(0);
+        let mut cells = Vec::new();
+        if let Some(reader) = &mut self.cells {
+            reader.read(message, &mut |row| cells = row);
+        }
+        let half = Box::new(Half {
+            row,
+            cells,
+            conditions: self.filter.as_mut().map_or_else(Conditions::default, |filter| filter.all(message)),
+            connection: message.connection,
+            answers: message.request,
+            waited,
+            has_acks_0: request.has_acks_0,
+            is_idempotent: !request.batches.is_empty(),
+            batches: request.batches,
+        });
+        part.size += half.size();
+        part.events.push(pairing::Input::Message(half));
+        tally
+    }
+
+    fn event(&mut self, event: &Event, part: &mut Events) {
+        part.size += size_of::<pairing::Input>();
+        part.events.push(pairing::Input::Event(*event));
+    }
+
+    fn comment(&mut self, text: &str, part: &mut Events) {
+        part.size += size_of::<pairing::Input>() + text.len();
+        part.events.push(pairing::Input::Comment(text.into()));
+    }
+}
+
+/// Width of terminals on which the broker is shown.
+const MIN_WINDOW_FOR_BROKER: usize = 110;
+
+/// Writes exchanges as lines.
+struct Writer {
+    table: Table,
+    has_header: bool,
+}
+
+impl Writer {
+    fn new(options: ListOptions) -> Self {
+        let is_shown: fn(Column) -> bool = if options.width.is_some_and(|width| width < MIN_WINDOW_FOR_BROKER) {
+            |column| !matches!(column, Column::Version | Column::Correlation | Column::Size | Column::Broker)
+        } else {
+            |column| !matches!(column, Column::Version | Column::Correlation | Column::Size)
+        };
+        Self { table: Table::new(options, is_shown), has_header: false }
+    }
+
+    fn item(&mut self, out: &mut Vec<u8>, item: &Item) {
+        if !std::mem::replace(&mut self.has_header, true) {
+            self.table.header(out);
+        }
+        match item {
+            Item::Comment(text) => self.table.comment(out, text),
+            Item::Exchange(exchange) => self.exchange(out, exchange),
+        }
+    }
+
+    fn exchange(&mut self, out: &mut Vec<u8>, exchange: &Exchange) {
+        let response = exchange.response();
+        let Some(Half { row, .. }) = exchange.request.as_deref().or(response) else { return };
+        let time = self.table.time(row);
+        self.table.fit(row, &time);
+        let notes =
+            [exchange.request.as_deref(), response].map(|half| half.map_or("", |half| half.row.get(Cell::Notes)));
+        let notes = join(notes);
+        let mark = if notes.is_empty() { " " } else { "!" };
+        let latency = response.map_or_else(String::new, latency);
+        let has_waited = response.is_some_and(|half| half.row.has_waited);
+        let mut line = Line::new(out, &self.table.options);
+        self.table.layout.draw_columns(&mut line, row, &time, mark, ("→ ", Ink::Request), (&latency, has_waited));
+        describe(&mut line, exchange, &notes);
+        line.end();
+    }
+}
+
+fn join(texts: [&str; 2]) -> String {
+    texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
+}
+
+/// Formats the latency without the time that the broker waited by design. Empty if nothing is left.
+fn latency(response: &Half) -> String {
+    let mut text = String::new();
+    if let Some(AnsweredRequest { latency, .. }) = response.answers
+        && (response.waited == 0 || latency > response.waited)
+    {
+        units::latency(&mut text, latency - response.waited);
+    }
+    text
+}
+
+/// Writes the summaries of the request and the response. If there isn't room for both, they are truncated.
+fn describe(line: &mut Line<'_>, exchange: &Exchange, notes: &str) {
+    let response = exchange.response();
+    let request = exchange.request.as_deref().map(|request| &request.row);
+    let answered = response.and_then(|response| response.answers);
+    let asked = match (request, answered) {
+        (Some(request), _) => request.get(Cell::Summary).to_owned(),
+        (None, Some(answered)) => format!("#{}", answered.request),
+        (None, None) => String::new(),
+    };
+    let resends = exchange.resends.map_or_else(String::new, |number| format!("resends #{number}"));
+    let get = |cell| response.map_or("", |response| response.row.get(cell));
+    let no_answer = no_answer(exchange);
+    let errors = if response.is_some() { get(Cell::Errors) } else { &no_answer };
+    let summary = get(Cell::Summary);
+
+    describe_halves(line, &resends, &asked, (errors, summary), notes);
+}
+
+/// Writes `asked → answered`, truncated to the room in the line. The answer has errors and a summary.
+pub(crate) fn describe_halves(
+    line: &mut impl Canvas,
+    resends: &str,
+    asked: &str,
+    (errors, summary): (&str, &str),
+    notes: &str,
+) {
+    const ARROW: &str = " → ";
+    let room = line.room();
+    let notes = start(notes, room / 2);
+    let list = |texts: &[&str]| texts.iter().filter(|text| !text.is_empty()).map(|text| width(text) + 2).sum::<usize>();
+    let fixed = width(ARROW) + list(&[resends, &notes]) + if notes.is_empty() { 0 } else { 2 };
+    // Errors come first.
+    let room = room.saturating_sub(fixed);
+    let error_room = list(&[errors]).min(room);
+    let (asked_room, summary_room) = share(room - error_room, width(asked), list(&[summary]));
+    let answer_room = error_room + summary_room;
+
+    let has_request = put_list(line, [(resends, Ink::Error), (&start(asked, asked_room), Ink::Plain)]);
+    line.put(if has_request { ARROW } else { "→ " }, Ink::Response);
+    let errors = start(errors, answer_room);
+    let summary = start(summary, answer_room.saturating_sub(list(&[&errors])));
+    let has_response = put_list(line, [(&errors, Ink::Error), (&summary, Ink::Plain)]);
+    if !notes.is_empty() {
+        line.put(if has_response { "; ! " } else { "! " }, Ink::Warning);
+        line.put(&notes, Ink::Warning);
+    }
+}
+
+/// Writes texts with a comma in between. Returns whether there are any.
+fn put_list(line: &mut impl Canvas, texts: [(&str, Ink); 2]) -> bool {
+    let mut has_text = false;
+    for (text, ink) in texts.into_iter().filter(|(text, _)| !text.is_empty()) {
+        line.put(if has_text { ", " } else { "" }, Ink::Plain);
+        line.put(text, ink);
+        has_text = true;
+    }
+    has_text
+}
+
+/// Divides the room between two texts.
+fn share(room: usize, first: usize, second: usize) -> (usize, usize) {
+    let half = room / 2;
+    match (first, second) {
+        _ if first.saturating_add(second) <= room => (first, second),
+        _ if first <= half => (first, room - first),
+        _ if second <= half => (room - second, second),
+        _ => (half, room - half),
+    }
+}
+
+/// Why there is no response.
+fn no_answer(exchange: &Exchange) -> String {
+    match (&exchange.outcome, exchange.resent_as) {
+        (Outcome::Answered(_), _) => String::new(),
+        (Outcome::NotRequested, _) => "no response requested".to_owned(),
+        (Outcome::Unanswered(Unanswered::NotCaptured), _) => "response not captured".to_owned(),
+        (_, Some(again)) => format!("no answer, resent as #{again}"),
+        (Outcome::Unanswered(Unanswered::Closed), _) => "no answer, connection closed".to_owned(),
+        (Outcome::Unanswered(Unanswered::Skipped), _) => "no answer".to_owned(),
+        (Outcome::Unanswered(Unanswered::EndOfCapture), _) => "capture ended".to_owned(),
+        (Outcome::Pending, _) => "response pending".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::share;
+
+    #[test]
+    fn long_texts_leave_room_for_each_other() {
+        assert_eq!(share(20, 5, 10), (5, 10));
+        assert_eq!(share(20, 5, 100), (5, 15));
+        assert_eq!(share(20, 100, 5), (15, 5));
+        assert_eq!(share(21, 100, 100), (10, 11));
+        assert_eq!(share(usize::MAX, 100, 100), (100, 100));
+    }
+}

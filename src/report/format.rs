@@ -1,0 +1,77 @@
+//! What all output formats have in common.
+
+use std::fmt;
+use std::io::{self, Write};
+
+use super::list::time::TimeFormat;
+use crate::dissect::DecodeOptions;
+use crate::pipeline::{self, Input, Renderer, Report, Summary};
+use crate::zone::Zone;
+
+/// An output format for messages.
+pub(crate) struct Format {
+    /// Name for `--format`.
+    pub(crate) name: &'static str,
+    /// Help text.
+    pub(crate) about: &'static str,
+    /// It combines requests with responses.
+    pub(crate) has_exchanges: bool,
+    /// Writes the selected messages, and flushes only after complete ones.
+    pub(crate) write: for<'p> fn(Input<'_, 'p>, &FormatOptions<'p>, &mut dyn Write) -> io::Result<Summary>,
+}
+
+impl fmt::Debug for Format {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)
+    }
+}
+
+/// Options for all formats. Each format uses those that apply to it.
+#[derive(Debug, Clone)]
+pub(crate) struct FormatOptions<'p> {
+    /// How to decode records and nested payloads.
+    pub(crate) decoding: DecodeOptions<'p>,
+    /// Time zone for display.
+    pub(crate) zone: Zone,
+    /// Time column of the list.
+    pub(crate) time: TimeFormat,
+    /// Width of the terminal; None for files and pipes.
+    pub(crate) width: Option<usize>,
+    pub(crate) color: bool,
+    /// Don't truncate notes.
+    pub(crate) verbose: bool,
+    /// Results are read while the input grows, so they shouldn't be held back.
+    pub(crate) is_live: bool,
+}
+
+/// Writes each message as the text that a renderer makes of it. `renderer` is called once for each thread.
+pub(super) fn write_text<'p, R: Renderer<'p, Part = Vec<u8>>>(
+    input: Input<'_, 'p>,
+    renderer: impl Fn() -> R,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    pipeline::run(input, &mut TextReport { renderer, out })
+}
+
+struct TextReport<'o, F> {
+    renderer: F,
+    out: &'o mut dyn Write,
+}
+
+impl<'p, F: Fn() -> R, R: Renderer<'p, Part = Vec<u8>>> Report<'p> for TextReport<'_, F> {
+    type Renderer = R;
+
+    fn renderer(&self) -> R {
+        (self.renderer)()
+    }
+
+    fn merge(&mut self, part: &mut Vec<u8>) -> io::Result<()> {
+        self.out.write_all(part)?;
+        part.clear();
+        Ok(())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+}

@@ -1,0 +1,89 @@
+//! Hex dumps, with the region of each byte below it.
+
+use std::fmt::Write;
+
+use super::colors::Colors;
+use crate::render::regions::{Region, RegionRun};
+
+/// Bytes per row.
+const ROW: usize = 16;
+
+/// Writes bytes in hexadecimal, 16 per row.
+pub fn write_hex(out: &mut String, frame: &[u8]) {
+    for row in frame.chunks(ROW) {
+        let cells: Vec<String> = row.iter().map(|byte| format!("{byte:02x}")).collect();
+        out.push_str(&cells.join(" "));
+        out.push('\n');
+    }
+}
+
+/// Returns the legend of [`write_annotated_hex`] in lines of at most `width` columns.
+pub fn legend(width: usize, colors: Colors) -> Vec<String> {
+    let (mut lines, mut line, mut used) = (Vec::new(), String::new(), 0);
+    for region in Region::ALL {
+        let columns = region.name().len() + 3;
+        if used > 0 && used + 2 + columns > width {
+            lines.push(std::mem::take(&mut line));
+            used = 0;
+        }
+        if used > 0 {
+            line.push_str("  ");
+            used += 2;
+        }
+        line.push_str(&colors.with(region.sgr(), format!("{} {}", region.short(), region.name())));
+        used += columns;
+    }
+    lines.push(line);
+    lines
+}
+
+/// Writes bytes in hexadecimal, 16 per row after the offset. Below each row are the names of the regions.
+pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], colors: Colors) {
+    for (index, row) in frame.chunks(ROW).enumerate() {
+        let start = index * ROW;
+        let (mut bytes, mut names) = (String::new(), String::new());
+        for (from, to, region) in row_regions(runs, start, row.len()) {
+            let gap = if from > 0 { " ".repeat(column(from) - column(from - 1) - 2) } else { String::new() };
+            let text = hex_columns(row.get(from..to).unwrap_or_default(), from);
+            let label = label(region, column(to - 1) + 2 - column(from));
+            // Writing into a string cannot fail.
+            let _ = write!(bytes, "{gap}{}", colors.with(region.sgr(), text));
+            let _ = write!(names, "{gap}{}", colors.with(region.sgr(), label));
+        }
+        let _ = writeln!(out, "{start:04x}  {bytes}\n      {}", names.trim_end());
+    }
+}
+
+/// Formats some bytes of a row, starting with byte `from`.
+fn hex_columns(bytes: &[u8], from: usize) -> String {
+    let mut text = String::with_capacity(bytes.len() * 3 + 1);
+    for (byte, at) in bytes.iter().zip(from..) {
+        let gap = if at == from { 0 } else { column(at) - column(at - 1) - 2 };
+        // Writing into a string cannot fail.
+        let _ = write!(text, "{:gap$}{byte:02x}", "");
+    }
+    text
+}
+
+/// Returns the regions of a row, with start and end relative to the row.
+fn row_regions(runs: &[RegionRun], start: usize, len: usize) -> impl Iterator<Item = (usize, usize, Region)> {
+    runs.iter().filter_map(move |run| {
+        let from = (run.start as usize).max(start);
+        let to = (run.start as usize + run.len as usize).min(start + len);
+        (from < to).then(|| (from - start, to - start, run.region))
+    })
+}
+
+/// Returns the column of a byte: each has two digits and a space, with another space in the middle.
+fn column(byte: usize) -> usize {
+    byte * 3 + usize::from(byte >= 8)
+}
+
+/// Returns the region's name, or its abbreviation if that doesn't fit, padded with dashes.
+fn label(region: Region, width: usize) -> String {
+    let name = if region.name().len() <= width { region.name() } else { region.short() };
+    match width - name.len() {
+        0 => name.to_owned(),
+        left => format!("{name} {}", "-".repeat(left - 1)),
+    }
+}

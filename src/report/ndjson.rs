@@ -1,0 +1,370 @@
+//! One line of JSON per message.
+#![allow(clippy::inline_always, reason = "keys are constants, which are copied without a function call")]
+
+use std::net::SocketAddr;
+
+use memchr::memmem;
+
+use super::format::{Format, write_text};
+use crate::conversation::{Chunk, Message, MessageKind};
+use crate::dissect::{DecodeOptions, Fault, FaultSummary, MessageLayout, dissect, is_client_id};
+use crate::names::{interface_name, message_interfaces};
+use crate::pipeline::Renderer;
+use crate::protocol::{ApiKey, Catalog, Side};
+use crate::render::json::{
+    JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
+};
+use crate::repeated::RepeatedMessages;
+use crate::stream::Tls;
+use crate::time::Time;
+use crate::units;
+
+/// One line of JSON per message.
+pub(crate) static FORMAT: Format = Format {
+    name: "ndjson",
+    about: "One line of JSON per message, structured like Kafka's own JSON",
+    write: |input, options, out| write_text(input, || NdjsonWriter::new(options.decoding), out),
+    has_exchanges: false,
+};
+
+impl<'p> Renderer<'p> for NdjsonWriter<'p> {
+    type Part = Vec<u8>;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Vec<u8>,
+        _: &mut dyn FnMut(&mut Vec<u8>),
+    ) -> FaultSummary {
+        NdjsonWriter::message(self, part, message)
+    }
+}
+
+/// Writes messages as lines of JSON.
+#[derive(Debug)]
+pub struct NdjsonWriter<'p> {
+    decoding: DecodeOptions<'p>,
+    scratch: JsonScratch,
+    repeated: RepeatedMessages<RepeatedJson>,
+}
+
+/// Header and body of a recent message, without the correlation id.
+#[derive(Debug)]
+struct RepeatedJson {
+    before: Box<[u8]>,
+    after: Box<[u8]>,
+}
+
+impl<'p> NdjsonWriter<'p> {
+    /// Creates a writer.
+    pub fn new(decoding: DecodeOptions<'p>) -> Self {
+        Self { decoding, scratch: JsonScratch::default(), repeated: RepeatedMessages::new() }
+    }
+
+    /// Appends a message as a line.
+    pub fn message(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
+        out.push(b'{');
+        write_envelope(out, self.decoding, message);
+        let faults = self.contents(out, message);
+        write_faults(out, &faults);
+        close_bracket(out, b'}');
+        out.push(b'\n');
+        FaultSummary::of(&faults)
+    }
+
+    /// Appends header and body, and returns their faults.
+    fn contents(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> Vec<Fault> {
+        let correlation = message.correlation();
+        let key = self.repeated.key(message).filter(|_| correlation.is_some());
+        if let (Some(RepeatedJson { before, after }), Some(correlation)) = (self.repeated.get(key), correlation) {
+            out.extend_from_slice(before);
+            integer(out, correlation);
+            out.extend_from_slice(after);
+            return Vec::new();
+        }
+        let start = out.len();
+        let decoding = self.decoding.with_topics(message.topics);
+        let mut writer = JsonWriter::with_scratch(decoding, out, &mut self.scratch);
+        dissect(&message.layout, message.frame, &mut writer);
+        let faults = writer.finish(&mut self.scratch);
+        if let (Some(key), Some(correlation), true) = (key, correlation, faults.is_empty())
+            && self.repeated.is_repetition(key)
+            && let Some((before, after)) = split_at_correlation(out.get(start..).unwrap_or_default(), correlation)
+        {
+            let length = before.len() + after.len();
+            self.repeated.insert(key, RepeatedJson { before: before.into(), after: after.into() }, length);
+        }
+        faults
+    }
+}
+
+/// Returns what comes before and after the correlation id, which is one of the first fields.
+fn split_at_correlation(json: &[u8], correlation: i32) -> Option<(&[u8], &[u8])> {
+    const KEY: &[u8] = b"\"correlationId\":";
+    let (before, after) = json.split_at_checked(memmem::find(json, KEY)? + KEY.len())?;
+    Some((before, after.strip_prefix(itoa::Buffer::new().format(correlation).as_bytes())?))
+}
+
+/// Metadata of a message that isn't from a capture, as far as it is known.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PastedMessage {
+    /// API key.
+    pub key: Option<ApiKey>,
+    /// Version on the wire.
+    pub version: Option<i16>,
+    /// Schema version used because the message's own version is newer than any known one.
+    pub assumed_version: Option<i16>,
+    /// The API was inferred from the structure of the message.
+    pub inferred: bool,
+}
+
+/// Appends a message that isn't from a capture as a line.
+pub fn write_pasted<'p>(
+    out: &mut Vec<u8>,
+    decoding: DecodeOptions<'p>,
+    message: PastedMessage,
+    layout: &MessageLayout<'p>,
+    bytes: &[u8],
+) {
+    out.extend_from_slice(format!("{{\"type\":\"{}\",\"api\":", layout.side.as_str()).as_bytes());
+    match message.key {
+        Some(key) => string(out, api_name(decoding.catalog, key)),
+        None => out.extend_from_slice(b"null"),
+    }
+    optional(out, b",\"apiKey\":", message.key.map(|key| key.0.into()));
+    optional(out, b",\"apiVersion\":", message.version.map(i64::from));
+    out.push(b',');
+    number(out, b"\"size\":", bytes.len() as u64);
+    write_assumptions(out, message.assumed_version, message.inferred);
+    let mut writer = JsonWriter::new(decoding, out);
+    dissect(layout, bytes, &mut writer);
+    let faults = writer.into_faults();
+    write_faults(out, &faults);
+    close_bracket(out, b'}');
+    out.push(b'\n');
+}
+
+/// Appends the metadata of a message: the members from `index` to `_tls`, each with a comma.
+pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &Message<'_, '_>) {
+    let catalog = decoding.catalog;
+    number(out, b"\"index\":", message.index);
+    out.extend_from_slice(b"\"time\":\"");
+    let mut time = [0; Time::TEXT_LENGTH];
+    out.extend_from_slice(message.time.write_rfc3339(&mut time).as_bytes());
+    out.extend_from_slice(b"\",");
+    number(out, b"\"connection\":", message.connection.0);
+    endpoint(out, b"\"client\":\"", message.client);
+    endpoint(out, b"\"broker\":\"", message.broker);
+    for (key, end) in [(&b"\"clientName\":"[..], message.client), (b"\"brokerName\":", message.broker)] {
+        if let Some(name) = message.names.host(end.ip()) {
+            member(out, key, &name);
+            out.push(b',');
+        }
+    }
+    out.extend_from_slice(match message.side() {
+        Side::Request => b"\"type\":\"request\",\"api\":",
+        Side::Response => b"\"type\":\"response\",\"api\":",
+    });
+    match (message.kind, message.key()) {
+        (MessageKind::SaslToken, _) => out.extend_from_slice(b"\"SaslToken\""),
+        (_, Some(key)) => string(out, api_name(catalog, key)),
+        (_, None) => out.extend_from_slice(b"null"),
+    }
+    optional(out, b",\"apiKey\":", message.key().map(|key| i64::from(key.0)));
+    optional(out, b",\"apiVersion\":", message.version().map(i64::from));
+    optional(out, b",\"correlationId\":", message.correlation().map(i64::from));
+    write_client_id(out, message.client_id, decoding.show_secrets);
+    let mechanism = message.layout.context.mechanism;
+    if !mechanism.is_empty() {
+        member(out, b"\"mechanism\":", &mechanism);
+        out.push(b',');
+    }
+    number(out, b"\"size\":", message.size());
+    numbers(out, b"\"packets\":[", message.packets.iter().copied());
+    let interfaces = message_interfaces(message, interface_name);
+    if !interfaces.is_empty() {
+        out.extend_from_slice(b"\"interfaces\":[");
+        for interface in interfaces {
+            string(out, &interface);
+            out.push(b',');
+        }
+        close_bracket(out, b']');
+        out.push(b',');
+    }
+    number(out, b"\"streamOffset\":", message.stream_offset);
+    if let Some(exchange) = message.request {
+        number(out, b"\"request\":", exchange.request);
+        out.extend_from_slice(b"\"latencyMs\":");
+        out.extend_from_slice(units::exact_milliseconds(exchange.latency).as_bytes());
+        out.push(b',');
+        if exchange.is_out_of_order {
+            out.extend_from_slice(b"\"outOfOrder\":true,");
+        }
+    }
+    if let Some(expected) = message.expected_correlation {
+        out.extend_from_slice(b"\"expectedCorrelationId\":");
+        integer(out, expected);
+        out.push(b',');
+    }
+    write_assumptions(out, message.assumed_version, message.inferred);
+    if message.missing > 0 {
+        number(out, b"\"gap\":", message.missing);
+    }
+    if let Some(tls) = message.tls {
+        write_tls(out, tls, message.chunks);
+    }
+}
+
+fn write_client_id(out: &mut Vec<u8>, client_id: Option<&[u8]>, show_secrets: bool) {
+    out.extend_from_slice(b",\"clientId\":");
+    match client_id {
+        Some(client_id) if !is_client_id(client_id) && !show_secrets => withheld(out, client_id.len() as u32),
+        Some(client_id) => {
+            if !lossy_string(out, client_id) {
+                out.extend_from_slice(b",\"_clientIdBase64\":");
+                base64(out, client_id);
+            }
+        }
+        None => out.extend_from_slice(b"null"),
+    }
+    out.push(b',');
+}
+
+/// Appends how the API and version were determined, unless they are certain.
+fn write_assumptions(out: &mut Vec<u8>, assumed_version: Option<i16>, inferred: bool) {
+    if let Some(version) = assumed_version {
+        number(out, b"\"assumedVersion\":", version.unsigned_abs().into());
+    }
+    if inferred {
+        out.extend_from_slice(b"\"guessed\":true,");
+    }
+}
+
+/// Appends the parameters of the TLS connection, and the numbers of the TLS records that the message was in.
+fn write_tls(out: &mut Vec<u8>, Tls { version, suite }: Tls, chunks: &[Chunk]) {
+    out.extend_from_slice(format!("\"_tls\":{{\"version\":\"{version}\",\"suite\":\"{suite}\",").as_bytes());
+    numbers(out, b"\"records\":[", chunks.iter().map(|chunk| chunk.tls_record.into()));
+    close_bracket(out, b'}');
+    out.push(b',');
+}
+
+fn api_name(catalog: &Catalog, key: ApiKey) -> &str {
+    catalog.api(key).map_or("unknown", |api| &api.name)
+}
+
+/// Appends `"faults":[…],`, and `"leftOut":[…],` if a limit was reached.
+pub fn write_faults(out: &mut Vec<u8>, faults: &[Fault]) {
+    out.extend_from_slice(b"\"faults\":[");
+    for fault in faults.iter().filter(|fault| !fault.kind.is_limit()) {
+        write_location(out, fault);
+        member(out, b",\"expected\":", &fault.expected());
+        member(out, b",\"found\":", &fault.found());
+        member(out, b",\"cause\":", fault.cause());
+        out.extend_from_slice(b"},");
+    }
+    close_bracket(out, b']');
+    out.push(b',');
+    let mut omissions = faults.iter().filter_map(|fault| Some((fault, fault.left_out()?))).peekable();
+    if omissions.peek().is_none() {
+        return;
+    }
+    out.extend_from_slice(b"\"leftOut\":[");
+    for (fault, what) in omissions {
+        write_location(out, fault);
+        member(out, b",\"what\":", &what);
+        out.extend_from_slice(b"},");
+    }
+    close_bracket(out, b']');
+    out.push(b',');
+}
+
+/// Opens an object with the location of a fault: `{"offset":…,"length":…,"path":…`.
+fn write_location(out: &mut Vec<u8>, fault: &Fault) {
+    out.push(b'{');
+    number(out, b"\"offset\":", fault.span.start.into());
+    number(out, b"\"length\":", fault.span.len.into());
+    if fault.span.buffer > 0 {
+        number(out, b"\"buffer\":", fault.span.buffer.into());
+    }
+    member(out, b"\"path\":", &fault.path);
+}
+
+/// Appends a key, a number and a comma.
+#[inline(always)]
+fn number(out: &mut Vec<u8>, key: &[u8], number: u64) {
+    out.extend_from_slice(key);
+    integer(out, number);
+    out.push(b',');
+}
+
+/// Appends a key that ends with a bracket, the elements of the array, and a comma.
+fn numbers(out: &mut Vec<u8>, key: &[u8], elements: impl Iterator<Item = u64>) {
+    out.extend_from_slice(key);
+    elements.for_each(|element| number(out, b"", element));
+    close_bracket(out, b']');
+    out.push(b',');
+}
+
+/// Appends a key and a number or null, without a comma.
+#[inline(always)]
+fn optional(out: &mut Vec<u8>, key: &[u8], number: Option<i64>) {
+    out.extend_from_slice(key);
+    match number {
+        Some(number) => integer(out, number),
+        None => out.extend_from_slice(b"null"),
+    }
+}
+
+fn endpoint(out: &mut Vec<u8>, key: &[u8], endpoint: SocketAddr) {
+    use std::io::Write;
+    out.extend_from_slice(key);
+    match endpoint {
+        // Formatting both addresses with `write!` would take a tenth of the time for a small message.
+        SocketAddr::V4(endpoint) => {
+            for (octet, separator) in endpoint.ip().octets().into_iter().zip(*b"...:") {
+                integer(out, octet);
+                out.push(separator);
+            }
+            integer(out, endpoint.port());
+        }
+        // Writing into a vector cannot fail.
+        SocketAddr::V6(endpoint) => drop(write!(out, "{endpoint}")),
+    }
+    out.extend_from_slice(b"\",");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dissect::{FaultKind, Span};
+
+    #[test]
+    fn limits_are_reported_separately() {
+        let fault = |kind| Fault {
+            span: Span { buffer: 0, start: 9, len: 4 },
+            path: "topics".to_owned(),
+            name: "topics".to_owned(),
+            ty: "array".to_owned(),
+            kind,
+        };
+        let text = |kinds: &[FaultKind]| {
+            let mut out = Vec::new();
+            write_faults(&mut out, &kinds.iter().map(|kind| fault(*kind)).collect::<Vec<_>>());
+            String::from_utf8(out).unwrap()
+        };
+        let full = |more| FaultKind::ItemLimit { item: "element", decoded: 7, remaining: more };
+        let left_out = |what| format!(r#""leftOut":[{{"offset":9,"length":4,"path":"topics","what":"{what}"}}],"#);
+        assert_eq!(text(&[full(Some(1))]), format!(r#""faults":[],{}"#, left_out("1 element more")));
+        assert_eq!(text(&[full(None)]), format!(r#""faults":[],{}"#, left_out("everything after 7 elements")));
+        assert_eq!(text(&[]), r#""faults":[],"#);
+        assert!(
+            text(&[FaultKind::TooDeep]).starts_with(r#""faults":[{"offset":9,"length":4,"path":"topics","expected":"#)
+        );
+        assert!(!text(&[FaultKind::TooDeep]).contains("leftOut"));
+        assert_eq!(
+            FaultSummary::of(&[fault(full(None)), fault(FaultKind::Truncated { missing: 1 })]),
+            FaultSummary { faulty: false, limited: true }
+        );
+        assert_eq!(FaultSummary::of(&[fault(FaultKind::Null)]), FaultSummary { faulty: true, limited: false });
+    }
+}

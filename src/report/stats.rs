@@ -1,0 +1,315 @@
+//! Statistics of captures as text, JSON, CSV and Markdown.
+
+mod sheet;
+mod tables;
+
+use std::io::{self, Write};
+use std::ops::Range;
+
+use clap::ValueEnum;
+
+use self::sheet::{Cell, Sheet};
+use self::tables::Tables;
+use super::colors::Colors;
+use super::escape;
+use super::format::FormatOptions;
+use crate::dissect::DecodeOptions;
+use crate::filter::{Filter, Matcher, literal, pattern_of};
+use crate::index::Status;
+use crate::pipeline::{self, Input, Summary};
+use crate::render::json::{close_bracket, integer, string};
+use crate::stats::Statistics;
+use crate::time::Time;
+use crate::units;
+use crate::zone::Zone;
+
+/// What to print.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StatsView {
+    /// The first rows of the most important tables.
+    Overview,
+    /// A whole table.
+    Table(StatsTable),
+    /// A time series with intervals of this length, in nanoseconds.
+    Intervals(i64),
+}
+
+/// The tables for `--by`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum StatsTable {
+    /// Latencies and errors of each API
+    Api,
+    /// Software, addresses, and API versions that Kafka 4 rejects
+    Client,
+    /// Records, batches, producers and consumers
+    Topic,
+    /// Members and rebalances
+    Group,
+    /// Error codes, and where they occur
+    Error,
+    /// Clients and traffic of each connection
+    Connection,
+    /// Latencies and errors of each broker
+    Broker,
+}
+
+/// Output formats of `stats`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum StatsFormat {
+    /// Aligned tables
+    Text,
+    /// One object per row
+    Json,
+    /// Comma-separated values; needs `--by` or `--interval`
+    Csv,
+    /// Tables in Markdown
+    Markdown,
+}
+
+/// Reads messages and writes their statistics.
+pub(crate) fn write<'p>(
+    input: Input<'_, 'p>,
+    view: StatsView,
+    format: StatsFormat,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let catalog = options.decoding.catalog;
+    let interval = if let StatsView::Intervals(length) = view { Some(length) } else { None };
+    let mut statistics = Statistics::new(catalog, interval);
+    let filter = if let Input::Captures(input) = &input { input.filter.as_ref().map(Matcher::filter) } else { None };
+    let (is_filtered, has_all_versions) = (filter.is_some(), filter.is_none_or(Filter::selects_clients));
+    let summary = pipeline::run(input, &mut statistics)?;
+    let tables = Tables {
+        statistics: &statistics,
+        catalog,
+        zone: &options.zone,
+        show_secrets: options.decoding.show_secrets,
+        is_filtered,
+        has_all_versions,
+    };
+    let sheet = match view {
+        StatsView::Overview => return overview(tables, &summary, format, options, out).map(|()| summary),
+        StatsView::Table(StatsTable::Api) => tables.apis(),
+        StatsView::Table(StatsTable::Client) => tables.clients(),
+        StatsView::Table(StatsTable::Topic) => tables.topics(),
+        StatsView::Table(StatsTable::Group) => tables.groups(),
+        StatsView::Table(StatsTable::Error) => tables.errors(),
+        StatsView::Table(StatsTable::Connection) => tables.connections(),
+        StatsView::Table(StatsTable::Broker) => tables.brokers(),
+        StatsView::Intervals(length) => tables.intervals(length),
+    };
+    match format {
+        StatsFormat::Text => {
+            if interval.is_some() && !sheet.rows.is_empty() {
+                writeln!(out, "Messages  {}\n", sparkline(&sheet, options.width.unwrap_or(100).saturating_sub(10)))?;
+            }
+            for line in sheet.lines(options.width, usize::MAX, Colors { enabled: options.color }) {
+                writeln!(out, "{line}")?;
+            }
+        }
+        StatsFormat::Json => {
+            let mut text = Vec::new();
+            sheet.json(&mut text);
+            text.push(b'\n');
+            out.write_all(&text)?;
+        }
+        StatsFormat::Csv => out.write_all(&sheet.csv())?,
+        StatsFormat::Markdown => out.write_all(sheet.markdown().as_bytes())?,
+    }
+    Ok(summary)
+}
+
+/// Rows of each table in the overview, so that it fits a terminal of 80 by 45.
+const ROWS: [(&str, usize); 5] = [("clients", 6), ("apis", 8), ("topics", 6), ("groups", 4), ("errors", 4)];
+
+/// Writes totals and the first rows of the most important tables.
+fn overview(
+    tables: Tables<'_, '_>,
+    summary: &Summary,
+    format: StatsFormat,
+    options: &FormatOptions<'_>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let sheets = [tables.clients(), tables.apis(), tables.topics(), tables.groups(), tables.errors()];
+    if format == StatsFormat::Json {
+        let mut text = b"{\"total\":".to_vec();
+        json_totals(&mut text, tables, summary);
+        for ((name, _), sheet) in ROWS.iter().zip(&sheets) {
+            text.extend_from_slice(b",\n");
+            string(&mut text, name);
+            text.push(b':');
+            sheet.json(&mut text);
+        }
+        text.extend_from_slice(b"}\n");
+        return out.write_all(&text);
+    }
+    for line in totals(tables, summary) {
+        writeln!(out, "{}", if format == StatsFormat::Markdown { escape::markdown(&line) } else { line })?;
+    }
+    for ((_, rows), sheet) in ROWS.iter().zip(&sheets).filter(|(_, sheet)| !sheet.rows.is_empty()) {
+        writeln!(out)?;
+        if format == StatsFormat::Text {
+            for line in sheet.lines(options.width, *rows, Colors { enabled: options.color }) {
+                writeln!(out, "{line}")?;
+            }
+        } else {
+            out.write_all(sheet.markdown().as_bytes())?;
+        }
+    }
+    Ok(())
+}
+
+/// A table of which the rows select messages.
+#[derive(Debug)]
+pub(crate) struct OverviewTable {
+    sheet: Sheet,
+    /// The filter field that the first column has the values of.
+    field: &'static str,
+}
+
+impl OverviewTable {
+    /// Number of rows.
+    pub(crate) fn len(&self) -> usize {
+        self.sheet.rows.len()
+    }
+
+    /// The column names and at most `limit` rows, for a terminal.
+    pub(crate) fn lines(&self, width: usize, limit: usize) -> Vec<String> {
+        self.sheet.lines(Some(width), limit, Colors { enabled: false })
+    }
+
+    /// Selects the messages that a row is about. `None` if its name can't be written in a filter.
+    pub(crate) fn filter(&self, row: usize) -> Option<String> {
+        let value = match self.sheet.rows.get(row)?.first()? {
+            // Withheld names aren't known.
+            Cell::Text(name) if !name.starts_with("<withheld") => literal(&pattern_of(name.as_bytes())),
+            Cell::Number(number) => number.to_string(),
+            _ => return None,
+        };
+        Some(format!("{} == {value}", self.field))
+    }
+}
+
+/// Totals and tables of the messages in an index.
+pub(crate) fn overview_tables<'p>(
+    statistics: &Statistics<'p>,
+    status: &Status,
+    decoding: DecodeOptions<'p>,
+    zone: &Zone,
+    is_filtered: bool,
+) -> (Vec<String>, Vec<OverviewTable>) {
+    let tables = Tables {
+        statistics,
+        catalog: decoding.catalog,
+        zone,
+        show_secrets: decoding.show_secrets,
+        is_filtered,
+        has_all_versions: !is_filtered,
+    };
+    let sheets = [
+        (tables.clients(), "client_id"),
+        (tables.apis(), "api"),
+        (tables.topics(), "topic"),
+        (tables.groups(), "group"),
+        (tables.errors(), "error"),
+        (tables.brokers(), "broker"),
+        (tables.connections(), "connection"),
+    ];
+    let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
+    (totals(tables, &status.summary()), sheets.map(|(sheet, field)| OverviewTable { sheet, field }).collect())
+}
+
+/// Time, size and completeness of a capture.
+fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
+    let statistics = tables.statistics;
+    let packets = counted(summary.packets.packets, "packet", "packets");
+    let Some((first, last)) = statistics.times else {
+        let what = if tables.is_filtered { "No message matches the filter" } else { "No Kafka messages" };
+        return vec![format!("{what} in {packets}")];
+    };
+    let total = statistics.total;
+    let mut size = counted(total.messages(), "message", "messages") + ", ";
+    units::bytes(&mut size, total.bytes);
+    size.extend([", ", &counted(connections(tables, summary), "connection", "connections"), ", ", &packets]);
+    let mut lines = vec![span(tables.zone, first, last), size];
+    let losses = summary.missing();
+    let refused = tables.refused_clients();
+    if !refused.is_empty() {
+        lines.push(format!("Refused by Kafka 4: {refused}"));
+    }
+    lines.push(if losses.is_empty() { "Complete".to_owned() } else { format!("Incomplete: {}", losses.join(", ")) });
+    lines
+}
+
+fn counted(count: u64, one: &str, many: &str) -> String {
+    let mut text = String::new();
+    units::grouped(&mut text, count);
+    text.extend([" ", if count == 1 { one } else { many }]);
+    text
+}
+
+/// Number of connections with messages that match the filter, or of all connections if there are too many to track.
+fn connections(tables: Tables<'_, '_>, summary: &Summary) -> u64 {
+    let connections = &tables.statistics.connections;
+    connections.others().map_or(connections.rows().len() as u64, |_| summary.messages.connections)
+}
+
+/// `2026-11-29 10:00:00 to 10:05:02 UTC (5 min 2 s)`.
+fn span(zone: &Zone, first: Time, last: Time) -> String {
+    let texts = [first, last].map(|time| {
+        let mut text = String::new();
+        zone.write(&mut text, time);
+        text
+    });
+    let part = |text: &str, range: Range<usize>| text.get(range).unwrap_or_default().replace('T', " ");
+    let [start, end] = &texts;
+    let shown = if start.get(..10) == end.get(..10) { 11..19 } else { 0..19 };
+    let mut length = String::new();
+    units::milliseconds(&mut length, last.since(first) / Time::MILLISECOND);
+    format!("{} to {} {} ({length})", part(start, 0..19), part(end, shown), zone.name())
+}
+
+/// Appends the totals as a JSON object.
+fn json_totals(text: &mut Vec<u8>, tables: Tables<'_, '_>, summary: &Summary) {
+    let statistics = tables.statistics;
+    text.push(b'{');
+    for (key, time) in
+        [("start", statistics.times.map(|times| times.0)), ("end", statistics.times.map(|times| times.1))]
+    {
+        string(text, key);
+        text.push(b':');
+        match time {
+            Some(time) => string(text, time.write_rfc3339(&mut [0; Time::TEXT_LENGTH])),
+            None => text.extend_from_slice(b"null"),
+        }
+        text.push(b',');
+    }
+    let total = statistics.total;
+    let counts = [
+        ("requests", total.requests),
+        ("responses", total.responses),
+        ("errors", total.errors),
+        ("bytes", total.bytes),
+        ("connections", connections(tables, summary)),
+        ("packets", summary.packets.packets),
+    ];
+    for (key, count) in counts.into_iter().chain(summary.losses().map(|loss| (loss.key, loss.count))) {
+        string(text, key);
+        text.push(b':');
+        integer(text, count);
+        text.push(b',');
+    }
+    close_bracket(text, b'}');
+}
+
+/// Draws the number of messages per interval. If there are more than `width`, neighboring intervals are added up.
+fn sparkline(sheet: &Sheet, width: usize) -> String {
+    const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+    let messages = |row: &Vec<Cell>| row.iter().skip(1).take(2).map(Cell::number).sum::<u64>();
+    let merged = sheet.rows.len().div_ceil(width.max(1)).max(1);
+    let counts: Vec<u64> = sheet.rows.chunks(merged).map(|rows| rows.iter().map(messages).sum()).collect();
+    let most = counts.iter().copied().max().unwrap_or(0).max(1);
+    let level = |count: u64| LEVELS.get((count.saturating_mul(8).div_ceil(most)).saturating_sub(1) as usize);
+    counts.into_iter().map(|count| level(count).filter(|_| count > 0).copied().unwrap_or(' ')).collect()
+}

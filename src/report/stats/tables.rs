@@ -1,0 +1,365 @@
+//! The tables of `stats`.
+
+use std::cmp::Reverse;
+use std::net::SocketAddr;
+
+use super::sheet::{Cell, Column, Sheet};
+use crate::dissect::{RecordsOverview, is_client_id};
+use crate::protocol::{ApiKey, Catalog};
+use crate::stats::{
+    ApiStats, Client, ConnectionStats, ErrorStats, Group, Interval, Links, Name, Statistics, Table, Topic, Traffic,
+};
+use crate::time::Time;
+use crate::zone::Zone;
+
+/// Turns statistics into tables.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Tables<'s, 'p> {
+    pub(super) statistics: &'s Statistics<'p>,
+    pub(super) catalog: &'p Catalog,
+    pub(super) zone: &'s Zone,
+    pub(super) show_secrets: bool,
+    /// Some messages don't match the filter.
+    pub(super) is_filtered: bool,
+    /// The filter doesn't hide messages of the clients that it selects.
+    pub(super) has_all_versions: bool,
+}
+
+const fn column(key: &'static str, title: &'static str, priority: u8) -> Column {
+    Column { key, title, priority }
+}
+
+/// Traffic and latencies, for [`by_traffic`].
+const fn traffic_columns(key: Column) -> [Column; 9] {
+    [
+        key,
+        column("requests", "Requests", 0),
+        column("responses", "Responses", 9),
+        column("errors", "Errors", 0),
+        column("bytes", "Bytes", 5),
+        column("p50_ms", "p50", 2),
+        column("p95_ms", "p95", 6),
+        column("p99_ms", "p99", 3),
+        column("max_ms", "Max", 4),
+    ]
+}
+
+static APIS: &[Column] = &traffic_columns(column("api", "API", 0));
+static BROKERS: &[Column] = &traffic_columns(column("broker", "Broker", 0));
+
+static CLIENTS: &[Column] = &[
+    column("client_id", "Client", 0),
+    column("software", "Software", 3),
+    column("addresses", "Address", 5),
+    column("requests", "Requests", 2),
+    column("responses", "Responses", 8),
+    column("errors", "Errors", 2),
+    column("bytes", "Bytes", 4),
+    column("kafka4", "Kafka 4", 0),
+    column("oldest", "Too old", 1),
+    column("versions", "API versions", 9),
+];
+
+static TOPICS: &[Column] = &[
+    column("topic", "Topic", 0),
+    column("records_produced", "Produced", 0),
+    column("records_fetched", "Fetched", 0),
+    column("bytes", "Bytes", 5),
+    column("batches", "Batches", 8),
+    column("batch_bytes", "Per batch", 6),
+    column("codecs", "Codec", 7),
+    column("producers", "Producers", 3),
+    column("consumers", "Consumers", 4),
+];
+
+static GROUPS: &[Column] = &[
+    column("group", "Group", 0),
+    column("protocol", "Protocol", 3),
+    column("members", "Members", 0),
+    column("generations", "Generations", 4),
+    column("rebalances", "Rebalances", 0),
+    column("rebalance_max_ms", "Longest", 1),
+];
+
+static ERRORS: &[Column] = &[
+    column("error", "Error", 0),
+    column("count", "Responses", 0),
+    column("apis", "APIs", 2),
+    column("clients", "Clients", 1),
+];
+
+static CONNECTIONS: &[Column] = &[
+    column("connection", "Connection", 0),
+    column("client", "Client", 0),
+    column("broker", "Broker", 3),
+    column("client_id", "Client id", 2),
+    column("requests", "Requests", 0),
+    column("responses", "Responses", 9),
+    column("errors", "Errors", 1),
+    column("bytes", "Bytes", 4),
+];
+
+static INTERVALS: &[Column] = &[
+    column("time", "Time", 0),
+    column("requests", "Requests", 0),
+    column("responses", "Responses", 9),
+    column("errors", "Errors", 1),
+    column("bytes", "Bytes", 4),
+    column("max_ms", "Max latency", 3),
+];
+
+/// Intervals without messages are listed as well, unless there are more than this.
+const MAX_INTERVALS: i64 = 1 << 16;
+
+impl Tables<'_, '_> {
+    pub(super) fn apis(self) -> Sheet {
+        by_traffic(APIS, &self.statistics.apis, |name| Cell::Text((*name).to_owned()))
+    }
+
+    pub(super) fn brokers(self) -> Sheet {
+        by_traffic(BROKERS, &self.statistics.brokers, |address: &SocketAddr| Cell::Text(address.to_string()))
+    }
+
+    pub(super) fn clients(self) -> Sheet {
+        let row = |name: Option<&Name>, client: &Client| {
+            let refused = self.refused(client);
+            let [requests, responses, errors, bytes] = traffic_cells(&client.traffic);
+            vec![
+                name.map_or_else(others, |name| self.client_id(name)),
+                Cell::list(client.software.iter().map(|software| lossy(software))),
+                Cell::list(client.addresses.iter().map(ToString::to_string)),
+                requests,
+                responses,
+                errors,
+                bytes,
+                match refused.is_empty() {
+                    false => Cell::Text("refused".to_owned()),
+                    true if self.has_all_versions => Cell::Text("ok".to_owned()),
+                    // The filter may hide old versions.
+                    true => Cell::Empty,
+                },
+                Cell::list(refused),
+                Cell::list(self.versions(client, |_, _| true)),
+            ]
+        };
+        sheet(CLIENTS, &self.statistics.clients, |client| client.traffic.messages(), row)
+    }
+
+    pub(super) fn topics(self) -> Sheet {
+        let row = |name: Option<&Name>, topic: &Topic| {
+            let mut all = topic.produced;
+            all.add(&topic.fetched);
+            vec![
+                name.map_or_else(others, text),
+                Cell::Number(topic.produced.records),
+                Cell::Number(topic.fetched.records),
+                Cell::Bytes(all.bytes),
+                Cell::Number(all.batches.into()),
+                all.bytes.checked_div(all.batches.into()).map_or(Cell::Empty, Cell::Bytes),
+                Cell::list(all.codecs().map(|codec| codec.name().to_owned())),
+                self.client_ids(&topic.producers),
+                self.client_ids(&topic.consumers),
+            ]
+        };
+        let records = |records: &RecordsOverview| records.bytes;
+        sheet(TOPICS, &self.statistics.topics, |topic| records(&topic.produced) + records(&topic.fetched), row)
+    }
+
+    pub(super) fn groups(self) -> Sheet {
+        let row = |name: Option<&Name>, group: &Group| {
+            vec![
+                name.map_or_else(others, text),
+                Cell::name(group.protocol.name()),
+                Cell::Number(group.members),
+                Cell::Number(group.generations.map_or(0, |(first, last)| (last - first).unsigned_abs() + 1)),
+                Cell::Number(group.rebalances),
+                group.longest_rebalance.map_or(Cell::Empty, Cell::Duration),
+            ]
+        };
+        sheet(GROUPS, &self.statistics.groups, |group| group.rebalances, row)
+    }
+
+    pub(super) fn errors(self) -> Sheet {
+        let names = self.catalog.enumerations().by_name("ErrorCode");
+        let name = |code: i64| {
+            names.and_then(|names| names.code(code)).map_or_else(|| code.to_string(), |code| code.name.clone())
+        };
+        let row = |code: Option<&i64>, error: &ErrorStats| {
+            let apis = error.apis.rows.iter().filter_map(|row| self.statistics.apis.key(*row));
+            vec![
+                code.map_or_else(others, |code| Cell::Text(name(*code))),
+                Cell::Number(error.responses),
+                Cell::List(apis.map(|name| (*name).to_owned()).collect(), error.apis.has_more),
+                self.client_ids(&error.clients),
+            ]
+        };
+        sheet(ERRORS, &self.statistics.errors, |error| error.responses, row)
+    }
+
+    pub(super) fn connections(self) -> Sheet {
+        let row = |number: Option<&u64>, connection: &ConnectionStats| {
+            let address =
+                |address: Option<SocketAddr>| address.map_or(Cell::Empty, |address| Cell::Text(address.to_string()));
+            let mut row = vec![
+                number.map_or_else(others, |number| Cell::Number(*number)),
+                address(connection.client.filter(|_| number.is_some())),
+                address(connection.broker.filter(|_| number.is_some())),
+                self.client_ids(&connection.client_ids),
+            ];
+            row.extend(traffic_cells(&connection.traffic));
+            row
+        };
+        sheet(CONNECTIONS, &self.statistics.connections, |connection| connection.traffic.messages(), row)
+    }
+
+    /// The time series. `length` is that of an interval in nanoseconds.
+    pub(super) fn intervals(self, length: i64) -> Sheet {
+        let table = &self.statistics.intervals;
+        let mut rows: Vec<(i64, Interval)> = table.rows().map(|(number, interval)| (*number, *interval)).collect();
+        rows.sort_by_key(|(number, _)| *number);
+        if let (Some((first, _)), Some((last, _))) = (rows.first(), rows.last())
+            && last.saturating_sub(*first) < MAX_INTERVALS
+        {
+            let mut known = rows.iter().peekable();
+            rows = (*first..=*last)
+                .map(|number| {
+                    known.next_if(|(next, _)| *next == number).copied().unwrap_or((number, Interval::default()))
+                })
+                .collect();
+        }
+        let row = |key: Cell, interval: &Interval| {
+            let mut row = vec![key];
+            row.extend(traffic_cells(&interval.traffic));
+            row.push(interval.max_latency.map_or(Cell::Empty, Cell::Duration));
+            row
+        };
+        let time = |number: i64| {
+            let mut text = String::new();
+            self.zone.write(&mut text, Time::from_nanoseconds(number.saturating_mul(length)));
+            Cell::Text(without_zeros(&text))
+        };
+        Sheet {
+            columns: INTERVALS,
+            rows: rows.iter().map(|(number, interval)| row(time(*number), interval)).collect(),
+            others: table.others().map(|interval| row(others(), interval)),
+        }
+    }
+
+    fn client_ids(self, clients: &Links) -> Cell {
+        let names = clients.rows.iter().filter_map(|row| self.statistics.clients.key(*row));
+        let names = names.map(|name| match self.client_id(name) {
+            Cell::Text(name) => name,
+            _ => "-".to_owned(),
+        });
+        Cell::List(names.collect(), clients.has_more)
+    }
+
+    fn client_id(self, name: &Name) -> Cell {
+        match name.as_deref() {
+            // With a wrong length, it may be a part of the message and include a secret.
+            Some(name) if !self.show_secrets && !is_client_id(name) => {
+                Cell::Text(format!("<withheld: {} bytes>", name.len()))
+            }
+            Some(name) => Cell::Text(lossy(name)),
+            None => Cell::Empty,
+        }
+    }
+
+    /// API versions of a client's requests: `Produce v2`.
+    fn versions(self, client: &Client, matches: impl Fn(ApiKey, i16) -> bool) -> Vec<String> {
+        let versions = client.versions.iter().flat_map(|(key, versions)| {
+            (0..64).filter(move |version| versions >> version & 1 == 1).map(move |version| (*key, version))
+        });
+        let name = |key| self.catalog.api(key).map_or("unknown", |api| &api.name);
+        versions
+            .filter(|(key, version)| matches(*key, *version))
+            .map(|(key, version)| format!("{} v{version}", name(key)))
+            .collect()
+    }
+
+    /// The first clients that use versions which Kafka 4 doesn't support any more.
+    pub(super) fn refused_clients(self) -> String {
+        const SHOWN: usize = 5;
+        let clients = self.statistics.clients.rows().filter(|(_, client)| !self.refused(client).is_empty());
+        let mut names: Vec<String> = clients.map(|(name, _)| self.client_id(name).text(30).into_owned()).collect();
+        let more = names.len().saturating_sub(SHOWN);
+        names.truncate(SHOWN);
+        if more > 0 {
+            names.push(format!("{more} more"));
+        }
+        names.join(", ")
+    }
+
+    /// The API versions that Kafka 4 doesn't support any more (KIP-896).
+    fn refused(self, client: &Client) -> Vec<String> {
+        let oldest: Vec<_> =
+            client.versions.iter().map(|(key, _)| (*key, self.catalog.oldest_in_kafka_4(*key))).collect();
+        let is_refused = |oldest: Option<i16>, version| oldest.is_none_or(|oldest| version < oldest);
+        self.versions(client, |key, version| {
+            oldest.iter().any(|(known, oldest)| *known == key && is_refused(*oldest, version))
+        })
+    }
+}
+
+impl Cell {
+    fn list(items: impl IntoIterator<Item = String>) -> Self {
+        Self::List(items.into_iter().collect(), false)
+    }
+}
+
+fn traffic_cells(traffic: &Traffic) -> [Cell; 4] {
+    [
+        Cell::Number(traffic.requests),
+        Cell::Number(traffic.responses),
+        Cell::Number(traffic.errors),
+        Cell::Bytes(traffic.bytes),
+    ]
+}
+
+fn by_traffic<K>(columns: &'static [Column], table: &Table<K, ApiStats>, key: fn(&K) -> Cell) -> Sheet {
+    let row = |key: Cell, ApiStats { traffic, latency }: &ApiStats| {
+        let quantile = |quantile| latency.quantile(quantile).map_or(Cell::Empty, Cell::Duration);
+        let mut row = vec![key];
+        row.extend(traffic_cells(traffic));
+        row.extend([quantile(0.5), quantile(0.95), quantile(0.99)]);
+        row.push(latency.max.map_or(Cell::Empty, Cell::Duration));
+        row
+    };
+    sheet(columns, table, |stats| stats.traffic.messages(), |name, stats| row(name.map_or_else(others, key), stats))
+}
+
+/// A sheet with the rows with the highest weight first.
+fn sheet<K, V>(
+    columns: &'static [Column],
+    table: &Table<K, V>,
+    weight: impl Fn(&V) -> u64,
+    row: impl Fn(Option<&K>, &V) -> Vec<Cell>,
+) -> Sheet {
+    let mut rows: Vec<(&K, &V)> = table.rows().collect();
+    rows.sort_by_key(|(_, value)| Reverse(weight(value)));
+    Sheet {
+        columns,
+        rows: rows.into_iter().map(|(key, value)| row(Some(key), value)).collect(),
+        others: table.others().map(|value| row(None, value)),
+    }
+}
+
+/// Removes the zeros at the end of the seconds: `2026-11-29T10:00:00.5Z`.
+fn without_zeros(time: &str) -> String {
+    let Some((seconds, rest)) = time.split_once('.') else { return time.to_owned() };
+    let (decimals, zone) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len()));
+    let decimals = decimals.trim_end_matches('0');
+    format!("{seconds}{}{decimals}{zone}", if decimals.is_empty() { "" } else { "." })
+}
+
+fn others() -> Cell {
+    Cell::Text("others".to_owned())
+}
+
+fn text(name: &Name) -> Cell {
+    name.as_deref().map_or(Cell::Empty, |name| Cell::Text(lossy(name)))
+}
+
+fn lossy(name: &[u8]) -> String {
+    String::from_utf8_lossy(name).into_owned()
+}

@@ -1,0 +1,208 @@
+//! Tables with one row per message, exchange, record batch or record, for databases and spreadsheets.
+//!
+//! The columns are the same for every capture. To add one, add it to the table in `schema`.
+
+mod field;
+mod json_path;
+mod message;
+#[cfg(feature = "parquet")]
+mod parquet;
+mod reader;
+mod records;
+mod schema;
+mod text;
+
+use std::io::{self, Write};
+use std::sync::Arc;
+
+use clap::ValueEnum;
+
+pub(crate) use self::field::FieldColumn;
+pub(crate) use self::reader::RowReader;
+pub(crate) use self::schema::Table;
+use super::exchanges;
+use super::format::FormatOptions;
+pub(crate) use crate::cell::{Cell, ColumnType};
+use crate::conversation::Message;
+use crate::dissect::{DecodeOptions, FaultSummary};
+use crate::pipeline::{self, Input, Part, Renderer, Report, Summary};
+
+/// File formats of tables.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum TableFormat {
+    /// Comma-separated values
+    Csv,
+    /// One line of JSON per row
+    Ndjson,
+    /// Apache Parquet
+    #[cfg(feature = "parquet")]
+    Parquet,
+}
+
+impl TableFormat {
+    pub(crate) fn is_binary(self) -> bool {
+        !matches!(self, Self::Csv | Self::Ndjson)
+    }
+}
+
+/// A table with the columns that the user wants.
+#[derive(Debug, Clone)]
+pub(crate) struct TableLayout {
+    pub(crate) table: Table,
+    pub(crate) format: TableFormat,
+    /// Further columns.
+    pub(crate) fields: Vec<FieldColumn>,
+    /// Names of the captures.
+    pub(crate) sources: Vec<Arc<str>>,
+}
+
+impl TableLayout {
+    /// Names and types of all columns.
+    fn columns(&self) -> impl Iterator<Item = (&str, ColumnType)> + Clone {
+        let columns = self.table.columns().iter().map(|column| (column.name, column.ty));
+        let outcome: &[_] = if self.table == Table::Exchanges { &exchanges::OUTCOME_COLUMNS } else { &[] };
+        let fields = self.fields.iter().map(|field| (field.name.as_str(), ColumnType::Text));
+        columns.chain(outcome.iter().copied()).chain(fields)
+    }
+}
+
+/// Writes a table.
+pub(crate) fn write<'p>(
+    input: Input<'_, 'p>,
+    mut layout: TableLayout,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    if let Input::Captures(input) = &input {
+        layout.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
+    }
+    let layout = Arc::new(layout);
+    if layout.table == Table::Exchanges {
+        return exchanges::write_table(input, &layout, options, out);
+    }
+    let writer = TableWriter::new(Arc::clone(&layout))?;
+    pipeline::run(input, &mut TableReport { layout, decoding: options.decoding, writer, out })
+}
+
+struct TableReport<'o, 'p> {
+    out: &'o mut dyn Write,
+    layout: Arc<TableLayout>,
+    decoding: DecodeOptions<'p>,
+    writer: TableWriter,
+}
+
+impl<'p> Report<'p> for TableReport<'_, 'p> {
+    type Renderer = TableRenderer<'p>;
+
+    fn renderer(&self) -> TableRenderer<'p> {
+        TableRenderer { reader: RowReader::new(Arc::clone(&self.layout), self.decoding) }
+    }
+
+    fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
+        self.writer.write(part, self.out)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.writer.finish(self.out)
+    }
+}
+
+struct TableRenderer<'p> {
+    reader: RowReader<'p>,
+}
+
+impl<'p> Renderer<'p> for TableRenderer<'p> {
+    type Part = Rows;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Rows,
+        flush: &mut dyn FnMut(&mut Rows),
+    ) -> FaultSummary {
+        let layout = Arc::clone(&self.reader.layout);
+        self.reader.read(message, &mut |cells| {
+            part.add(&layout, cells);
+            flush(part);
+        })
+    }
+}
+
+/// Rows to write, as text if the format is one.
+#[derive(Debug, Default)]
+pub(crate) struct Rows {
+    text: Vec<u8>,
+    cells: Vec<Vec<Cell>>,
+    size: usize,
+}
+
+impl Rows {
+    pub(crate) fn add(&mut self, layout: &TableLayout, cells: Vec<Cell>) {
+        match layout.format {
+            TableFormat::Csv => text::csv(&mut self.text, cells.iter()),
+            TableFormat::Ndjson => text::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(&cells)),
+            #[cfg(feature = "parquet")]
+            TableFormat::Parquet => {
+                self.size += parquet::row_size(&cells);
+                self.cells.push(cells);
+            }
+        }
+    }
+}
+
+impl Part for Rows {
+    fn size(&self) -> usize {
+        self.text.len() + self.size
+    }
+}
+
+/// Writes rows in the format of a table.
+pub(crate) struct TableWriter {
+    layout: Arc<TableLayout>,
+    has_header: bool,
+    #[cfg(feature = "parquet")]
+    parquet: Option<parquet::ParquetWriter>,
+}
+
+impl TableWriter {
+    pub(crate) fn new(layout: Arc<TableLayout>) -> io::Result<Self> {
+        Ok(Self {
+            #[cfg(feature = "parquet")]
+            parquet: match layout.format {
+                TableFormat::Parquet => Some(parquet::ParquetWriter::new(layout.columns())?),
+                _ => None,
+            },
+            has_header: layout.format != TableFormat::Csv,
+            layout,
+        })
+    }
+
+    pub(crate) fn write(&mut self, rows: &mut Rows, out: &mut dyn Write) -> io::Result<()> {
+        if !std::mem::replace(&mut self.has_header, true) {
+            let names: Vec<&str> = self.layout.columns().map(|(name, _)| name).collect();
+            writeln!(out, "{}", names.join(","))?;
+        }
+        #[cfg(feature = "parquet")]
+        if let Some(parquet) = &mut self.parquet {
+            parquet.add(&mut rows.cells, out)?;
+        }
+        out.write_all(&rows.text)?;
+        rows.text.clear();
+        rows.cells.clear();
+        rows.size = 0;
+        Ok(())
+    }
+
+    pub(crate) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        self.write(&mut Rows::default(), out)?;
+        #[cfg(feature = "parquet")]
+        if let Some(parquet) = &mut self.parquet {
+            parquet.finish(out)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,228 @@
+//! The columns of each table.
+
+use std::sync::Arc;
+
+use clap::ValueEnum;
+
+use super::message::References;
+use super::records::{Batch, Record};
+use crate::cell::{Cell, ColumnType, withheld};
+use crate::conversation::{Message, MessageKind, waited};
+use crate::dissect::is_client_id;
+use crate::protocol::{Catalog, Side};
+
+/// The tables for `export --table`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Table {
+    /// One row per message
+    Messages,
+    /// One row per request and its response
+    Exchanges,
+    /// One row per record batch
+    Batches,
+    /// One row per record
+    Records,
+}
+
+/// A column.
+pub(crate) struct Column {
+    pub(crate) name: &'static str,
+    pub(crate) ty: ColumnType,
+    /// In the table of exchanges: which message has the value. By default the request, or the response without one.
+    pub(crate) side: Option<Side>,
+    pub(super) get: fn(&Row<'_, '_>) -> Cell,
+}
+
+/// What a row is made of.
+pub(crate) struct Row<'r, 'p> {
+    pub(super) message: &'r Message<'r, 'p>,
+    pub(super) catalog: &'p Catalog,
+    pub(super) show_secrets: bool,
+    /// Name of the capture.
+    pub(super) source: Option<&'r Arc<str>>,
+    /// Client and broker.
+    pub(super) connection: &'r Arc<str>,
+    pub(super) references: &'r References,
+    /// The body as JSON.
+    pub(super) body: Option<&'r str>,
+    /// Number of faults.
+    pub(super) faults: u64,
+    pub(super) batch: &'r Batch,
+    pub(super) record: &'r Record,
+}
+
+const fn column(name: &'static str, ty: ColumnType, get: fn(&Row<'_, '_>) -> Cell) -> Column {
+    Column { name, ty, side: None, get }
+}
+
+const fn of(side: Side, name: &'static str, ty: ColumnType, get: fn(&Row<'_, '_>) -> Cell) -> Column {
+    Column { name, ty, side: Some(side), get }
+}
+
+const SOURCE: Column = column("source", ColumnType::Text, |row| row.source.cloned().map_or(Cell::Null, Cell::Text));
+const MESSAGE: Column = column("message", ColumnType::Int, |row| Cell::count(row.message.index));
+const CONNECTION: Column = column("connection", ColumnType::Text, |row| Cell::Text(Arc::clone(row.connection)));
+const TIME: Column = column("time", ColumnType::Time, |row| Cell::time(row.message.time));
+const API: Column = column("api", ColumnType::Text, |row| match (row.message.kind, row.message.key()) {
+    (MessageKind::SaslToken, _) => Cell::text("SaslToken"),
+    (_, key) => key.and_then(|key| row.catalog.api(key)).map_or(Cell::Null, |api| Cell::text(&api.name)),
+});
+const API_KEY: Column = column("api_key", ColumnType::Int, |row| Cell::int(row.message.key().map(|key| key.0)));
+const API_VERSION: Column = column("api_version", ColumnType::Int, |row| Cell::int(row.message.version()));
+const CORRELATION_ID: Column = column("correlation_id", ColumnType::Int, |row| Cell::int(row.message.correlation()));
+const CLIENT_ID: Column = column("client_id", ColumnType::Text, |row| match row.message.client_id {
+    Some(id) if !is_client_id(id) && !row.show_secrets => Cell::text(&withheld(id.len())),
+    Some(id) => Cell::text(&String::from_utf8_lossy(id)),
+    None => Cell::Null,
+});
+const CLIENT_IP: Column = column("client_ip", ColumnType::Text, |row| Cell::text(&row.message.client.ip().to_string()));
+const CLIENT_PORT: Column = column("client_port", ColumnType::Int, |row| Cell::Int(row.message.client.port().into()));
+const BROKER_IP: Column = column("broker_ip", ColumnType::Text, |row| Cell::text(&row.message.broker.ip().to_string()));
+const BROKER_PORT: Column = column("broker_port", ColumnType::Int, |row| Cell::Int(row.message.broker.port().into()));
+const TOPICS: Column = column("topics", ColumnType::Texts, |row| Cell::Texts(row.references.topics()));
+const TOPIC: Column = column("topic", ColumnType::Text, |row| row.batch.topic.clone().map_or(Cell::Null, Cell::Text));
+const PARTITION: Column = column("partition", ColumnType::Int, |row| Cell::int(row.batch.partition));
+const CODEC: Column =
+    column("codec", ColumnType::Text, |row| row.batch.info.map_or(Cell::Null, |info| Cell::text(info.codec().name())));
+const PRODUCER_ID: Column = column("producer_id", ColumnType::Int, |row| Cell::int(row.batch.producer_id));
+
+fn size(row: &Row<'_, '_>) -> Cell {
+    Cell::count(row.message.size())
+}
+
+fn latency(row: &Row<'_, '_>) -> Cell {
+    row.message.request.map_or(Cell::Null, |request| milliseconds(request.latency))
+}
+
+fn milliseconds(nanoseconds: i64) -> Cell {
+    // Exact for up to 104 days.
+    #[allow(clippy::cast_precision_loss)]
+    Cell::Float(nanoseconds as f64 / 1e6)
+}
+
+fn error(row: &Row<'_, '_>) -> Cell {
+    row.references.error.clone().map_or(Cell::Null, Cell::Text)
+}
+
+fn body(row: &Row<'_, '_>) -> Cell {
+    row.body.map_or(Cell::Null, Cell::text)
+}
+
+fn faults(row: &Row<'_, '_>) -> Cell {
+    Cell::count(row.faults)
+}
+
+static MESSAGES: &[Column] = &[
+    SOURCE,
+    MESSAGE,
+    CONNECTION,
+    TIME,
+    column("time_ns", ColumnType::Int, |row| Cell::Int(row.message.time.nanoseconds())),
+    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    API,
+    API_KEY,
+    API_VERSION,
+    CORRELATION_ID,
+    CLIENT_ID,
+    CLIENT_IP,
+    CLIENT_PORT,
+    BROKER_IP,
+    BROKER_PORT,
+    column("size", ColumnType::Int, size),
+    column("latency_ms", ColumnType::Float, latency),
+    column("request", ColumnType::Int, |row| {
+        row.message.request.map_or(Cell::Null, |request| Cell::count(request.request))
+    }),
+    column("error", ColumnType::Text, error),
+    TOPICS,
+    column("gap", ColumnType::Int, |row| Cell::count(row.message.missing)),
+    column("guessed", ColumnType::Flag, |row| Cell::Flag(row.message.inferred)),
+    column("faults", ColumnType::Int, faults),
+    column("body", ColumnType::Text, body),
+];
+
+static EXCHANGES: &[Column] = &[
+    SOURCE,
+    of(Side::Request, "request", ColumnType::Int, |row| Cell::count(row.message.index)),
+    of(Side::Response, "response", ColumnType::Int, |row| Cell::count(row.message.index)),
+    CONNECTION,
+    TIME,
+    of(Side::Response, "response_time", ColumnType::Time, |row| Cell::time(row.message.time)),
+    API,
+    API_KEY,
+    API_VERSION,
+    CORRELATION_ID,
+    CLIENT_ID,
+    CLIENT_IP,
+    CLIENT_PORT,
+    BROKER_IP,
+    BROKER_PORT,
+    of(Side::Request, "request_size", ColumnType::Int, size),
+    of(Side::Response, "response_size", ColumnType::Int, size),
+    of(Side::Response, "latency_ms", ColumnType::Float, latency),
+    of(Side::Response, "waited_ms", ColumnType::Float, |row| waited(row.message).map_or(Cell::Null, milliseconds)),
+    of(Side::Response, "error", ColumnType::Text, error),
+    TOPICS,
+    of(Side::Request, "request_faults", ColumnType::Int, faults),
+    of(Side::Response, "response_faults", ColumnType::Int, faults),
+    of(Side::Request, "request_body", ColumnType::Text, body),
+    of(Side::Response, "response_body", ColumnType::Text, body),
+];
+
+static BATCHES: &[Column] = &[
+    SOURCE,
+    MESSAGE,
+    CONNECTION,
+    TIME,
+    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    TOPIC,
+    PARTITION,
+    column("base_offset", ColumnType::Int, |row| Cell::int(row.batch.info.map(|info| info.base_offset))),
+    column("records", ColumnType::Int, |row| Cell::count(row.batch.records)),
+    column("size", ColumnType::Int, |row| Cell::count(row.batch.size)),
+    column("format", ColumnType::Int, |row| Cell::int(row.batch.info.map(|info| info.magic))),
+    CODEC,
+    column("max_timestamp", ColumnType::Time, |row| {
+        row.batch.info.map_or(Cell::Null, |info| Cell::timestamp(info.max_timestamp))
+    }),
+    PRODUCER_ID,
+    column("producer_epoch", ColumnType::Int, |row| Cell::int(row.batch.producer_epoch)),
+    column("base_sequence", ColumnType::Int, |row| Cell::int(row.batch.base_sequence)),
+    column("transactional", ColumnType::Flag, |row| {
+        row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.is_transactional()))
+    }),
+    column("control", ColumnType::Flag, |row| row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.is_control()))),
+    column("crc_valid", ColumnType::Flag, |row| row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.crc_valid))),
+    column("faults", ColumnType::Int, |row| Cell::count(row.batch.faults)),
+];
+
+static RECORDS: &[Column] = &[
+    SOURCE,
+    MESSAGE,
+    CONNECTION,
+    TIME,
+    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    TOPIC,
+    PARTITION,
+    column("offset", ColumnType::Int, |row| Cell::Int(row.record.offset)),
+    column("timestamp", ColumnType::Time, |row| Cell::timestamp(row.record.timestamp)),
+    PRODUCER_ID,
+    CODEC,
+    column("key", ColumnType::Text, |row| row.record.key.text()),
+    column("value", ColumnType::Text, |row| row.record.value.text()),
+    column("key_bytes", ColumnType::Bytes, |row| row.record.key.bytes()),
+    column("value_bytes", ColumnType::Bytes, |row| row.record.value.bytes()),
+    column("headers", ColumnType::Headers, |row| Cell::Headers(row.record.headers.clone())),
+    column("faults", ColumnType::Int, |row| Cell::count(row.record.faults)),
+];
+
+impl Table {
+    pub(crate) fn columns(self) -> &'static [Column] {
+        match self {
+            Self::Messages => MESSAGES,
+            Self::Exchanges => EXCHANGES,
+            Self::Batches => BATCHES,
+            Self::Records => RECORDS,
+        }
+    }
+}

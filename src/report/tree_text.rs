@@ -1,0 +1,101 @@
+//! The tree of each message in a capture.
+
+use std::fmt::Write;
+
+use crate::conversation::{Message, MessageKind};
+use crate::dissect::{FaultSummary, Tree, dissect};
+use crate::names::{host_name, interface_label, message_interfaces};
+use crate::pipeline::{LARGE, Renderer};
+use crate::protocol::{Catalog, Side};
+use crate::render::tree_formatter::{TreeFormatter, layout_title};
+use crate::render::tree_text::{TreeOptions, write_tree_with};
+use crate::report::format::{Format, FormatOptions, write_text};
+use crate::text::escaped;
+use crate::units::exact_milliseconds;
+use crate::zone::Zone;
+
+/// An annotated tree for each message.
+pub(crate) static FORMAT: Format = Format {
+    name: "text",
+    about: "An annotated tree for each message",
+    write: |input, options, out| write_text(input, || TreeRenderer { options }, out),
+    has_exchanges: false,
+};
+
+struct TreeRenderer<'s, 'p> {
+    options: &'s FormatOptions<'p>,
+}
+
+impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
+    type Part = Vec<u8>;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Vec<u8>,
+        flush: &mut dyn FnMut(&mut Vec<u8>),
+    ) -> FaultSummary {
+        let FormatOptions { decoding, zone, width, verbose, .. } = self.options;
+        let mut tree = Tree::with_options(decoding.with_topics(message.topics));
+        dissect(&message.layout, message.frame, &mut tree);
+        let title = title(decoding.catalog, message);
+        let formatter = TreeFormatter::new(decoding.catalog, &tree, message, &title);
+        let mut text = String::new();
+        heading(&mut text, message, zone);
+        // On a terminal, notes are truncated to fit.
+        let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
+        write_tree_with(&mut text, &formatter, options, |text| {
+            if text.len() > LARGE {
+                part.extend_from_slice(text.as_bytes());
+                text.clear();
+                flush(part);
+            }
+        });
+        text.push('\n');
+        part.extend_from_slice(text.as_bytes());
+        FaultSummary::of(tree.faults())
+    }
+}
+
+/// Writes the heading of a message's tree: number, time, endpoints, interfaces, latency and notes.
+pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
+    let (from, to) = match message.side() {
+        Side::Request => (message.client, message.broker),
+        Side::Response => (message.broker, message.client),
+    };
+    // Writing into a string cannot fail.
+    let _ = write!(out, "#{} ", message.index);
+    zone.write(out, message.time);
+    for (separator, endpoint) in [(" ", from), (" -> ", to)] {
+        let _ = write!(out, "{separator}{endpoint}");
+        if let Some(name) = host_name(message.names, endpoint.ip()) {
+            let _ = write!(out, " ({name})");
+        }
+    }
+    let interfaces = message_interfaces(message, interface_label);
+    if !interfaces.is_empty() {
+        let _ = write!(out, " on {}", interfaces.join(", "));
+    }
+    if let Some(exchange) = message.request {
+        let _ = write!(out, ", answers #{} after {} ms", exchange.request, exact_milliseconds(exchange.latency));
+        if exchange.is_out_of_order {
+            out.push_str(", out of order");
+        }
+    }
+    if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
+        let _ = write!(out, ", correlation id {correlation}, expected {expected}");
+    }
+    let mechanism = message.layout.context.mechanism;
+    if !mechanism.is_empty() {
+        let _ = write!(out, ", SASL {}", escaped(&mechanism));
+    }
+    out.push('\n');
+}
+
+/// Returns the name and type of the root for a message of a capture.
+pub fn title(catalog: &Catalog, message: &Message<'_, '_>) -> (String, String) {
+    if message.kind == MessageKind::SaslToken {
+        return ("SaslToken".to_owned(), "message".to_owned());
+    }
+    layout_title(catalog, &message.layout, message.key(), message.version())
+}

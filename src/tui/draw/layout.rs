@@ -1,0 +1,331 @@
+//! Where the panes are.
+
+use ratatui::layout::{Position, Rect};
+
+use crate::config::screen::Arrangement;
+
+/// A pane that can have the focus.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pane {
+    List,
+    Tree,
+    Hex,
+}
+
+impl Pane {
+    pub(crate) fn next(self) -> Self {
+        match self {
+            Self::List => Self::Tree,
+            Self::Tree => Self::Hex,
+            Self::Hex => Self::List,
+        }
+    }
+}
+
+impl Arrangement {
+    const ALL: [Self; 4] = [Self::Beside, Self::Stacked, Self::Shared, Self::Alone];
+
+    /// The default for a window size.
+    fn fitting(window: Rect) -> Self {
+        match (window.width, window.height) {
+            (..40, _) | (_, ..16) => Self::Alone,
+            (116.., _) => Self::Beside,
+            (_, 34..) => Self::Stacked,
+            _ => Self::Shared,
+        }
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Beside => "tree and bytes side by side",
+            Self::Stacked => "all panes stacked",
+            Self::Shared => "list above tree or bytes",
+            Self::Alone => "one pane at a time",
+        }
+    }
+}
+
+/// The panes, and which of them has the focus.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Panes {
+    pub(crate) layout: Layout,
+    /// The areas as last drawn.
+    pub(crate) areas: Areas,
+    pub(crate) focus: Pane,
+    /// The pane below the list that had the focus last.
+    pub(crate) lower: Pane,
+    /// The border that the mouse is dragging.
+    pub(crate) dragged: Option<Border>,
+    /// The shown message, and the rows that it and the ones before it needed.
+    needed: Option<(u64, u16)>,
+}
+
+/// A border between panes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Border {
+    BelowList,
+    RightOfTree,
+}
+
+impl Panes {
+    pub(crate) fn new(layout: Layout) -> Self {
+        Self { layout, areas: Areas::default(), focus: Pane::List, lower: Pane::Tree, dragged: None, needed: None }
+    }
+
+    pub(crate) fn focus(&mut self, pane: Pane) {
+        self.focus = pane;
+        if pane != Pane::List {
+            self.lower = pane;
+        }
+    }
+
+    pub(crate) fn resize(&mut self, window: Rect) {
+        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
+    }
+
+    /// Gives the list the rows that a message doesn't need. They are taken slowly, and not while the user steps to
+    /// neighboring messages, so that the border doesn't move back and forth.
+    pub(crate) fn fit(&mut self, message: Option<(u64, u16)>) {
+        const STEP: u16 = 4;
+        let Some((number, rows)) = message else { return };
+        self.needed = Some(match self.needed {
+            None => (number, rows),
+            Some((shown, needed)) if shown.abs_diff(number) <= 2 => (number, needed.max(rows)),
+            Some((_, needed)) => (number, rows.max(needed.saturating_sub(STEP))),
+        });
+    }
+
+    /// The pane at a position, and the position relative to it.
+    pub(crate) fn pane_at(&self, at: Position) -> Option<(Pane, Position)> {
+        let areas = [(Pane::List, self.areas.list), (Pane::Tree, self.areas.tree), (Pane::Hex, self.areas.hex)];
+        let (pane, area) = areas.into_iter().find(|(_, area)| area.contains(at))?;
+        Some((pane, Position::new(at.x - area.x, at.y - area.y)))
+    }
+
+    /// Changes the width of the tree by thousandths of the window.
+    pub(crate) fn widen_tree(&mut self, by: i16) -> Result<(), &'static str> {
+        let (tree, all) = (self.areas.tree.width, self.areas.window().width);
+        if self.areas.divider.is_empty() {
+            return Err("tree and bytes aren't side by side");
+        }
+        self.layout.tree = Some(thousandths(tree, all).saturating_add_signed(by).clamp(50, 950));
+        Ok(())
+    }
+
+    /// Changes the height of the list by thousandths of the window.
+    pub(crate) fn heighten_list(&mut self, by: i16) -> Result<(), &'static str> {
+        if self.layout.arrangement(self.areas.window()) == Arrangement::Alone {
+            return Err("only one pane is shown");
+        }
+        let list = thousandths(self.areas.list.height, self.areas.window().height.saturating_sub(3));
+        self.layout.list = Some(list.saturating_add_signed(by).clamp(50, 900));
+        Ok(())
+    }
+
+    /// Moves the dragged border to a position.
+    pub(crate) fn drag_to(&mut self, at: Position) {
+        let window = self.areas.window();
+        match self.dragged {
+            Some(Border::RightOfTree) => {
+                self.layout.tree = Some(thousandths(at.x + 1, window.width).clamp(50, 950));
+            }
+            Some(Border::BelowList) => {
+                let height = window.height.saturating_sub(2 + self.areas.detail.height);
+                self.layout.list = Some(thousandths(at.y.saturating_sub(window.y), height).clamp(50, 900));
+            }
+            None => {}
+        }
+    }
+}
+
+fn thousandths(part: u16, whole: u16) -> u16 {
+    (u32::from(part) * 1000 / u32::from(whole.max(1))) as u16
+}
+
+/// The user's choices.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Layout {
+    /// `None`: chosen by window size.
+    pub(crate) arrangement: Option<Arrangement>,
+    /// Only the focused pane is shown.
+    pub(crate) zoomed: bool,
+    /// Height of the list in thousandths. `None`: a third, or what the other panes leave.
+    pub(crate) list: Option<u16>,
+    /// Width of the tree in thousandths. `None`: what the bytes leave.
+    pub(crate) tree: Option<u16>,
+    /// Field details are a pane instead of one line.
+    pub(crate) detail: bool,
+}
+
+/// Areas of the window. A pane's title is the line above it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Areas {
+    pub(crate) status_bar: Rect,
+    pub(crate) list: Rect,
+    pub(crate) tree_title: Rect,
+    pub(crate) tree: Rect,
+    pub(crate) hex_title: Rect,
+    pub(crate) hex: Rect,
+    pub(crate) detail: Rect,
+    /// Keys, messages and prompts.
+    pub(crate) bottom: Rect,
+    /// The line between tree and bytes if they are side by side.
+    pub(crate) divider: Rect,
+}
+
+/// Window width from which field details have two columns.
+pub(crate) const TWO_COLUMNS: u16 = 100;
+/// Width for 16 bytes per row.
+const HEX_WIDTH: u16 = 75;
+/// Width for 8 bytes per row.
+const NARROW_HEX_WIDTH: u16 = 44;
+const MIN_HEIGHT: u16 = 3;
+const MIN_WIDTH: u16 = 20;
+
+impl Layout {
+    pub(crate) fn arrangement(&self, window: Rect) -> Arrangement {
+        if self.zoomed { Arrangement::Alone } else { self.arrangement.unwrap_or_else(|| Arrangement::fitting(window)) }
+    }
+
+    /// The next arrangement that looks different; `None` for the default, which comes after the last one.
+    pub(crate) fn next(&self, window: Rect) -> Option<Arrangement> {
+        let current = Arrangement::ALL.iter().position(|arrangement| Some(*arrangement) == self.arrangement);
+        let mut others = Arrangement::ALL.into_iter().skip(current.map_or(0, |at| at + 1));
+        others.find(|arrangement| *arrangement != Arrangement::fitting(window))
+    }
+
+    /// `needed` is the number of rows that the panes below the list can use.
+    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>) -> Areas {
+        let mut areas = Areas::default();
+        let (status_bar, rest) = split(window, 1);
+        let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
+        let detail_rows = if window.width >= TWO_COLUMNS { 8 } else { 10 };
+        let detail = match self.detail {
+            _ if rest.height <= MIN_HEIGHT + 1 => 0,
+            true => (window.height / 3).min(detail_rows),
+            false => 1,
+        };
+        let (panes, detail) = split(rest, rest.height.saturating_sub(detail));
+        (areas.status_bar, areas.bottom, areas.detail) = (status_bar, bottom, detail);
+        let arrangement = self.arrangement(window);
+        if arrangement == Arrangement::Alone {
+            areas.place(panes, focus);
+            return areas;
+        }
+        let max_list = panes.height.saturating_sub(MIN_HEIGHT + 1).max(1);
+        let list = match self.list {
+            Some(list) => (u32::from(panes.height) * u32::from(list) / 1000) as u16,
+            None if arrangement == Arrangement::Stacked => panes.height / 3,
+            None => needed.map_or(0, |rows| panes.height.saturating_sub(rows.saturating_add(1))).max(panes.height / 3),
+        };
+        let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
+        areas.list = list;
+        match arrangement {
+            Arrangement::Alone | Arrangement::Shared => areas.place(below, lower),
+            Arrangement::Stacked => {
+                let (tree, hex) = split(below, below.height / 2);
+                areas.place(tree, Pane::Tree);
+                areas.place(hex, Pane::Hex);
+            }
+            Arrangement::Beside => {
+                let width = match self.tree {
+                    Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
+                    // A wide window has room for 32 bytes per row.
+                    None if below.width >= 220 => below.width - 144,
+                    // Values matter more than long rows of bytes.
+                    None if below.width < 140 => below.width.saturating_sub(NARROW_HEX_WIDTH + 1).max(below.width / 3),
+                    None => below.width.saturating_sub(HEX_WIDTH + 1),
+                };
+                let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
+                let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
+                let (divider, hex) = split_columns(rest, 1);
+                areas.divider = divider;
+                areas.place(tree, Pane::Tree);
+                areas.place(hex, Pane::Hex);
+                // An empty column after the divider.
+                areas.hex = split_columns(areas.hex, 1).1;
+            }
+        }
+        areas
+    }
+}
+
+impl Areas {
+    pub(crate) fn window(&self) -> Rect {
+        self.status_bar.union(self.bottom)
+    }
+
+    fn place(&mut self, area: Rect, pane: Pane) {
+        let (title, below) = split(area, 1);
+        match pane {
+            Pane::List => self.list = area,
+            Pane::Tree => (self.tree_title, self.tree) = (title, below),
+            Pane::Hex => (self.hex_title, self.hex) = (title, below),
+        }
+    }
+}
+
+/// The upper rows of an area, and the rest.
+fn split(area: Rect, height: u16) -> (Rect, Rect) {
+    let height = height.min(area.height);
+    (Rect { height, ..area }, Rect { y: area.y + height, height: area.height - height, ..area })
+}
+
+/// The left columns of an area, and the rest.
+fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
+    let width = width.min(area.width);
+    (Rect { width, ..area }, Rect { x: area.x + width, width: area.width - width, ..area })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cycles_through_all_arrangements() {
+        for (width, height) in [(40, 12), (80, 24), (80, 40), (120, 40)] {
+            let window = Rect::new(0, 0, width, height);
+            let mut layout = Layout::default();
+            let mut seen = vec![layout.arrangement(window)];
+            while let Some(next) = layout.next(window) {
+                layout.arrangement = Some(next);
+                seen.push(layout.arrangement(window));
+                assert!(seen.len() <= 4);
+            }
+            assert!(Arrangement::ALL.iter().all(|arrangement| seen.contains(arrangement)), "{seen:?}");
+        }
+    }
+
+    #[test]
+    fn areas_are_inside_the_window_and_do_not_overlap() {
+        let arrangements = [None].into_iter().chain(Arrangement::ALL.map(Some));
+        for arrangement in arrangements {
+            for (width, height) in [(0, 0), (1, 1), (20, 4), (40, 12), (80, 24), (120, 40), (200, 60), (400, 9)] {
+                for (list, tree, detail) in
+                    [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
+                {
+                    let layout = Layout { arrangement, zoomed: false, list, tree, detail };
+                    let window = Rect::new(0, 0, width, height);
+                    let areas = layout.areas(window, Pane::Tree, Pane::Tree, Some(7));
+                    let all = [
+                        areas.status_bar,
+                        areas.list,
+                        areas.tree_title,
+                        areas.tree,
+                        areas.hex_title,
+                        areas.hex,
+                        areas.detail,
+                        areas.bottom,
+                        areas.divider,
+                    ];
+                    for (at, area) in all.iter().enumerate().filter(|(_, area)| !area.is_empty()) {
+                        assert_eq!(window.intersection(*area), *area, "{layout:?} {width}x{height}");
+                        for other in all.iter().skip(at + 1) {
+                            assert!(area.intersection(*other).is_empty(), "{layout:?} {width}x{height} {areas:?}");
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

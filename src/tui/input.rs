@@ -1,0 +1,7 @@
+//! What the user types, and input from pipes.
+
+pub(crate) mod completion;
+pub(crate) mod piped;
+pub(crate) mod place;
+pub(crate) mod prompt;
+pub(crate) mod seen;

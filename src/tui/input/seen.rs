@@ -1,0 +1,105 @@
+//! Values that occur in the capture, as suggestions for filters.
+
+use std::collections::BTreeSet;
+
+use foldhash::HashMap;
+
+use crate::conversation::Message;
+use crate::dissect::{Member, Scope, Span, Value, Visitor, dissect};
+use crate::filter::entity_field;
+use crate::index::{MessageBuffer, MessageIndex, Step};
+use crate::protocol::{ApiKey, Field, Side};
+use crate::stream::ConnectionId;
+use crate::text::is_unsafe;
+
+/// Values with the name of their filter field.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SeenValues(BTreeSet<(&'static str, String)>);
+
+const MAX_VALUES: usize = 5000;
+/// Kafka allows 249 characters for a topic.
+const MAX_LENGTH: usize = 250;
+/// Maximum number of messages to decode.
+const MAX_MESSAGES: u32 = 10_000;
+/// Maximum number of messages to decode for each API and connection. Most have the same topics.
+const MAX_SIMILAR: u8 = 4;
+
+impl SeenValues {
+    /// Adds a value, unless it can't be typed.
+    pub(crate) fn add(&mut self, field: &'static str, value: &[u8]) {
+        if let Ok(value) = std::str::from_utf8(value)
+            && (1..=MAX_LENGTH).contains(&value.len())
+            && self.0.len() < MAX_VALUES
+            && !value.chars().any(is_unsafe)
+        {
+            self.0.insert((field, value.to_owned()));
+        }
+    }
+
+    pub(crate) fn of(&self, field: &str) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(known, _)| *known == field).map(|(_, value)| value.as_str())
+    }
+}
+
+/// Finds values in a sample of the messages.
+#[derive(Default)]
+pub(crate) struct Collector {
+    seen: SeenValues,
+    /// The last message that was considered.
+    last: u64,
+    /// Number of messages that were decoded.
+    decoded: u32,
+    similar: HashMap<(ConnectionId, Option<ApiKey>, Side), u8>,
+}
+
+impl Collector {
+    /// Returns the values of all messages so far.
+    pub(crate) fn update(&mut self, index: &MessageIndex<'_>, is_cancelled: impl Fn() -> bool) -> SeenValues {
+        let mut buffer = MessageBuffer::default();
+        for entry in index.entries(self.last, Step::Forward) {
+            if self.decoded >= MAX_MESSAGES || is_cancelled() {
+                break;
+            }
+            self.last = entry.index;
+            let similar = self.similar.entry((entry.connection, entry.key, entry.side)).or_default();
+            if *similar < MAX_SIMILAR
+                && let Ok(message) = index.message(entry.index, &mut buffer)
+            {
+                *similar += 1;
+                self.decoded += 1;
+                self.add(&message);
+            }
+        }
+        self.seen.clone()
+    }
+
+    fn add(&mut self, message: &Message<'_, '_>) {
+        self.seen.add("client_id", message.client_id.unwrap_or_default());
+        self.seen.add("client", message.client.ip().to_string().as_bytes());
+        self.seen.add("broker", message.broker.to_string().as_bytes());
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut ValueVisitor { seen: &mut self.seen, array: None });
+    }
+}
+
+struct ValueVisitor<'s, 'p> {
+    seen: &'s mut SeenValues,
+    /// The array that was entered last.
+    array: Option<&'p Field>,
+}
+
+impl<'p> Visitor<'p> for ValueVisitor<'_, 'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        if let Scope::Array(member, ..) = scope {
+            self.array = member.field();
+        }
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        let Some(name) = member.field().or(self.array).and_then(entity_field) else { return };
+        match value {
+            Value::String(Some(text)) => self.seen.add(name, text),
+            Value::Int(number @ 0..) => self.seen.add(name, number.to_string().as_bytes()),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! Work that runs in the background.
+
+pub(crate) mod exchanges;
+pub(crate) mod filter;
+pub(crate) mod messages;
+pub(crate) mod rows;
+pub(crate) mod save;
+pub(crate) mod search;
+pub(crate) mod sort;
+pub(crate) mod target;
+pub(crate) mod worker;

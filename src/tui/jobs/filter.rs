@@ -1,0 +1,30 @@
+//! Filtering all messages in the background.
+
+use super::worker::{JobContext, Worker};
+use crate::dissect::DecodeOptions;
+use crate::filter::Filter;
+use crate::index::MessageIndex;
+use crate::index::matching::{self, Matches};
+
+/// The active filter.
+pub(crate) struct ActiveFilter {
+    pub(crate) worker: Worker<Filter, Matches>,
+    /// The filter as typed.
+    pub(crate) text: Option<String>,
+    /// Number of messages checked.
+    pub(crate) progress: u64,
+    /// The message that stays selected while the list fills with matches or exchanges, until the next key.
+    pub(crate) anchor: Option<u64>,
+}
+
+/// Finds all messages that match a filter, including those that arrive later.
+pub(crate) fn filter<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    filter: Filter,
+    context: &JobContext<'_, Matches>,
+) {
+    matching::follow(index, decoding, filter, &context.cancelled, &|matches, is_current| {
+        if is_current { context.reply(matches.take()) } else { context.report_progress(|| matches.take()) }
+    });
+}

@@ -1,0 +1,81 @@
+//! Filter conditions for selected messages and fields.
+
+use super::decoded::DecodedMessage;
+use super::node_path::field_path;
+use crate::conversation::Message;
+use crate::dissect::{NodeKind, Value, uuid_text, value_of};
+use crate::filter::{entity_field, find_field, pattern_of, quote};
+use crate::protocol::{ApiKey, Catalog};
+
+/// A field and its value, both as written in a filter.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Condition {
+    pub(crate) field: String,
+    pub(crate) value: String,
+}
+
+impl Condition {
+    fn new(field: &str, value: &dyn ToString) -> Self {
+        Self { field: field.to_owned(), value: value.to_string() }
+    }
+
+    /// Conditions that a message meets, with the key of each in the menu.
+    pub(crate) fn of_message(message: &Message<'_, '_>, catalog: &Catalog) -> Vec<(char, Self)> {
+        let name = |key: ApiKey| catalog.api(key).map_or_else(|| key.0.to_string(), |api| api.name.clone());
+        let mut conditions = Vec::new();
+        conditions.extend(message.key().map(|key| ('a', Self::new("api", &name(key)))));
+        conditions.extend(message.client_id.map(|id| ('i', Self::new("client_id", &quote(&pattern_of(id))))));
+        conditions.push(('c', Self::new("client", &message.client.ip())));
+        conditions.push(('b', Self::new("broker", &message.broker)));
+        conditions.push(('n', Self::new("connection", &message.connection.0)));
+        conditions
+    }
+
+    /// Condition that matches a field's value.
+    ///
+    /// # Errors
+    /// Why that isn't possible, as a sentence.
+    pub(crate) fn of_node(message: &DecodedMessage<'_>, node: u32, catalog: &Catalog) -> Result<Self, String> {
+        let no_value = || format!("{} has no value to filter by", message.name(node));
+        if message.is_secret(node) {
+            return Err(format!("{} is a secret", message.name(node)));
+        }
+        let Some(NodeKind::Value(member)) = message.kind(node) else { return Err(no_value()) };
+        let path = field_path(message, node).ok_or_else(no_value)?;
+        let (value, number) = match value_of(member.ty(), message.bytes(node)) {
+            Some(Value::Int(number)) => (number.to_string(), Some(number)),
+            Some(Value::Uint(number)) => (number.to_string(), None),
+            Some(Value::Float(number)) => (number.to_string(), None),
+            Some(Value::Bool(flag)) => (flag.to_string(), None),
+            Some(Value::Uuid(id)) => (quote(&uuid_text(id)), None),
+            Some(Value::String(Some(content)) | Value::Bytes(Some(content))) => (quote(&pattern_of(content)), None),
+            _ => return Err(no_value()),
+        };
+        let array = || message.kind(message.parent(node)?)?.member()?.field();
+        let field = member.field().or_else(array);
+        let code = |number| {
+            let codes = catalog.enumerations().get(member.enumeration()?)?;
+            codes.code(number).map(|code| code.name.clone())
+        };
+        if let Some(error) = number.filter(|number| *number != 0 && field.is_some_and(|field| field.is_error_code)) {
+            return Ok(Self::new("error", &code(error).unwrap_or(value)));
+        }
+        let name = match path.as_str() {
+            "header.requestApiKey" => return Ok(Self::new("api", &code_of_api(number, catalog).unwrap_or(value))),
+            "header.requestApiVersion" => "version",
+            "header.correlationId" => "correlation_id",
+            "header.clientId" => "client_id",
+            path => field.and_then(entity_field).unwrap_or_else(|| match path.strip_prefix("body.") {
+                Some(inner) if find_field(inner).is_none() => inner,
+                // Without the prefix, it would be another field.
+                _ => path,
+            }),
+        };
+        Ok(Self::new(name, &value))
+    }
+}
+
+fn code_of_api(key: Option<i64>, catalog: &Catalog) -> Option<String> {
+    let key = ApiKey(i16::try_from(key?).ok()?);
+    catalog.api(key).map(|api| api.name.clone())
+}

@@ -1,0 +1,266 @@
+//! What a part of a message contains, in one line: `k7 = {"id":…}`, `Produce 0-13`, `orders: NOT_CONTROLLER`.
+
+use super::decoded::DecodedMessage;
+use crate::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Scope, Value, uuid_text};
+use crate::text::{display_bytes, display_text, one_line, sanitize};
+use crate::units::{byte_count, counted};
+
+/// A part of the line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Piece {
+    /// The name of a field, or punctuation.
+    Name(String),
+    Value(String),
+    /// The name of an error code.
+    Error(String),
+}
+
+/// The line isn't longer than this by much.
+const MAX_LENGTH: usize = 240;
+/// Fields of a struct that are considered.
+const MAX_FIELDS: usize = 40;
+
+/// Describes what a node contains; `in_short` if that is visible below it. Empty if there is nothing to say beyond the
+/// node's own line.
+pub(crate) fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<Piece> {
+    let mut line = Line { message, pieces: Vec::new(), length: 0 };
+    match message.kind(node) {
+        Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => line.fields(node, in_short),
+        _ if in_short => {}
+        Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
+            line.value(&counted(count.into(), "element", "elements"));
+            line.elements(node);
+        }
+        Some(NodeKind::Scope(Scope::Records(_, length))) => {
+            line.value(&byte_count(length));
+            line.elements(node);
+        }
+        Some(NodeKind::Scope(Scope::Payload(..) | Scope::Header(..) | Scope::Body(_))) => line.fields(node, false),
+        _ => {}
+    }
+    line.pieces
+}
+
+struct Line<'m, 'p> {
+    message: &'m DecodedMessage<'p>,
+    pieces: Vec<Piece>,
+    length: usize,
+}
+
+impl Line<'_, '_> {
+    fn push(&mut self, piece: Piece) {
+        let (Piece::Name(text) | Piece::Value(text) | Piece::Error(text)) = &piece;
+        self.length += text.len();
+        self.pieces.push(piece);
+    }
+
+    fn name(&mut self, text: &str) {
+        self.push(Piece::Name(text.to_owned()));
+    }
+
+    fn value(&mut self, text: &str) {
+        self.push(Piece::Value(text.to_owned()));
+    }
+
+    /// Adds the elements of an array, each in short.
+    fn elements(&mut self, array: u32) {
+        let message = self.message;
+        let errors = message.errors_in(array).len();
+        if errors > 1 {
+            self.name(", ");
+            self.push(Piece::Error(counted(errors as u64, "error", "errors")));
+        }
+        let mut separator = ": ";
+        for child in message.tree.children(array as usize) {
+            let child = child as u32;
+            let before = self.pieces.len();
+            self.name(separator);
+            match message.kind(child) {
+                Some(NodeKind::Value(_)) => {
+                    if let Some(text) = short_value(message, child) {
+                        self.value(&text);
+                    }
+                }
+                Some(NodeKind::Scope(_)) => self.fields(child, true),
+                _ => {}
+            }
+            if self.pieces.len() == before + 1 {
+                self.pieces.pop();
+            } else {
+                separator = ", ";
+            }
+            if self.length > MAX_LENGTH {
+                break;
+            }
+        }
+    }
+
+    /// Adds the fields of a struct; in short, only what identifies it. The errors in it are added at the end.
+    fn fields(&mut self, node: u32, in_short: bool) {
+        let message = self.message;
+        let is_legacy = |info: &BatchInfo| info.magic < 2 && info.codec().name() == "none";
+        let batch = matches!(message.kind(node), Some(NodeKind::Scope(Scope::Batch(..))))
+            .then(|| BatchInfo::peek(message.bytes(node)))
+            .flatten();
+        if let Some(info) = batch.filter(|info| !is_legacy(info)) {
+            self.batch(node, info);
+            return;
+        }
+        if self.record(node) {
+            return;
+        }
+        let errors = message.errors_in(node);
+        // An error matters more than other fields.
+        let in_short = in_short || !errors.is_empty();
+        let start = self.pieces.len();
+        for child in message.tree.children(node as usize).take(MAX_FIELDS) {
+            let is_first = self.pieces.len() == start;
+            if self.length > MAX_LENGTH || in_short && !is_first {
+                break;
+            }
+            self.field(child as u32, is_first, in_short);
+        }
+        if let [first, others @ ..] = errors
+            && let Some(label) = message.describer().label_of(*first as usize)
+        {
+            if self.pieces.len() > start {
+                self.name(": ");
+            }
+            self.push(Piece::Error(label));
+            if !others.is_empty() {
+                self.name(&format!(" and {} more", others.len()));
+            }
+        }
+    }
+
+    /// Adds a field that has a value. What identifies the struct needs no name.
+    fn field(&mut self, node: u32, is_first: bool, in_short: bool) {
+        let message = self.message;
+        let name = message.name(node);
+        let (text, is_clear) = match message.kind(node) {
+            Some(NodeKind::Value(member)) if !member.field().is_some_and(|field| field.is_error_code) => {
+                let is_text = matches!(message.value(node), Some(Value::String(_) | Value::Uuid(_)));
+                let is_named = is_text || message.describer().label_of(node as usize).is_some();
+                match name.as_str() {
+                    // `0-13` instead of two fields.
+                    "MaxVersion" if self.pieces.last().is_some_and(|last| matches!(last, Piece::Name(_))) => {
+                        let Some(text) = short_value(message, node) else { return };
+                        self.value(&text);
+                        return;
+                    }
+                    "MinVersion" if self.next_name(node) == "MaxVersion" => {
+                        let Some(text) = short_value(message, node) else { return };
+                        self.name(if is_first { "" } else { " " });
+                        self.value(&text);
+                        self.name("-");
+                        return;
+                    }
+                    _ => (short_value(message, node), is_named),
+                }
+            }
+            Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
+                (Some(counted(count.into(), "element", "elements")), false)
+            }
+            Some(NodeKind::Scope(Scope::Records(_, length))) => (Some(byte_count(length)), false),
+            _ => return,
+        };
+        let Some(text) = text else { return };
+        if !is_first {
+            self.name(" ");
+        }
+        if !is_first || !is_clear && !in_short {
+            self.name(&format!("{name}="));
+        }
+        self.value(&text);
+    }
+
+    fn next_name(&self, node: u32) -> String {
+        self.message.name(node + 1)
+    }
+
+    /// Adds the key and value of a record, an old message or a record header. Returns false if the node is none.
+    fn record(&mut self, node: u32) -> bool {
+        let message = self.message;
+        let is_of_batch = |child: &u32| {
+            let field = message.kind(*child).and_then(NodeKind::member).and_then(Member::field);
+            field.is_some_and(|field| field.path.starts_with("RecordBatch.") || field.path.starts_with("MessageSet."))
+        };
+        let children =
+            || message.tree.children(node as usize).take(MAX_FIELDS).map(|child| child as u32).filter(is_of_batch);
+        let find = |name: &str| children().find(|child| message.name(*child) == name);
+        let (Some(key), Some(value)) = (find("key"), find("value")) else { return false };
+        if let Some(key) = short_value(message, key) {
+            self.value(&key);
+            self.name(" = ");
+        }
+        self.value(&short_value(message, value).unwrap_or_else(|| "null".to_owned()));
+        true
+    }
+
+    /// Adds offset, number of records, codec and flags of a batch.
+    fn batch(&mut self, node: u32, info: BatchInfo) {
+        let message = self.message;
+        let mut children = message.tree.children(node as usize).map(|child| child as u32);
+        let count = children.find(|child| message.name(*child) == "records_count");
+        let count = match count.and_then(|count| message.value(count)) {
+            Some(Value::Int(count)) => counted(count.try_into().unwrap_or_default(), "record", "records"),
+            _ => "compressed message".to_owned(),
+        };
+        let mut texts = vec![count, format!("offset {}", info.base_offset)];
+        let codec = info.codec().name();
+        texts.extend((codec != "none").then(|| codec.to_owned()));
+        texts.extend(info.is_transactional().then(|| "transactional".to_owned()));
+        texts.extend(info.is_control().then(|| "control".to_owned()));
+        self.value(&texts.join(", "));
+    }
+}
+
+/// The beginning of a value without quotes, length and encoding. `None` if it's null.
+fn short_value(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
+    let describer = message.describer();
+    if let Some(label) = describer.label_of(node as usize) {
+        return Some(label);
+    }
+    if let Some(DecodedValue::Text(text) | DecodedValue::Json(text)) =
+        describer.decoded(node as usize).and_then(|decoded| decoded.value)
+    {
+        return Some(short_text(text.as_bytes()));
+    }
+    Some(match message.value(node)? {
+        Value::Bool(flag) => flag.to_string(),
+        Value::Int(number) => number.to_string(),
+        Value::Uint(number) => number.to_string(),
+        Value::Float(number) => format!("{number:?}"),
+        Value::Uuid(uuid) if uuid == [0; 16] => return None,
+        Value::Uuid(uuid) => uuid_text(uuid),
+        Value::String(content) | Value::Bytes(content) => short_text(content?),
+        Value::Records(content) => byte_count(content?.len() as u64),
+        Value::NullStruct => return None,
+        Value::Withheld(_) => "<withheld>".to_owned(),
+    })
+}
+
+/// Text in one line. It's quoted if it could be mistaken for something else; binary data is hexadecimal.
+fn short_text(content: &[u8]) -> String {
+    let beginning = content.get(..MAX_LENGTH * 4).unwrap_or(content);
+    let text = match std::str::from_utf8(beginning) {
+        Ok(text) => text,
+        // A character may have been cut.
+        Err(error) if error.error_len().is_none() && beginning.len() < content.len() => {
+            beginning.get(..error.valid_up_to()).and_then(|text| std::str::from_utf8(text).ok()).unwrap_or_default()
+        }
+        Err(_) => return format!("0x{}", display_bytes(content)),
+    };
+    let has_control = |text: &str| text.chars().any(|letter| letter.is_control() && !letter.is_whitespace());
+    match text.trim() {
+        "" | "null" => display_text(beginning),
+        _ if has_control(text) => format!("0x{}", display_bytes(content)),
+        _ => {
+            // Indented JSON becomes one line.
+            let line = if text.contains('\n') { one_line(text) } else { sanitize(text) };
+            let end = line.char_indices().nth(MAX_LENGTH).map(|(end, _)| end);
+            let shown = end.or((beginning.len() < content.len()).then_some(line.len()));
+            shown.map_or_else(|| line.clone(), |end| format!("{}…", line.get(..end).unwrap_or_default()))
+        }
+    }
+}

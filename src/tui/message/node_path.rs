@@ -1,0 +1,115 @@
+//! Paths of nodes, for people and in the JSON of a message.
+
+use std::collections::HashMap;
+use std::fmt::Write;
+
+use serde_json::value::RawValue;
+
+use super::decoded::DecodedMessage;
+use crate::dissect::{Member, NodeKind, Scope};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Segment {
+    Key(String),
+    Index(u32),
+}
+
+/// The path from the message to a node, and whether its JSON has the same structure.
+fn segments(message: &DecodedMessage<'_>, node: u32) -> (Vec<Segment>, bool) {
+    let mut nodes: Vec<u32> = std::iter::successors(Some(node), |node| message.parent(*node)).collect();
+    nodes.pop();
+    let mut segments = Vec::new();
+    let mut is_in_json = true;
+    let segment = |member: Member<'_>| match member {
+        Member::Field(field) => Segment::Key(field.key().to_owned()),
+        Member::Element(_, index) => Segment::Index(index),
+    };
+    for at in nodes.into_iter().rev() {
+        let Some(kind) = message.kind(at) else { break };
+        segments.push(match kind {
+            NodeKind::Scope(Scope::Header(..)) => Segment::Key("header".to_owned()),
+            NodeKind::Scope(Scope::Body(_)) => Segment::Key("body".to_owned()),
+            NodeKind::Scope(
+                Scope::Struct(member, _)
+                | Scope::Array(member, ..)
+                | Scope::Records(member, _)
+                | Scope::Batch(member, ..),
+            )
+            | NodeKind::Value(member)
+            | NodeKind::Null(member) => segment(member),
+            NodeKind::Scope(Scope::Payload(member, _)) => match segment(member) {
+                Segment::Key(key) => Segment::Key(format!("_{key}")),
+                index @ Segment::Index(_) => index,
+            },
+            NodeKind::Scope(Scope::Inflated(_)) if at != node => continue,
+            NodeKind::Scope(Scope::Message | Scope::LegacyRecord | Scope::Frame | Scope::Inflated(_))
+            | NodeKind::Part(_)
+            | NodeKind::Fault(_) => {
+                is_in_json = false;
+                Segment::Key(message.name(at).to_lowercase())
+            }
+        });
+        // Old message sets can be nested; their JSON is one flat list.
+        let is_message_set =
+            |member: Member<'_>| member.field().is_some_and(|field| field.path.starts_with("MessageSet."));
+        if let NodeKind::Scope(Scope::Array(member, ..)) | NodeKind::Value(member) | NodeKind::Null(member) = kind {
+            is_in_json &= !is_message_set(member);
+        }
+    }
+    (segments, is_in_json)
+}
+
+/// Formats the path of a node: `topics[0].name` in the body, `header.clientId` in the header. For a fault, it's the
+/// path of the field with the fault.
+pub(crate) fn path(message: &DecodedMessage<'_>, node: u32) -> String {
+    if let Some(NodeKind::Fault(fault)) = message.kind(node) {
+        return message.tree.fault_at(fault).map(|fault| fault.path.clone()).unwrap_or_default();
+    }
+    let (segments, _) = segments(message, node);
+    let is_in_body = segments.len() > 1 && segments.first() == Some(&Segment::Key("body".to_owned()));
+    let mut text = String::new();
+    for segment in segments.iter().skip(usize::from(is_in_body)) {
+        match segment {
+            Segment::Key(key) if text.is_empty() => text.push_str(key),
+            Segment::Key(key) => text.extend([".", key]),
+            // Writing to a string can't fail.
+            Segment::Index(index) => drop(write!(text, "[{index}]")),
+        }
+    }
+    text
+}
+
+/// The path of a node for use in a filter: without array indexes, and from `records` on for fields of records. `None`
+/// if the JSON doesn't contain the node.
+pub(crate) fn field_path(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
+    let (segments, is_in_json) = segments(message, node);
+    let keys: Vec<String> = segments
+        .into_iter()
+        .filter_map(|segment| match segment {
+            Segment::Key(key) => Some(key.trim_start_matches('_').to_owned()),
+            Segment::Index(_) => None,
+        })
+        .collect();
+    let start = keys.iter().rposition(|key| key == "records").unwrap_or(0);
+    keys.get(start..).filter(|_| is_in_json).map(|keys| keys.join("."))
+}
+
+/// Finds a node in the JSON of its message. `None` if the JSON doesn't contain it.
+pub(crate) fn find_json(message: &DecodedMessage<'_>, node: u32, json: &[u8]) -> Option<String> {
+    let (segments, is_in_json) = segments(message, node);
+    let mut at: &RawValue = serde_json::from_slice(json).ok().filter(|_| is_in_json)?;
+    for segment in segments {
+        at = match segment {
+            Segment::Key(key) => {
+                let mut members: HashMap<String, &RawValue> = serde_json::from_str(at.get()).ok()?;
+                // Binary record keys and values have another name.
+                members.remove(&key).or_else(|| members.remove(&format!("{key}Base64")))?
+            }
+            Segment::Index(index) => {
+                let elements: Vec<&RawValue> = serde_json::from_str(at.get()).ok()?;
+                elements.get(index as usize).copied()?
+            }
+        };
+    }
+    Some(at.get().to_owned())
+}

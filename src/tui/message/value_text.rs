@@ -1,0 +1,174 @@
+//! The text of a value for reading: escaped, with indented JSON, and with the position of each part in the original
+//! bytes.
+
+use serde::de::IgnoredAny;
+
+use crate::text::is_unsafe;
+
+/// A text and where it comes from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ValueText {
+    pub(crate) text: String,
+    pub(crate) is_json: bool,
+    /// Offsets in the text and in the bytes, in order. Between two of them, both advance alike.
+    marks: Vec<(usize, usize)>,
+}
+
+/// Deeper JSON isn't indented further, so that the text can't grow much.
+const MAX_INDENT: usize = 24;
+
+impl ValueText {
+    /// Formats bytes. `None` if they aren't text.
+    pub(crate) fn new(content: &[u8]) -> Option<Self> {
+        // JSON with a schema id, as written by serializers for schema registries.
+        let prefix = if matches!(content, [0, _, _, _, _, b'{' | b'[', ..]) { 5 } else { 0 };
+        let source = std::str::from_utf8(content.get(prefix..)?).ok()?;
+        if source.contains('\0') {
+            return None;
+        }
+        let is_json = source.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(source).is_ok();
+        let mut text = Self { text: String::with_capacity(source.len()), is_json, marks: Vec::new() };
+        if is_json {
+            text.add_json(source, prefix);
+        } else {
+            text.add(source, prefix);
+        }
+        Some(text)
+    }
+
+    /// The offset in the bytes of an offset in the text.
+    pub(crate) fn source(&self, at: usize) -> usize {
+        let next = self.marks.partition_point(|(text, _)| *text <= at);
+        let (text, source) = next.checked_sub(1).and_then(|mark| self.marks.get(mark)).copied().unwrap_or_default();
+        let end = self.marks.get(next).map_or(usize::MAX, |(_, source)| *source);
+        (source + (at - text)).min(end)
+    }
+
+    /// The offset in the text of an offset in the bytes.
+    pub(crate) fn target(&self, at: usize) -> usize {
+        let next = self.marks.partition_point(|(_, source)| *source <= at);
+        let (text, source) = next.checked_sub(1).and_then(|mark| self.marks.get(mark)).copied().unwrap_or_default();
+        let end = self.marks.get(next).map_or(self.text.len(), |(text, _)| *text);
+        (text + (at - source.min(at))).min(end)
+    }
+
+    /// Adds text that starts at an offset in the bytes.
+    fn add(&mut self, source: &str, start: usize) {
+        self.marks.push((self.text.len(), start));
+        let mut rest = source;
+        while let Some(at) = rest.find(|letter| letter != '\n' && is_unsafe(letter)) {
+            let (before, after) = rest.split_at(at);
+            self.text.push_str(before);
+            let mut letters = after.chars();
+            let Some(letter) = letters.next() else { break };
+            rest = letters.as_str();
+            match letter {
+                '\t' => self.text.push_str("    "),
+                '\r' if rest.starts_with('\n') => {}
+                _ => self.text.extend(letter.escape_default()),
+            }
+            self.marks.push((self.text.len(), start + source.len() - rest.len()));
+        }
+        self.text.push_str(rest);
+    }
+
+    /// Adds valid JSON with one member or element per line.
+    fn add_json(&mut self, source: &str, start: usize) {
+        let mut depth = 0_usize;
+        let mut rest = source.trim_start();
+        while let Some(first) = rest.chars().next() {
+            let token = match first {
+                '"' => string_length(rest),
+                '{' | '[' | '}' | ']' | ',' | ':' => 1,
+                _ => rest.find([',', '}', ']', ' ', '\n', '\r', '\t']).unwrap_or(rest.len()),
+            };
+            let (token, after) = rest.split_at_checked(token).unwrap_or((rest, ""));
+            let at = start + source.len() - rest.len();
+            rest = after.trim_start();
+            if matches!(first, '}' | ']') {
+                depth = depth.saturating_sub(1);
+                // Empty ones stay in one line.
+                if !self.text.ends_with(['{', '[']) {
+                    self.start_line(depth);
+                }
+            }
+            self.add(token, at);
+            match first {
+                '{' | '[' => {
+                    depth += 1;
+                    if !rest.starts_with(['}', ']']) {
+                        self.start_line(depth);
+                    }
+                }
+                ',' => self.start_line(depth),
+                ':' => self.text.push(' '),
+                _ => {}
+            }
+        }
+    }
+
+    fn start_line(&mut self, depth: usize) {
+        self.text.push('\n');
+        self.text.extend(std::iter::repeat_n("  ", depth.min(MAX_INDENT)));
+    }
+}
+
+/// Length of the JSON string at the beginning, with its quotes.
+fn string_length(json: &str) -> usize {
+    let mut is_escaped = false;
+    let end = json.bytes().skip(1).position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    });
+    end.map_or(json.len(), |end| end + 2)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn indents_json() {
+        let source = br#" {"a\"}":[1,-2.50e1 , {}],"b" : {"c":null , "d":[ ]}, "e":"\u0041"}"#;
+        let text = ValueText::new(source).unwrap();
+        let expected = r#"{
+  "a\"}": [
+    1,
+    -2.50e1,
+    {}
+  ],
+  "b": {
+    "c": null,
+    "d": []
+  },
+  "e": "\u0041"
+}"#;
+        assert_eq!(text.text, expected);
+        // Every token is found at its place, in both directions.
+        for token in ["-2.50e1", "null", r#""e""#, r#""\u0041""#, "1,"] {
+            let at = source.windows(token.len()).position(|window| window == token.as_bytes()).unwrap();
+            let shown = expected.find(token).unwrap();
+            assert_eq!((text.source(shown), text.target(at)), (at, shown), "{token}");
+        }
+    }
+
+    #[test]
+    fn escapes_what_terminals_act_on() {
+        let text = ValueText::new(b"a\tb\x1b[31m\r\nc\xe2\x80\xaed").unwrap();
+        assert_eq!(text.text, "a    b\\u{1b}[31m\nc\\u{202e}d");
+        assert_eq!(text.source(text.text.find("[31m").unwrap()), 4);
+        assert_eq!(text.source(text.text.len() - 1), 14);
+        assert_eq!(ValueText::new(b"\x08\xff"), None);
+        assert_eq!(ValueText::new(b"\0\0\0\0\x07{\"a\":1}").unwrap().text, "{\n  \"a\": 1\n}");
+    }
+
+    #[test]
+    fn deep_json_stays_small() {
+        let deep = [vec![b'['; 100], b"1,".repeat(1000), b"1".to_vec(), vec![b']'; 100]].concat();
+        let text = ValueText::new(&deep).unwrap();
+        assert!(text.is_json && text.text.len() < deep.len() * (2 * MAX_INDENT + 2), "{}", text.text.len());
+        // Too deep for the parser: left as it is.
+        assert!(!ValueText::new(&vec![b'['; 1_000_000]).unwrap().is_json);
+    }
+}

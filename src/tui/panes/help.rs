@@ -1,0 +1,115 @@
+//! The help popup: all keys by topic.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::config::action::{Action, Motion, TOPICS};
+use crate::config::keys::Keymap;
+use crate::report::table::wrap;
+use crate::tui::draw::scroll::Scroll;
+use crate::tui::draw::text::{Pen, draw_popup};
+use crate::tui::draw::theme::Theme;
+
+/// The visible part of the help. The first visible line is also the cursor.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Help {
+    top: u64,
+    height: u64,
+    len: u64,
+}
+
+const WIDTH: u16 = 84;
+/// Width of the keys.
+const KEYS: usize = 16;
+
+impl Help {
+    pub(crate) fn apply(&mut self, motion: Motion) {
+        let mut scroll = Scroll { cursor: self.top, top: self.top };
+        scroll.apply(motion, self.len, self.height);
+        self.top = scroll.cursor;
+    }
+
+    pub(crate) fn draw(&mut self, keymap: &Keymap, buffer: &mut Buffer, theme: Theme) {
+        let width = WIDTH.min(buffer.area.width);
+        let lines = lines(keymap, usize::from(width).saturating_sub(KEYS + 5));
+        let height = (lines.len() as u16 + 2).min(buffer.area.height.saturating_sub(2));
+        let inner = draw_popup("Keys (any other key closes)", (width, height), buffer, theme);
+        (self.height, self.len) = (inner.height.into(), lines.len() as u64);
+        let max_top = self.len.saturating_sub(self.height);
+        self.top = self.top.min(max_top);
+        if self.top < max_top && inner.height > 0 {
+            let key = keymap.keys_of(Action::Move(Motion::PageDown)).into_iter().next().unwrap_or_default();
+            let mut pen = Pen::new(buffer, Rect { y: inner.bottom(), height: 1, ..inner });
+            pen.put(&format!(" more: {key} "), theme.heading());
+        }
+        for (y, (keys, text)) in (inner.y..inner.bottom()).zip(lines.iter().skip(self.top as usize)) {
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..inner });
+            match keys {
+                Some(keys) => {
+                    pen.put(&format!("  {keys:KEYS$} "), theme.heading());
+                    pen.put(text, ratatui::style::Style::new());
+                }
+                None => pen.put(text, theme.focused_heading()),
+            }
+        }
+    }
+}
+
+/// Keys and what they do. Topics have no keys.
+fn lines(keymap: &Keymap, width: usize) -> Vec<(Option<String>, String)> {
+    let mut lines = Vec::new();
+    for (topic, entries) in TOPICS {
+        if !lines.is_empty() {
+            lines.push((None, String::new()));
+        }
+        lines.push((None, topic.to_owned()));
+        for entry in entries {
+            let mut keys = keymap.keys_of(entry.action).join("  ");
+            lines.extend(wrap(entry.help, width, 0).into_iter().map(|text| (Some(std::mem::take(&mut keys)), text)));
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt::Write as _;
+    use std::path::Path;
+
+    use super::*;
+
+    /// The tables of docs/tui.md.
+    fn tables() -> String {
+        let mut text = String::new();
+        for (topic, entries) in TOPICS {
+            write!(text, "\n### {topic}\n\n| Key | Action | Description |\n| --- | --- | --- |\n").unwrap();
+            for entry in entries {
+                let keys: Vec<String> = entry.keys.iter().map(|key| format!("`{}`", key.replace('|', "\\|"))).collect();
+                writeln!(text, "| {} | `{}` | {} |", keys.join(" "), entry.name, entry.help).unwrap();
+            }
+        }
+        text
+    }
+
+    #[test]
+    fn help_fits_into_80_columns() {
+        for entry in crate::config::action::all() {
+            assert!(entry.help.chars().count() <= 59, "{}", entry.help);
+            assert!(entry.keys.join("  ").len() <= KEYS + 1, "{}", entry.name);
+        }
+    }
+
+    #[test]
+    fn documentation_has_all_keys() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/tui.md");
+        let text = std::fs::read_to_string(&path).unwrap();
+        let (before, rest) = text.split_once("<!-- keys -->\n").unwrap();
+        let (keys, after) = rest.split_once("\n<!-- end of keys -->").unwrap();
+        if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
+            let text = format!("{before}<!-- keys -->\n{}\n<!-- end of keys -->{after}", tables());
+            std::fs::write(&path, text).unwrap();
+        } else {
+            assert!(keys == tables(), "update it with KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys");
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! The hex pane: the bytes of a frame or of decompressed data, colored by the part of the message that they belong to.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+
+use crate::config::action::Motion;
+use crate::config::screen::HexWidth;
+use crate::dissect::Span;
+use crate::tui::draw::text::Pen;
+use crate::tui::draw::theme::Theme;
+use crate::tui::message::decoded::DecodedMessage;
+
+/// The visible bytes and the cursor.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct HexPane {
+    /// 0 for the frame, then decompressed data.
+    pub(crate) buffer: u32,
+    /// Offset of the byte at the cursor.
+    pub(crate) cursor: u32,
+    /// The first visible row.
+    top: u32,
+}
+
+/// How the pane is drawn.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct HexOptions {
+    pub(crate) width: HexWidth,
+    pub(crate) offsets: Offsets,
+}
+
+impl HexWidth {
+    pub(crate) fn next(self) -> Self {
+        match self {
+            Self::Auto => Self::Fixed(8),
+            Self::Fixed(8) => Self::Fixed(16),
+            Self::Fixed(16) => Self::Fixed(32),
+            Self::Fixed(_) => Self::Auto,
+        }
+    }
+
+    /// Describes the setting. `shown` is the actual number of bytes per row, if any are visible.
+    pub(crate) fn describe(self, shown: Option<u32>) -> String {
+        match (self, shown) {
+            (Self::Auto, _) => "as many bytes per row as fit".to_owned(),
+            (Self::Fixed(wanted), Some(shown)) if shown < wanted => {
+                format!("{wanted} bytes per row don't fit; showing {shown}")
+            }
+            (Self::Fixed(wanted), _) => format!("{wanted} bytes per row"),
+        }
+    }
+}
+
+/// What offsets are relative to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Offsets {
+    /// The frame or the decompressed data.
+    #[default]
+    Frame,
+    /// The TCP stream.
+    Stream,
+    /// The capture file.
+    File,
+}
+
+impl Offsets {
+    pub(crate) fn next(self) -> Self {
+        match self {
+            Self::Frame => Self::Stream,
+            Self::Stream => Self::File,
+            Self::File => Self::Frame,
+        }
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Frame => "offsets in the frame",
+            Self::Stream => "offsets in the TCP stream",
+            Self::File => "offsets in the capture file",
+        }
+    }
+}
+
+/// Columns of bytes in hexadecimal: three each, and a gap after eight.
+fn columns(bytes: u32) -> usize {
+    (bytes * 3 + bytes.saturating_sub(1) / 8) as usize
+}
+
+/// Bytes per row, and digits of an offset.
+#[derive(Debug, Clone, Copy)]
+struct Grid {
+    bytes: u32,
+    digits: usize,
+}
+
+impl HexPane {
+    fn grid(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> Grid {
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        let max_offset = self.label(message, last, options).max(self.label(message, 0, options));
+        let digits = format!("{max_offset:x}").len().max(4).next_multiple_of(2);
+        let wanted = match options.width {
+            HexWidth::Fixed(bytes) => bytes,
+            HexWidth::Auto => 32,
+        };
+        let fits = |bytes: u32| digits + 2 + columns(bytes) + 1 + bytes as usize <= usize::from(area.width);
+        let bytes = [32, 16, 8].into_iter().find(|bytes| *bytes <= wanted && fits(*bytes)).unwrap_or(4);
+        Grid { bytes, digits }
+    }
+
+    pub(crate) fn bytes_per_row(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> u32 {
+        self.grid(message, area, options).bytes
+    }
+
+    /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
+    fn label(self, message: &DecodedMessage<'_>, offset: u32, options: HexOptions) -> u64 {
+        match options.offsets {
+            Offsets::Stream if self.buffer == 0 => message.stream_offset + u64::from(offset),
+            Offsets::File if self.buffer == 0 => message.file_offset(offset).unwrap_or_default(),
+            _ => offset.into(),
+        }
+    }
+
+    /// Moves the cursor to the first byte of a node.
+    pub(crate) fn show(&mut self, span: Span) {
+        if span.buffer != self.buffer {
+            self.top = 0;
+        }
+        (self.buffer, self.cursor) = (span.buffer, span.start);
+    }
+
+    pub(crate) fn next_buffer(&mut self, message: &DecodedMessage<'_>) {
+        *self = Self { buffer: (self.buffer + 1) % message.buffers(), ..Self::default() };
+    }
+
+    pub(crate) fn apply(&mut self, message: &DecodedMessage<'_>, motion: Motion, area: Rect, options: HexOptions) {
+        let row = self.bytes_per_row(message, area, options);
+        let page = row * u32::from(area.height.saturating_sub(1).max(1));
+        let half = row * u32::from((area.height / 2).max(1));
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        let at = self.cursor;
+        // Vertical motions stay in the same column if possible.
+        let back = |by: u32| if at >= by { at - by } else { at % row };
+        self.cursor = match motion {
+            Motion::Left => at.saturating_sub(1),
+            Motion::Right => at + 1,
+            Motion::Up => back(row),
+            Motion::Down if at + row > last => at,
+            Motion::Down => at + row,
+            Motion::PageUp => back(page),
+            Motion::PageDown => at.saturating_add(page),
+            Motion::HalfPageUp => back(half),
+            Motion::HalfPageDown => at.saturating_add(half),
+            Motion::First => 0,
+            Motion::Last => last,
+            Motion::LineStart => at - at % row,
+            Motion::LineEnd => at - at % row + row - 1,
+        }
+        .min(last);
+    }
+
+    /// Moves the cursor to an offset as it is shown. Returns false if there is no such byte.
+    pub(crate) fn go_to(&mut self, message: &DecodedMessage<'_>, offset: u64, options: HexOptions) -> bool {
+        let offset = match options.offsets {
+            Offsets::Stream if self.buffer == 0 => offset.checked_sub(message.stream_offset),
+            Offsets::File if self.buffer == 0 => message.frame_offset(offset),
+            _ => Some(offset),
+        };
+        let len = message.buffer(self.buffer).len() as u64;
+        let offset = offset.filter(|offset| *offset < len);
+        self.cursor = offset.map_or(self.cursor, |offset| offset as u32);
+        offset.is_some()
+    }
+
+    /// Scrolls without the cursor, which only moves to stay visible.
+    pub(crate) fn scroll(
+        &mut self,
+        down: bool,
+        rows: u32,
+        message: &DecodedMessage<'_>,
+        area: Rect,
+        options: HexOptions,
+    ) {
+        let row = self.bytes_per_row(message, area, options);
+        let len = message.buffer(self.buffer).len() as u32;
+        let height = u32::from(area.height);
+        let max_top = len.div_ceil(row).saturating_sub(height);
+        self.top = if down { (self.top + rows).min(max_top) } else { self.top.saturating_sub(rows) };
+        let cursor_row = (self.cursor / row).clamp(self.top, self.top + height.saturating_sub(1));
+        self.cursor = (cursor_row * row + self.cursor % row).min(len.saturating_sub(1));
+    }
+
+    /// Moves the cursor to the byte at a position in the area. Returns false if there is none.
+    pub(crate) fn click(
+        &mut self,
+        message: &DecodedMessage<'_>,
+        at: Position,
+        area: Rect,
+        options: HexOptions,
+    ) -> bool {
+        let Grid { bytes, digits } = self.grid(message, area, options);
+        let x = usize::from(at.x);
+        let hex = digits + 2;
+        let text = hex + columns(bytes) + 1;
+        let byte = (0..bytes).find(|byte| {
+            let end = hex + columns(*byte + 1);
+            (end - 3..end).contains(&x) || text + *byte as usize == x
+        });
+        let offset = byte.map(|byte| (self.top + u32::from(at.y)) * bytes + byte);
+        let offset = offset.filter(|offset| *offset < message.buffer(self.buffer).len() as u32);
+        self.cursor = offset.unwrap_or(self.cursor);
+        offset.is_some()
+    }
+
+    /// Draws the visible rows. Secrets are masked.
+    pub(crate) fn draw(
+        &mut self,
+        message: &DecodedMessage<'_>,
+        selected: u32,
+        area: Rect,
+        buffer: &mut Buffer,
+        options: HexOptions,
+        (theme, has_focus): (Theme, bool),
+    ) {
+        let bytes = message.buffer(self.buffer);
+        let grid = self.grid(message, area, options);
+        let height = u32::from(area.height.max(1));
+        let rows = (bytes.len() as u32).div_ceil(grid.bytes);
+        let cursor_row = self.cursor / grid.bytes;
+        self.top = self.top.min(rows.saturating_sub(height));
+        self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));
+        // Highlighting all bytes wouldn't say anything.
+        let is_part = |span: &Span| span.buffer == self.buffer && (span.len as usize) < bytes.len();
+        let visible = |node: u32| message.span(node).filter(is_part);
+        let (span, parent) = (visible(selected), message.parent(selected).and_then(visible));
+        let contains = |span: Option<Span>, at: u32| span.is_some_and(|span| (span.start..span.end()).contains(&at));
+        let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);
+        for (y, (line, row)) in (area.y..area.bottom()).zip(lines) {
+            let start = row * grid.bytes;
+            let cells: Vec<(Option<u8>, Style)> = line
+                .iter()
+                .zip(start..)
+                .map(|(byte, at)| {
+                    let leaf = message.node_at(self.buffer, at);
+                    let region = leaf.map_or(Style::new(), |leaf| theme.region(message.region(leaf)));
+                    let style = match () {
+                        () if has_focus && at == self.cursor => region.patch(theme.byte_cursor()),
+                        () if contains(span, at) => colored(theme.selected_bytes(), region),
+                        () if contains(parent, at) => colored(theme.parent_bytes(), region),
+                        () => region,
+                    };
+                    (Some(*byte).filter(|_| !leaf.is_some_and(|leaf| message.is_secret(leaf))), style)
+                })
+                .collect();
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            let offset = self.label(message, start, options);
+            pen.put(&format!("{offset:0digits$x}  ", digits = grid.digits), theme.faint());
+            for (at, (byte, style)) in cells.iter().enumerate() {
+                pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
+                // The gap is highlighted if the bytes on both sides are.
+                let is_same = |next: &&(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
+                let gap = cells.get(at + 1).filter(is_same).map_or(Style::new(), |_| Style { fg: None, ..*style });
+                pen.put(if (at + 1) % 8 == 0 { "  " } else { " " }, gap);
+            }
+            let used = columns(line.len() as u32) + usize::from(line.len() % 8 == 0);
+            pen.skip((columns(grid.bytes) + 1).saturating_sub(used) as u16);
+            for (byte, style) in cells {
+                let letter = match byte {
+                    None => '*',
+                    Some(byte @ b' '..=b'~') => char::from(byte),
+                    Some(_) => '.',
+                };
+                pen.put(letter.encode_utf8(&mut [0; 4]), style);
+            }
+        }
+    }
+}
+
+/// Highlighted text that keeps its color on a colored background.
+fn colored(highlight: Style, text: Style) -> Style {
+    if highlight.bg.is_some() { highlight.patch(text) } else { text.patch(highlight) }
+}
