@@ -14,7 +14,7 @@ pub use error::Error;
 pub use field::{Fault, Field, Fields, Value};
 pub use message::{Message, decode_request, decode_response};
 
-use crate::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 
 /// The embedded schemas. Each is parsed on first use.
 static SCHEMAS: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
@@ -42,9 +42,9 @@ impl<'a> From<&'a str> for Api<'a> {
 
 impl Api<'_> {
     /// Looks up the schema.
-    fn find(self) -> Result<&'static crate::protocol::Api, Error> {
+    fn find(self) -> Result<&'static kafkascope_protocol::protocol::Api, Error> {
         let found = match self {
-            Self::Key(key) => SCHEMAS.api(crate::protocol::ApiKey(key)),
+            Self::Key(key) => SCHEMAS.api(kafkascope_protocol::protocol::ApiKey(key)),
             Self::Name(name) => SCHEMAS.api_by_name(name),
         };
         found.ok_or_else(|| Error::UnknownApi {

@@ -1,41 +1,61 @@
-//! Former paths of modules, which other programs may use.
+//! The paths by which other programs know the modules of the workspace. They are hidden from the documentation.
+
+pub use kafkascope_protocol::{encode, paste, protocol, wire};
+pub use kafkascope_traffic::{conversation, stream};
+
+/// An index of all messages in a capture.
+#[cfg(feature = "cli")]
+pub mod index {
+    pub use kafkascope_analysis::index::*;
+    pub use kafkascope_traffic::conversation::Event;
+}
+
+/// Reads capture files and extracts TCP segments.
+pub mod capture {
+    pub use kafkascope_base::time::Time;
+    pub use kafkascope_traffic::capture::*;
+
+    /// Live capture from network interfaces.
+    #[cfg(feature = "cli")]
+    pub mod live {
+        pub use crate::live::*;
+    }
+}
+
+/// Decodes messages.
+pub mod dissect {
+    pub use kafkascope_base::text::{display_bytes, display_text, is_unsafe};
+    pub use kafkascope_protocol::dissect::*;
+}
+
+/// Identifies pasted bytes.
+pub mod explain {
+    pub use kafkascope_protocol::explain::*;
+    pub use kafkascope_traffic::dumps::*;
+}
 
 /// Formats messages and decoded trees as text, JSON and pcapng.
-#[cfg(feature = "cli")]
 pub mod output {
-    pub use crate::render::{json, regions, schema_text};
-    pub use crate::report::{colors, hex_dump, list, ndjson, reference_page, tree_json};
+    pub use kafkascope_protocol::render::{json, regions, schema_text, tree_formatter};
+    pub use kafkascope_traffic::pcapng;
 
-    /// Writes pcapng files.
-    pub mod pcapng {
-        pub use crate::pcapng::*;
-    }
-
-    /// One-line summaries of messages.
-    pub mod summary {
-        pub use crate::summary::*;
-    }
+    #[cfg(feature = "cli")]
+    pub use {
+        crate::report::{colors, hex_dump, list, ndjson, reference_page, tree_json},
+        kafkascope_analysis::{summary, zone},
+    };
 
     /// Tables and wrapped text for terminals.
     pub mod table {
-        pub use crate::report::table::*;
-        pub use crate::text::sanitize;
-    }
-
-    /// Formats the nodes of a decoded tree.
-    pub mod tree_formatter {
-        pub use crate::render::tree_formatter::*;
-        pub use crate::report::tree_text::title;
+        pub use kafkascope_base::table::*;
+        pub use kafkascope_base::text::sanitize;
     }
 
     /// Annotated trees as text.
     pub mod tree_text {
-        pub use crate::render::tree_text::*;
-        pub use crate::report::tree_text::heading;
-    }
+        pub use kafkascope_protocol::render::tree_text::*;
 
-    /// Time zones for display.
-    pub mod zone {
-        pub use crate::zone::*;
+        #[cfg(feature = "cli")]
+        pub use crate::report::tree_text::heading;
     }
 }

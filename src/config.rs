@@ -5,15 +5,15 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use kafkascope_analysis::findings::Thresholds;
+use kafkascope_base::suggest::did_you_mean;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use self::keys::Keymap;
 use self::screen::{Arrangement, Background, ColorDepth, HexWidth};
-use crate::findings::Thresholds;
 use crate::report::list::TimeFormat;
 use crate::report::list::layout::Column;
-use crate::suggest::did_you_mean;
 
 pub(crate) mod action;
 pub(crate) mod keys;
@@ -99,7 +99,7 @@ impl Config {
     pub(crate) fn load(given: Option<&Path>, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
         let Some(path) = Self::path(given, variable) else { return Ok(Self::default()) };
         let file = path.display().to_string();
-        match crate::small_file::read_text(&path) {
+        match kafkascope_base::small_file::read_text(&path) {
             Ok(text) => Self::parse(&file, &text),
             Err(error) if error.kind() == io::ErrorKind::NotFound && given != Some(&path) => Ok(Self::default()),
             Err(source) => Err(ConfigError::Unreadable { file, source }),

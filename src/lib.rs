@@ -50,97 +50,23 @@
 //! cargo add --path ../kafkascope --no-default-features
 //! ```
 
-#![cfg_attr(not(feature = "cli"), allow(dead_code, unused_imports, reason = "the programs use more of the modules"))]
-
 mod api;
-#[cfg(feature = "cli")]
-mod bounded;
-#[doc(hidden)]
-pub mod capture;
-#[cfg(feature = "cli")]
-mod cell;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
 mod compat;
 #[cfg(feature = "cli")]
 mod config;
-#[doc(hidden)]
-pub mod conversation;
-#[doc(hidden)]
-pub mod dissect;
-#[cfg(feature = "cli")]
-mod dumps;
-#[doc(hidden)]
-pub mod encode;
-#[cfg(feature = "cli")]
-mod exchange;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod explain;
-#[cfg(feature = "cli")]
-mod facts;
-#[cfg(feature = "cli")]
-mod filter;
-#[cfg(feature = "cli")]
-mod findings;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod index;
 #[cfg(feature = "cli")]
 mod live;
 #[cfg(feature = "cli")]
-mod names;
-#[cfg(feature = "cli")]
 mod os;
-mod other_protocols;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod paste;
-#[cfg(feature = "cli")]
-mod pcapng;
-#[cfg(feature = "cli")]
-mod pipeline;
-#[cfg(feature = "cli")]
-mod pool;
-#[doc(hidden)]
-pub mod protocol;
-#[cfg(feature = "cli")]
-mod quantity;
-mod render;
-#[cfg(feature = "cli")]
-mod repeated;
 #[cfg(feature = "cli")]
 mod report;
 #[cfg(feature = "cli")]
-mod row;
-mod saved_text;
-#[cfg(feature = "cli")]
-mod select;
-#[cfg(feature = "cli")]
 mod slice;
-mod small_file;
-#[cfg(feature = "cli")]
-mod stats;
-#[doc(hidden)]
-pub mod stream;
-#[cfg(feature = "cli")]
-mod suggest;
-#[cfg(feature = "cli")]
-mod summary;
-#[cfg(test)]
-mod testing;
-mod text;
-mod time;
 #[cfg(feature = "cli")]
 mod tui;
-mod units;
-#[cfg(feature = "cli")]
-mod width;
-#[doc(hidden)]
-pub mod wire;
-#[cfg(feature = "cli")]
-mod zone;
 
 pub use api::{
     Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, Value, decode_request, decode_response,
@@ -149,4 +75,4 @@ pub use api::{
 #[doc(hidden)]
 pub use compat::*;
 #[doc(inline)]
-pub use time::Time;
+pub use kafkascope_base::time::Time;

@@ -10,7 +10,6 @@ pub mod list;
 pub mod ndjson;
 pub mod reference_page;
 pub(crate) mod stats;
-pub(crate) mod table;
 pub(crate) mod tables;
 pub(crate) mod tls_notes;
 pub mod tree_json;
@@ -18,6 +17,6 @@ pub(crate) mod tree_text;
 
 /// Formats of `export` and `live --export`.
 ///
-/// To add a format, write a module with a `FORMAT` and a [`Renderer`](crate::pipeline::Renderer), like [`ndjson`], and
+/// To add a format, write a module with a `FORMAT` and a [`Renderer`](kafkascope_analysis::pipeline::Renderer), like [`ndjson`], and
 /// list it here. The accepted values of `--format` and the menu of the terminal UI come from this table.
 pub(crate) static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];

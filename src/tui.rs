@@ -5,10 +5,11 @@
 
 use std::path::PathBuf;
 
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::DecodeOptions;
+
 use crate::config::Config;
-use crate::dissect::DecodeOptions;
-use crate::filter::Filter;
-use crate::zone::Zone;
 
 mod app;
 mod draw;

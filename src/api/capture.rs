@@ -6,11 +6,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use kafkascope_base::time::Time;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::KeyLog;
+
 use super::{Error, Message, SCHEMAS};
-use crate::capture::{Captures, Reread};
-use crate::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
-use crate::stream::KeyLog;
-use crate::time::Time;
 
 /// A capture file, read as an iterator over its Kafka messages.
 ///

@@ -1,10 +1,10 @@
 //! Encoding from JSON.
 
+use kafkascope_protocol::encode::{self, Header, frame_from_instances, from_json};
+use kafkascope_protocol::protocol::Side;
 use serde_json::Value;
 
 use super::{Api, Error, SCHEMAS};
-use crate::encode::{self, Header, frame_from_instances, from_json};
-use crate::protocol::Side;
 
 /// Encodes a request from JSON, ready to be sent to a broker.
 ///
@@ -67,7 +67,7 @@ fn encode(api: Api<'_>, side: Side, version: i16, message: &Value) -> Result<Vec
     let api = api.find()?;
     let layout = SCHEMAS.api_plan(api.key, side, version).and_then(|body| {
         let header = SCHEMAS.header_for(body, side)?;
-        let schema = |plan: &crate::protocol::Plan| SCHEMAS.schema_for(&plan.name, plan.version);
+        let schema = |plan: &kafkascope_protocol::protocol::Plan| SCHEMAS.schema_for(&plan.name, plan.version);
         Some((schema(header)?, header, schema(body)?, body))
     });
     let Some((header_schema, header_plan, body_schema, body_plan)) = layout else {

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::capture::{Damage, OpenError};
-use crate::encode::EncodeError;
+use kafkascope_protocol::encode::EncodeError;
+use kafkascope_traffic::capture::{Damage, OpenError};
 
 /// Why something can't be decoded, encoded, or read.
 ///

@@ -3,11 +3,12 @@
 use std::fmt::{self, Write};
 use std::ops::Range;
 
+use kafkascope_base::text::display_text;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, uuid_text};
+use kafkascope_protocol::render::token_text::{TokenText, is_token_text, token_text};
+
 use super::Message;
-use crate::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, uuid_text};
-use crate::render::token_text::{TokenText, is_token_text, token_text};
-use crate::text::display_text;
-use crate::units::counted;
 
 /// A value in a message.
 #[derive(Debug, Clone, PartialEq)]
@@ -75,7 +76,7 @@ impl Value {
         }
     }
 
-    fn new(ty: crate::protocol::Type, value: dissect::Value<'_>) -> Self {
+    fn new(ty: kafkascope_protocol::protocol::Type, value: dissect::Value<'_>) -> Self {
         match value {
             dissect::Value::Bool(flag) => Self::Bool(flag),
             dissect::Value::Int(number) => Self::Int(number),

@@ -2,16 +2,17 @@
 
 use std::fmt;
 
-use super::{Api, Error, Fault, Field, Fields, SCHEMAS};
-use crate::conversation::request_context;
-use crate::dissect::{
+use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, MessageLayout, RequestHead, TopicNames, Tree, dissect, fit_request, fit_response,
     is_client_id,
 };
-use crate::protocol::{ApiKey, Side};
-use crate::render::json::{JsonWriter, close_bracket};
-use crate::render::tree_formatter::{TreeFormatter, layout_title};
-use crate::render::tree_text::{TreeOptions, write_tree};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
+use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
+use kafkascope_traffic::conversation::request_context;
+
+use super::{Api, Error, Fault, Field, Fields, SCHEMAS};
 
 /// A request or response.
 ///

@@ -8,12 +8,14 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use kafkascope_analysis::findings::Severity;
+use kafkascope_analysis::pipeline::Numbers;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::quantity::{DURATIONS, SIZES};
+use kafkascope_base::time::Time;
+use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
-use crate::conversation::{Endpoint, EndpointError, Options};
-use crate::findings::Severity;
 use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
-use crate::pipeline::Numbers;
-use crate::quantity::{DURATIONS, SIZES};
 use crate::report::findings::CheckFormat;
 use crate::report::format::Format;
 use crate::report::list::{self, TimeFormat};
@@ -21,8 +23,6 @@ use crate::report::stats::{StatsFormat, StatsTable};
 use crate::report::tables::{Table, TableFormat};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
-use crate::time::Time;
-use crate::zone::Zone;
 
 /// Maximum width of the help, in columns.
 pub(super) const HELP_WIDTH: usize = 100;
@@ -543,7 +543,7 @@ pub(crate) struct CheckArgs {
     ///
     /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no Kafka messages, or only one
     /// direction.
-    #[arg(long, value_name = "LEVEL", hide_possible_values = true)]
+    #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity())]
     pub(crate) fail_on: Option<Severity>,
     /// Ignore known findings: FILE has the output of `check --format json`
     #[arg(long, value_name = "FILE")]
@@ -719,3 +719,8 @@ const DIFF_EXAMPLES: &str = "Examples:
   kafkascope schema diff revision-9.json revision-10.json      two drafts
   kafkascope schema diff kafka/clients/src/main/resources/common/message
                                                                the latest known and a newer release";
+
+fn severity() -> impl TypedValueParser<Value = Severity> {
+    PossibleValuesParser::new(Severity::ALL.map(Severity::name))
+        .try_map(|name| Severity::from_name(&name).ok_or("unknown level"))
+}

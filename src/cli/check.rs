@@ -3,16 +3,16 @@
 use std::cell::Cell;
 
 use anyhow::{Context, bail};
+use kafkascope_analysis::findings::{Thresholds, infos};
+use kafkascope_base::small_file;
+use kafkascope_base::suggest::did_you_mean;
 
 use super::args::{CheckArgs, Common};
 use super::common::{self, End};
 use super::filter::FormatTraits;
 use super::input;
 use crate::config::Config;
-use crate::findings::{Thresholds, infos};
 use crate::report::findings::{self, Baseline, CheckOptions};
-use crate::small_file;
-use crate::suggest::did_you_mean;
 
 /// Lines of a screen, for files and pipes.
 const HEIGHT: usize = 40;

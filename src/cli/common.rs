@@ -8,16 +8,16 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::protocol::{Catalog, SchemaError};
+use kafkascope_protocol::render::tree_text::TreeOptions;
 
 use super::args::{Color, Common};
-use crate::dissect::{DecodeOptions, Decoders};
 use crate::live;
 use crate::os::files::{self, Output, find_same};
 use crate::os::signals;
-use crate::protocol::{Catalog, SchemaError};
-use crate::render::tree_text::TreeOptions;
 use crate::report::colors::Colors;
-use crate::text::is_unsafe;
 
 /// How a successful command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

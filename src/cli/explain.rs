@@ -6,20 +6,21 @@ use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
+use kafkascope_analysis::log_messages;
+use kafkascope_analysis::pipeline::LARGE;
+use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
+use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
+use kafkascope_protocol::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
+use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::dumps::conversations;
 
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
-use crate::capture::{Captures, Reread};
-use crate::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
-use crate::dumps::conversations;
-use crate::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain, log_messages};
-use crate::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
-use crate::pipeline::LARGE;
-use crate::protocol::Catalog;
-use crate::render::json::{JsonWriter, close_bracket};
-use crate::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
-use crate::render::tree_text::{TreeOptions, write_tree_with};
 use crate::report::ndjson::{self, PastedMessage};
 use crate::report::tree_json;
 
@@ -213,7 +214,8 @@ const MAX_INPUT: u64 = 256 << 20;
 
 fn input(arguments: &ExplainArgs) -> anyhow::Result<Vec<u8>> {
     if let Some(path) = &arguments.read {
-        return crate::small_file::read(path, MAX_INPUT).with_context(|| format!("cannot read {}", path.display()));
+        return kafkascope_base::small_file::read(path, MAX_INPUT)
+            .with_context(|| format!("cannot read {}", path.display()));
     }
     if !arguments.bytes.is_empty() && arguments.bytes != ["-"] {
         return Ok(arguments.bytes.join(" ").into_bytes());

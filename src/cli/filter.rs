@@ -1,12 +1,12 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
+use kafkascope_analysis::filter::{FIELDS, Filter, Source};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::protocol::Catalog;
 
 use super::args::Common;
 use super::common;
-use crate::filter::{FIELDS, Filter, Source};
-use crate::protocol::Catalog;
-use crate::zone::Zone;
 
 /// Parses the filter, if there is one.
 pub(super) fn filter(common: &Common) -> anyhow::Result<Option<Filter>> {

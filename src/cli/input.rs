@@ -8,19 +8,19 @@ use std::sync::atomic::AtomicBool;
 use std::thread::available_parallelism;
 
 use anyhow::{Context, bail};
+use kafkascope_analysis::filter::{Filter, Matcher};
+use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_traffic::capture::{Captures, OpenError, Reread};
+use kafkascope_traffic::stream::KeyLog;
 
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::summary;
-use crate::capture::{Captures, OpenError, Reread};
-use crate::dissect::DecodeOptions;
-use crate::filter::{Filter, Matcher};
 use crate::os::signals;
-use crate::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use crate::report::format::{Format, FormatOptions};
-use crate::stream::KeyLog;
-use crate::time::Time;
 
 /// Writes messages, or something about them: [`Format::write`].
 pub(super) type Write<'w> =

@@ -1,15 +1,15 @@
 //! `kafkascope layout`: shows the byte layout of a message type.
 
 use anyhow::bail;
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_protocol::protocol::{Api, Catalog, Side, VersionRange};
 
 use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
 use super::common::{self, End};
-use crate::protocol::{Api, Catalog, Side, VersionRange};
 use crate::report::hex_dump::write_hex;
 use crate::report::reference_page::{
     BatchPage, PageOptions, ReferencePage, SampleValues, write_batch_page, write_page,
 };
-use crate::suggest::did_you_mean;
 
 pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;

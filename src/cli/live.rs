@@ -7,18 +7,18 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use kafkascope_analysis::findings::Thresholds;
+use kafkascope_base::text::sanitize;
+use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Common, LiveArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
 use super::{check, open};
-use crate::capture::{Captures, Reread};
-use crate::findings::Thresholds;
 use crate::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Ring, Stop};
 use crate::os::files::find_same;
 use crate::report::{exchanges, findings, list};
-use crate::text::sanitize;
 use crate::tui::Subject;
 
 /// How often to check whether the capture has to end.

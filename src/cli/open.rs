@@ -8,14 +8,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use kafkascope_analysis::index::{Indexer, MessageIndex};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Color, Common};
 use super::common::{self, End};
 use super::{filter, input};
-use crate::capture::{Captures, Reread};
 use crate::config::Config;
-use crate::dissect::DecodeOptions;
-use crate::index::{Indexer, MessageIndex};
 use crate::tui::{self, Subject};
 
 pub(super) fn run(common: &Common) -> anyhow::Result<End> {

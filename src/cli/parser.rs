@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches};
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_protocol::protocol::schema_files;
 
 use super::args::{
     Arguments, CaptureOptions, Command, Common, ExportArgs, Files, ListArgs, SchemaCommand, ShowArgs, SliceArgs,
@@ -13,8 +15,6 @@ use super::args::{
 };
 use super::normalize::normalize;
 use crate::config::Config;
-use crate::protocol::schema_files;
-use crate::suggest::did_you_mean;
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(

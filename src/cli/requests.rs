@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use crate::dissect::{NullVisitor, RequestHead, dissect, fit_request, is_convincing};
-use crate::explain::Hint;
-use crate::paste::{frame_length, is_chain};
-use crate::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::dissect::{NullVisitor, RequestHead, dissect, fit_request, is_convincing};
+use kafkascope_protocol::explain::Hint;
+use kafkascope_protocol::paste::{frame_length, is_chain};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 
 /// Requests without a response, by correlation id.
 #[derive(Debug, Default)]

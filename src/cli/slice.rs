@@ -4,18 +4,18 @@ use std::io::{IsTerminal, Write};
 use std::sync::atomic::AtomicBool;
 
 use anyhow::bail;
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::index::matching::matching;
+use kafkascope_analysis::index::{Indexer, MessageIndex};
+use kafkascope_base::units::counted;
+use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
 use super::{filter, input};
-use crate::capture::Reread;
-use crate::filter::Filter;
-use crate::index::matching::matching;
-use crate::index::{Indexer, MessageIndex};
 use crate::os::signals;
 use crate::report::tls_notes::tls_notes;
 use crate::slice::{self, Withheld};
-use crate::units::counted;
 
 pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;

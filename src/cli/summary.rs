@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kafkascope_analysis::pipeline::{Summary, UNKNOWN_PROTOCOL};
+use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 
-use crate::capture::Overlap;
-use crate::pipeline::{Summary, UNKNOWN_PROTOCOL};
 use crate::report::tls_notes::tls_notes;
 
 /// The summary for programs: all counts, also if they are 0.

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use kafkascope_base::suggest::did_you_mean;
 
 use super::action::{self, Action};
-use crate::suggest::did_you_mean;
 
 /// A key, possibly with modifiers. Written as `x`, `X`, `ctrl-x` or `shift-up`; see [`NAMED`] for keys without a
 /// character.

@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use crate::capture::ByteOrder;
+use kafkascope_traffic::capture::ByteOrder;
+
 use crate::os::files::Output;
 
 /// Writes a live capture to a file or a ring of files.

@@ -4,11 +4,12 @@ use std::path::Path;
 #[cfg(unix)]
 use std::time::Duration;
 
+use kafkascope_base::time::Time;
+use kafkascope_traffic::capture::{CaptureReader, LinkType};
+use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
+
 use super::tool::Tool;
 use super::{EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE, Live, LiveError, LiveOptions, Recorder, Ring};
-use crate::capture::{CaptureReader, LinkType};
-use crate::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
-use crate::time::Time;
 
 /// Creates a pcapng capture with packets of these lengths, each followed by statistics. Also returns the start of the
 /// packets.

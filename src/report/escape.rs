@@ -1,4 +1,4 @@
-//! Keeps text from the wire text: one escaper for each output format. That of JSON is in [`crate::render::json`].
+//! Keeps text from the wire text: one escaper for each output format. That of JSON is in [`kafkascope_protocol::render::json`].
 //!
 //! In all formats, control and invisible characters are spelled out as in JSON: `\n`, `\u001b`.
 
@@ -6,9 +6,8 @@ use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::{Component, Path};
 
+use kafkascope_base::text::is_unsafe;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
-
-use crate::text::is_unsafe;
 
 #[cfg(test)]
 mod tests;

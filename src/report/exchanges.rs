@@ -5,23 +5,24 @@ mod table;
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use kafkascope_analysis::exchange::filter::ExchangeFilter;
+use kafkascope_analysis::exchange::pairing::{self, Exchange, Half, Item, Outcome, Pairing};
+use kafkascope_analysis::exchange::resends::ProduceReader;
+use kafkascope_analysis::filter::{Conditions, Matcher};
+use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
+use kafkascope_analysis::row::{Cell, RowBuilder};
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::{AnsweredRequest, Event, Message, Unanswered, waited};
+
 use self::table::ExchangeTable;
 pub(crate) use self::table::OUTCOME_COLUMNS;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
 use super::list::{Line, ListOptions, Table};
 use super::tables::{RowReader, TableLayout};
-use crate::conversation::{AnsweredRequest, Event, Message, Unanswered, waited};
-use crate::dissect::{DecodeOptions, FaultSummary};
-use crate::exchange::filter::ExchangeFilter;
-use crate::exchange::pairing::{self, Exchange, Half, Item, Outcome, Pairing};
-use crate::exchange::resends::ProduceReader;
-use crate::filter::{Conditions, Matcher};
-use crate::pipeline::{self, Input, Part, Renderer, Report, Summary};
-use crate::row::{Cell, RowBuilder};
-use crate::time::Time;
-use crate::units;
-use crate::width::{start, width};
 
 /// One line per request and response.
 pub(crate) static FORMAT: Format = Format {

@@ -10,14 +10,14 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
+use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
+use kafkascope_analysis::pipeline::{self, Input, Summary};
+use kafkascope_base::units;
 
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::live::watch;
 pub(crate) use self::text::{explain, list};
 use super::format::FormatOptions;
-use crate::findings::{Checker, Finding, Severity, Thresholds};
-use crate::pipeline::{self, Input, Summary};
-use crate::units;
 
 /// Output formats of `check`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

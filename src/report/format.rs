@@ -3,10 +3,11 @@
 use std::fmt;
 use std::io::{self, Write};
 
+use kafkascope_analysis::pipeline::{self, Input, Renderer, Report, Summary};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::DecodeOptions;
+
 use super::list::time::TimeFormat;
-use crate::dissect::DecodeOptions;
-use crate::pipeline::{self, Input, Renderer, Report, Summary};
-use crate::zone::Zone;
 
 /// An output format for messages.
 pub(crate) struct Format {

@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
+use kafkascope_protocol::render::regions::{Region, RegionRun};
+
 use super::colors::Colors;
-use crate::render::regions::{Region, RegionRun};
 
 /// Bytes per row.
 const ROW: usize = 16;

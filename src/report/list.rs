@@ -6,19 +6,19 @@ pub(crate) mod time;
 use std::io::{self, Write};
 
 use arrayvec::ArrayString;
+use kafkascope_analysis::pipeline::{self, Part, Renderer, Report};
+use kafkascope_analysis::row::{Cell, Row, RowBuilder};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::text::escaped;
+use kafkascope_base::time::Time;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::conversation::Message;
 
 use self::layout::{Canvas, Column, Ink, Layout, Widths};
 pub use self::time::TimeFormat;
 use super::format::{Format, FormatOptions};
-use crate::conversation::Message;
-use crate::dissect::FaultSummary;
-use crate::pipeline::{self, Part, Renderer, Report};
-use crate::protocol::Catalog;
-use crate::row::{Cell, Row, RowBuilder};
-use crate::text::escaped;
-use crate::time::Time;
-use crate::width::{start, width};
-use crate::zone::Zone;
 
 /// One line per message.
 pub(crate) static FORMAT: Format = Format {

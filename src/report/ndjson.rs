@@ -3,21 +3,21 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_analysis::names::{interface_name, message_interfaces};
+use kafkascope_analysis::pipeline::Renderer;
+use kafkascope_analysis::repeated::RepeatedMessages;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultSummary, MessageLayout, dissect, is_client_id};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::render::json::{
+    JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
+};
+use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
+use kafkascope_traffic::stream::Tls;
 use memchr::memmem;
 
 use super::format::{Format, write_text};
-use crate::conversation::{Chunk, Message, MessageKind};
-use crate::dissect::{DecodeOptions, Fault, FaultSummary, MessageLayout, dissect, is_client_id};
-use crate::names::{interface_name, message_interfaces};
-use crate::pipeline::Renderer;
-use crate::protocol::{ApiKey, Catalog, Side};
-use crate::render::json::{
-    JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
-};
-use crate::repeated::RepeatedMessages;
-use crate::stream::Tls;
-use crate::time::Time;
-use crate::units;
 
 /// One line of JSON per message.
 pub(crate) static FORMAT: Format = Format {
@@ -335,8 +335,10 @@ fn endpoint(out: &mut Vec<u8>, key: &[u8], endpoint: SocketAddr) {
 
 #[cfg(test)]
 mod tests {
+
+    use kafkascope_protocol::dissect::{FaultKind, Span};
+
     use super::*;
-    use crate::dissect::{FaultKind, Span};
 
     #[test]
     fn limits_are_reported_separately() {

@@ -5,16 +5,17 @@ mod batch;
 
 use std::fmt::Write;
 
+use kafkascope_base::table::{Align, Table, wrap};
+use kafkascope_protocol::dissect::{DecodeOptions, Member, MessageLayout, Part, Span, Tree, Value, Visitor, dissect};
+use kafkascope_protocol::encode;
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Schema, Side};
+use kafkascope_protocol::render::regions::{RegionRun, regions};
+use kafkascope_protocol::render::schema_text::write_schema;
+use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
+
 use super::colors::Colors;
 use super::hex_dump::{legend, write_annotated_hex};
-use super::table::{Align, Table, wrap};
-use crate::dissect::{DecodeOptions, Member, MessageLayout, Part, Span, Tree, Value, Visitor, dissect};
-use crate::encode;
-use crate::protocol::{Api, ApiKey, Catalog, Schema, Side};
-use crate::render::regions::{RegionRun, regions};
-use crate::render::schema_text::write_schema;
-use crate::render::tree_formatter::TreeFormatter;
-use crate::render::tree_text::{TreeOptions, write_tree};
 
 pub use batch::{BatchPage, write_batch_page};
 

@@ -7,21 +7,21 @@ use std::io::{self, Write};
 use std::ops::Range;
 
 use clap::ValueEnum;
+use kafkascope_analysis::filter::{Filter, Matcher, literal, pattern_of};
+use kafkascope_analysis::index::Status;
+use kafkascope_analysis::pipeline::{self, Input, Summary};
+use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::render::json::{close_bracket, integer, string};
 
 use self::sheet::{Cell, Sheet};
 use self::tables::Tables;
 use super::colors::Colors;
 use super::escape;
 use super::format::FormatOptions;
-use crate::dissect::DecodeOptions;
-use crate::filter::{Filter, Matcher, literal, pattern_of};
-use crate::index::Status;
-use crate::pipeline::{self, Input, Summary};
-use crate::render::json::{close_bracket, integer, string};
-use crate::stats::Statistics;
-use crate::time::Time;
-use crate::units;
-use crate::zone::Zone;
 
 /// What to print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -16,16 +16,16 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use clap::ValueEnum;
+use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::Message;
 
 pub(crate) use self::field::FieldColumn;
 pub(crate) use self::reader::RowReader;
 pub(crate) use self::schema::Table;
 use super::exchanges;
 use super::format::FormatOptions;
-pub(crate) use crate::cell::{Cell, ColumnType};
-use crate::conversation::Message;
-use crate::dissect::{DecodeOptions, FaultSummary};
-use crate::pipeline::{self, Input, Part, Renderer, Report, Summary};
+pub(crate) use kafkascope_analysis::cell::{Cell, ColumnType};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

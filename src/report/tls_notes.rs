@@ -1,7 +1,7 @@
 //! Summarizes why TLS connections weren't decrypted.
 
-use crate::stream::{Tls, TlsCounters, TlsVersion};
-use crate::units::counted;
+use kafkascope_base::units::counted;
+use kafkascope_traffic::stream::{Tls, TlsCounters, TlsVersion};
 
 /// Returns notes for the closing summary. `has_keys` is true if there is a key log.
 pub(crate) fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {

@@ -1,16 +1,18 @@
 //! Trees as JSON: nested nodes with byte ranges.
 
-use super::format::{Format, write_text};
-use super::ndjson::{write_envelope, write_faults};
-use crate::conversation::Message;
-use crate::dissect::{
+use kafkascope_analysis::pipeline::{LARGE, Renderer};
+use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
 };
-use crate::pipeline::{LARGE, Renderer};
-use crate::render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
-use crate::render::token_text::{TokenText, is_token_text, token_text};
-use crate::render::tree_formatter::TreeFormatter;
-use crate::report::tree_text::title;
+use kafkascope_protocol::render::json::{
+    base64, close_bracket, float, integer, lossy_string, member, string, withheld,
+};
+use kafkascope_protocol::render::token_text::{TokenText, is_token_text, token_text};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
+use kafkascope_traffic::conversation::Message;
+
+use super::format::{Format, write_text};
+use super::ndjson::{write_envelope, write_faults};
 
 /// One line of JSON per message, as nested nodes with byte ranges.
 pub(crate) static FORMAT: Format = Format {

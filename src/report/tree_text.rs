@@ -2,17 +2,18 @@
 
 use std::fmt::Write;
 
-use crate::conversation::{Message, MessageKind};
-use crate::dissect::{FaultSummary, Tree, dissect};
-use crate::names::{host_name, interface_label, message_interfaces};
-use crate::pipeline::{LARGE, Renderer};
-use crate::protocol::{Catalog, Side};
-use crate::render::tree_formatter::{TreeFormatter, layout_title};
-use crate::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_analysis::names::{host_name, interface_label, message_interfaces};
+use kafkascope_analysis::pipeline::{LARGE, Renderer};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::text::escaped;
+use kafkascope_base::units::exact_milliseconds;
+use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
+use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_traffic::conversation::Message;
+
 use crate::report::format::{Format, FormatOptions, write_text};
-use crate::text::escaped;
-use crate::units::exact_milliseconds;
-use crate::zone::Zone;
 
 /// An annotated tree for each message.
 pub(crate) static FORMAT: Format = Format {
@@ -90,12 +91,4 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
         let _ = write!(out, ", SASL {}", escaped(&mechanism));
     }
     out.push('\n');
-}
-
-/// Returns the name and type of the root for a message of a capture.
-pub fn title(catalog: &Catalog, message: &Message<'_, '_>) -> (String, String) {
-    if message.kind == MessageKind::SaslToken {
-        return ("SaslToken".to_owned(), "message".to_owned());
-    }
-    layout_title(catalog, &message.layout, message.key(), message.version())
 }

@@ -6,9 +6,8 @@ use std::io::Write;
 
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
+use kafkascope_protocol::dissect::Codec;
 use twox_hash::XxHash32;
-
-use crate::dissect::Codec;
 
 const FILLER: u8 = b'*';
 
@@ -239,8 +238,10 @@ fn zstd(data: &[u8], size: usize) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+
+    use kafkascope_protocol::dissect::inflate;
+
     use super::*;
-    use crate::dissect::inflate;
 
     /// Text that compresses like redacted records: runs of asterisks between numbers.
     fn data(length: usize) -> Vec<u8> {

@@ -6,17 +6,17 @@ use std::sync::LazyLock;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{
+    BatchInfo, DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+};
+use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret};
+use kafkascope_traffic::conversation::Message;
 use regex::bytes::Regex;
 
 use super::compress::compress_to;
 use super::names::Names;
 use super::secrets::Secrets;
-use crate::conversation::Message;
-use crate::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
-};
-use crate::protocol::{Catalog, FieldRole, Plan, Secret};
-use crate::units::counted;
 
 /// What to withhold. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -333,7 +333,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
     }
 
     /// Compresses the current buffer again if it was changed.
-    fn leave_compressed(&mut self, codec: crate::dissect::Codec, length: u32) {
+    fn leave_compressed(&mut self, codec: kafkascope_protocol::dissect::Codec, length: u32) {
         self.scrub(0, u32::MAX);
         let Some(buffer) = self.buffers.pop().filter(|buffer| buffer.is_changed) else { return };
         let start = buffer.source.end().saturating_sub(length);

@@ -1,12 +1,12 @@
 //! Selects messages, and those that are needed to decode them.
 
 use foldhash::{HashMap, HashSet, HashSetExt};
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
+use kafkascope_protocol::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::conversation::{Message, MessageKind};
 
 use super::unreadable;
-use crate::conversation::{Message, MessageKind};
-use crate::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
-use crate::index::{MessageBuffer, MessageIndex, Step};
-use crate::protocol::{ApiKey, Side};
 
 /// Adds the other halves of exchanges.
 pub(crate) fn add_exchanges(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) {

@@ -5,6 +5,13 @@ use std::ops::Range;
 use std::thread::{Scope, ScopedJoinHandle, sleep};
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::index::matching::Matches as FilterReply;
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Status, Step};
+use kafkascope_analysis::row::{Row, RowBuilder};
+use kafkascope_base::text::sanitize;
+use kafkascope_protocol::dissect::DecodeOptions;
+
 use self::rate::Rate;
 use super::draw::layout::{Layout, Pane, Panes};
 use super::draw::theme::Theme;
@@ -30,12 +37,6 @@ use super::{Options, Subject};
 use crate::config::action::{Action, Motion};
 use crate::config::keys::{Key, Keymap, Pressed};
 use crate::config::screen::Arrangement;
-use crate::dissect::DecodeOptions;
-use crate::filter::Filter;
-use crate::index::matching::Matches as FilterReply;
-use crate::index::{MessageBuffer, MessageIndex, Status, Step};
-use crate::row::{Row, RowBuilder};
-use crate::text::sanitize;
 use leaving::Leaving;
 use reading::Reading;
 

@@ -17,6 +17,7 @@ use crossterm::event::{
 };
 use crossterm::execute;
 use crossterm::terminal::{self, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
+use kafkascope_analysis::index::MessageIndex;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
@@ -27,7 +28,6 @@ use super::app::{App, Request};
 use super::draw::theme::Theme;
 use crate::config::keys::Key;
 use crate::config::screen::{Background, ColorDepth};
-use crate::index::MessageIndex;
 
 /// Interval between updates while messages keep arriving.
 const TICK: Duration = Duration::from_millis(50);

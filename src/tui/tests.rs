@@ -10,6 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
@@ -20,15 +26,9 @@ use super::draw::theme::Theme;
 use super::message::decoded::DecodedMessage;
 use super::panes::tree::TreePane;
 use super::{Options, Subject};
-use crate::capture::{Captures, Reread};
 use crate::config::keys::Key;
 use crate::config::screen::{Background, ColorDepth};
 use crate::config::{Config, action};
-use crate::conversation;
-use crate::dissect::DecodeOptions;
-use crate::index::{Indexer, MessageBuffer, MessageIndex};
-use crate::protocol::Catalog;
-use crate::zone::Zone;
 
 mod export;
 mod filter;
@@ -281,7 +281,7 @@ fn random_keys_and_sizes_never_panic() {
     keys.extend(["H", "V", "a", "1", "}", "backspace"]);
     keys.retain(|key| *key != "enter");
     with_ui(&capture("tour.pcapng"), (80, 24), Theme::new(ColorDepth::Named, Background::Dark), |ui| {
-        for _ in 0..800 * crate::testing::thoroughness() {
+        for _ in 0..800 * kafkascope_testing::thoroughness() {
             if random.u8(..) < 8 {
                 ui.terminal.backend_mut().resize(random.u16(0..140), random.u16(0..50));
             }

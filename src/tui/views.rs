@@ -9,14 +9,15 @@ pub(super) mod page;
 
 use std::ops::Range;
 
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::pipeline::{self, Input, Report};
+
 use self::page::Page;
 use super::draw::theme::Theme;
 use super::jobs::exchanges::Pairing;
 use super::jobs::messages::pipeline_input;
 use super::jobs::worker::{JobContext, Worker};
 pub(super) use crate::config::action::ViewKind;
-use crate::index::MessageIndex;
-use crate::pipeline::{self, Input, Report};
 
 /// The views that are pages, and which view is shown.
 pub(super) struct Views {

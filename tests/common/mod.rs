@@ -5,6 +5,7 @@ pub(crate) mod capture;
 pub(crate) mod compare;
 pub(crate) mod encapsulation;
 pub(crate) mod indexing;
-pub(crate) mod json;
 pub(crate) mod roundtrip;
 pub(crate) mod support;
+
+pub(crate) use kafkascope_testing::json;

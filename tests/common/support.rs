@@ -1,35 +1,18 @@
-//! Access to files of the project, and to the messages of a capture.
+//! Access to the messages of a capture.
 
-use std::io::{Cursor, Read};
+use std::io::Cursor;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 
-use flate2::read::GzDecoder;
 use kafkascope::capture::{Captures, PacketCounters, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::dissect::DecodeOptions;
 use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::protocol::Catalog;
 use kafkascope::stream;
-use serde::de::DeserializeOwned;
+use kafkascope_testing::json::Json;
 
-use super::json::Json;
-
-/// The factor for the number of random cases, from `KAFKASCOPE_THOROUGH` (default: 1). Above 1, tests don't skip any
-/// cases.
-pub(crate) fn thoroughness() -> u32 {
-    std::env::var("KAFKASCOPE_THOROUGH").map_or(1, |number| number.parse().unwrap())
-}
-
-/// The step size for tests that only try a sample of their cases: `usual`, or 1 in thorough runs.
-pub(crate) fn step(usual: usize) -> usize {
-    if thoroughness() > 1 { 1 } else { usual }
-}
-
-/// A path in the repository.
-pub(crate) fn project_path(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
-}
+#[allow(unused_imports, reason = "each binary uses only some of them")]
+pub(crate) use kafkascope_testing::{data, hex, lines, oracle, project_path, read, report, step, thoroughness};
 
 /// Finds the key log of a capture: a file in the same folder whose name is a prefix of the capture's name.
 pub(crate) fn key_log(capture: &Path) -> Option<PathBuf> {
@@ -102,47 +85,6 @@ pub(crate) fn decode(catalog: &Catalog, files: Vec<Vec<u8>>, options: Options, l
     Decoded { messages: lines(&reader.sink().1), packets, streams, damages }
 }
 
-/// Parses one JSON value per line.
-pub(crate) fn lines(text: &[u8]) -> Vec<Json> {
-    values(text)
-}
-
-fn values<T: DeserializeOwned>(text: &[u8]) -> Vec<T> {
-    let lines = text.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    let read = |line| {
-        serde_json::from_slice(line).unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(line)))
-    };
-    lines.map(read).collect()
-}
-
-/// Parses the lines of a file in `tests/data`.
-pub(crate) fn data<T: DeserializeOwned>(name: &str) -> Vec<T> {
-    values(&read(&project_path("tests/data").join(name)))
-}
-
-/// Reads a file, and decompresses it if its name ends in `.gz`.
-pub(crate) fn read(path: &Path) -> Vec<u8> {
-    let bytes = std::fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    if path.extension().is_none_or(|extension| extension != "gz") {
-        return bytes;
-    }
-    let mut unpacked = Vec::new();
-    GzDecoder::new(&bytes[..]).read_to_end(&mut unpacked).unwrap();
-    unpacked
-}
-
-/// Parses hex digits, with or without whitespace.
-pub(crate) fn hex(text: &str) -> Vec<u8> {
-    let digits: String = text.split_whitespace().collect();
-    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect()
-}
-
-/// Messages written by Kafka's own classes, see `tests/data/oracle`.
-pub(crate) fn oracle() -> &'static [Json] {
-    static MESSAGES: LazyLock<Vec<Json>> = LazyLock::new(|| data("oracle/messages.jsonl.gz"));
-    &MESSAGES
-}
-
 /// The port of an endpoint in the format of `export`.
 pub(crate) fn port(endpoint: &Json) -> i64 {
     endpoint.text().unwrap().rsplit_once(':').unwrap().1.parse().unwrap()
@@ -152,10 +94,4 @@ pub(crate) fn port(endpoint: &Json) -> i64 {
 pub(crate) fn is_header_only(line: &Json) -> bool {
     let unknown = ["api", "apiVersion", "request", "body"];
     line.at("type").text() == Some("response") && unknown.iter().all(|key| *line.at(key) == Json::Null)
-}
-
-/// Fails with a list of problems if there are any.
-pub(crate) fn report(problems: &[String]) {
-    let shown: Vec<_> = problems.iter().take(40).map(String::as_str).collect();
-    assert!(problems.is_empty(), "{} problems:\n{}", problems.len(), shown.join("\n"));
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use kafkascope::capture::live::{EXIT_FAILED, EXIT_NOT_PERMITTED};
 use kafkascope::capture::{LinkType, Time};
-use kafkascope::output::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
+use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
 
 use crate::{Failure, Options, interfaces};

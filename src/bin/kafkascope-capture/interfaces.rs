@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use kafkascope::capture::live::EXIT_FAILED;
-use kafkascope::output::table::{Align, Table};
+use kafkascope_base::table::{Align, Table};
 use pcap::{ConnectionStatus, Device};
 
 use crate::Failure;

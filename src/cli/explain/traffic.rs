@@ -4,17 +4,17 @@ use std::io::Write;
 use std::net::SocketAddr;
 
 use anyhow::bail;
+use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect};
+use kafkascope_protocol::explain::Hint;
+use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
+use kafkascope_traffic::conversation::{Envelope, MessageKind};
+use kafkascope_traffic::dumps::{Conversations, DumpedMessage};
 use serde_json::{Value, json};
 
 use super::{write_formatted, write_parts};
 use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
-use crate::conversation::{Envelope, MessageKind};
-use crate::dissect::{DecodeOptions, Tree, dissect};
-use crate::dumps::{Conversations, DumpedMessage};
-use crate::explain::Hint;
-use crate::render::json::{JsonWriter, close_bracket};
-use crate::render::tree_formatter::{TreeFormatter, layout_title};
 use crate::report::ndjson::write_faults;
 
 pub(super) fn write(

@@ -5,17 +5,17 @@ mod subject;
 use std::fmt::Display;
 
 use anyhow::bail;
+use kafkascope_base::table::{columns, wrap};
+use kafkascope_base::text::sanitize;
+use kafkascope_protocol::protocol::diff::{
+    Change, Comparison, Compatibility, DescriptionChange, FieldChange, MessageChange, WireRange, compare,
+    compare_versions,
+};
+use kafkascope_protocol::protocol::{Catalog, Schema, TypeName, VersionRange};
 
 use super::super::args::Common;
 use super::super::common::note_unknown_attributes;
 use super::lookup::{Style, joined};
-use crate::protocol::diff::{
-    Change, Comparison, Compatibility, DescriptionChange, FieldChange, MessageChange, WireRange, compare,
-    compare_versions,
-};
-use crate::protocol::{Catalog, Schema, TypeName, VersionRange};
-use crate::report::table::{columns, wrap};
-use crate::text::sanitize;
 use subject::{Subject, subjects};
 
 pub(super) fn text(

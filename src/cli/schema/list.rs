@@ -1,10 +1,10 @@
 //! `kafkascope schema list`: a table of all messages.
 
 use anyhow::bail;
+use kafkascope_base::table::{Align, Table, wrap};
+use kafkascope_protocol::protocol::{Api, Catalog, SchemaKind, Side};
 
 use super::lookup::{Style, joined, newest};
-use crate::protocol::{Api, Catalog, SchemaKind, Side};
-use crate::report::table::{Align, Table, wrap};
 
 /// Minimum width for the column that describes messages.
 const WIDE: usize = 110;

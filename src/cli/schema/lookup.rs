@@ -1,10 +1,10 @@
 //! What the `schema` commands share: finding messages by name, and laying out text.
 
 use anyhow::anyhow;
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_protocol::protocol::{Catalog, Schema, Side, VersionRange};
 
-use crate::protocol::{Catalog, Schema, Side, VersionRange};
 use crate::report::colors::Colors;
-use crate::suggest::did_you_mean;
 
 /// How text is laid out.
 #[derive(Debug, Clone, Copy)]

@@ -1,16 +1,16 @@
 //! `kafkascope schema show`: one message, the codes of an enumeration, or one error code.
 
 use anyhow::bail;
-use serde_json::{Value, json};
-
-use super::lookup::{self, Style, joined, newest, schema_for, unknown};
-use crate::protocol::{
+use kafkascope_base::table::{Align, Table, columns, wrap};
+use kafkascope_base::text::sanitize;
+use kafkascope_protocol::protocol::{
     ApiKey, Catalog, Code, Element, Enumeration, EnumerationId, Field, Plan, Prefix, Schema, SchemaField, SchemaKind,
     Side, Struct, Type, VersionRange,
 };
-use crate::render::schema_text::write_schema;
-use crate::report::table::{Align, Table, columns, wrap};
-use crate::text::sanitize;
+use kafkascope_protocol::render::schema_text::write_schema;
+use serde_json::{Value, json};
+
+use super::lookup::{self, Style, joined, newest, schema_for, unknown};
 
 pub(super) fn text(
     catalog: &Catalog,

@@ -13,7 +13,7 @@ fn texts() -> impl Iterator<Item = (String, String)> {
     pieces.extend([("\n", "\\n"), ("\r", "\\r"), ("\t", "\\t"), ("\0", "\\u0000"), ("\u{202e}", "\\u202e")]);
     pieces.push(("\u{e0041}", "\\udb40\\udc41"));
     let mut random = fastrand::Rng::with_seed(7);
-    (0..2000 * crate::testing::thoroughness())
+    (0..2000 * kafkascope_testing::thoroughness())
         .map(move |_| (0..random.usize(1..9)).map(|_| *random.choice(&pieces).unwrap()).unzip())
 }
 

@@ -3,9 +3,10 @@
 use std::io::{self, Write};
 use std::sync::Arc;
 
-use crate::conversation::Unanswered;
-use crate::exchange::pairing::{Exchange, Half, Item, Outcome};
-use crate::pipeline::{LARGE, Part};
+use kafkascope_analysis::exchange::pairing::{Exchange, Half, Item, Outcome};
+use kafkascope_analysis::pipeline::{LARGE, Part};
+use kafkascope_traffic::conversation::Unanswered;
+
 use crate::report::tables::{Cell, ColumnType, Rows, TableLayout, TableWriter};
 
 /// The last columns, whose values are in neither message.

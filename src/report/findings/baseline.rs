@@ -2,10 +2,8 @@
 
 use std::collections::HashSet;
 
-use clap::ValueEnum;
+use kafkascope_analysis::findings::{Finding, Severity};
 use serde_json::Value;
-
-use crate::findings::{Finding, Severity};
 
 /// Findings that are not reported again.
 #[derive(Debug, Default)]
@@ -20,7 +18,7 @@ impl Baseline {
         let findings: Vec<Value> = serde_json::from_str(text).map_err(|error| error.to_string())?;
         let text = |finding: &Value, key: &str| finding.get(key).and_then(Value::as_str).map(str::to_owned);
         let known = findings.iter().map(|finding| {
-            let severity = text(finding, "severity").and_then(|name| Severity::from_str(&name, false).ok());
+            let severity = text(finding, "severity").and_then(|name| Severity::from_name(&name));
             Some((text(finding, "name")?, unquoted(&text(finding, "filter")?), severity.unwrap_or(Severity::Error)))
         });
         known.collect::<Option<_>>().map(Self).ok_or_else(|| "a finding has no name or filter".to_owned())
@@ -28,7 +26,7 @@ impl Baseline {
 
     /// Figures may differ, so only the kind of finding and its subject are compared. A more serious one is new.
     pub(super) fn has(&self, finding: &Finding) -> bool {
-        let mut severities = Severity::value_variants().iter().filter(|severity| **severity >= finding.severity);
+        let mut severities = Severity::ALL.iter().filter(|severity| **severity >= finding.severity);
         severities
             .any(|severity| self.0.contains(&(finding.info.name.to_owned(), unquoted(&finding.filter), *severity)))
     }

@@ -3,13 +3,13 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use kafkascope_analysis::findings::{Evidence, Finding, Severity, infos};
+use kafkascope_base::time::Time;
 use serde_json::{Value, json};
 
 use super::Results;
 use super::text::closing;
-use crate::findings::{Evidence, Finding, Severity, infos};
 use crate::report::escape::{self, xml};
-use crate::time::Time;
 
 /// One object per line, in an array.
 pub(super) fn json(findings: &[Finding]) -> String {

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::findings::{Checker, Observer, Part, Severity, Thresholds};
+use kafkascope_analysis::pipeline::{self, Input, Report, Summary};
+
 use super::text::paragraph;
-use crate::findings::{Checker, Observer, Part, Severity, Thresholds};
-use crate::pipeline::{self, Input, Report, Summary};
 use crate::report::format::FormatOptions;
 
 /// Evaluating findings takes at most 1/`TIME_SHARE` of the time, averaged over [`BURST`].

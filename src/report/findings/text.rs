@@ -2,12 +2,13 @@
 
 use std::fmt::Write;
 
+use kafkascope_analysis::findings::{Area, Finding, Severity, Thresholds, infos};
+use kafkascope_base::table::wrap;
+use kafkascope_base::units;
+
 use super::{CheckOptions, Results};
-use crate::findings::{Area, Finding, Severity, Thresholds, infos};
 use crate::report::colors::Colors;
 use crate::report::format::FormatOptions;
-use crate::report::table::wrap;
-use crate::units;
 
 /// Findings of the same kind that are shown without `--all`.
 const MAX_SAME: usize = 3;
@@ -86,7 +87,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let subjects: Vec<_> = subjects.collect();
     // Writing to a string can't fail.
     let _ = write!(text, " of {} in ", subjects.join(", "));
-    units::milliseconds(&mut text, last.since(first) / crate::time::Time::MILLISECOND);
+    units::milliseconds(&mut text, last.since(first) / kafkascope_base::time::Time::MILLISECOND);
     let serious = || results.findings.iter().filter(|finding| finding.severity > Severity::Note);
     let is_healthy = |area: &Area| {
         let is_cited = |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.area == Some(*area));

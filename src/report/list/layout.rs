@@ -3,9 +3,9 @@
 
 use std::ops::Range;
 
-use crate::protocol::Side;
-use crate::row::{Cell, Row};
-use crate::width::{end, start, width};
+use kafkascope_analysis::row::{Cell, Row};
+use kafkascope_base::width::{end, start, width};
+use kafkascope_protocol::protocol::Side;
 
 /// A column before the summary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,10 +1,9 @@
 //! The time column of the message list.
 
 use arrayvec::ArrayString;
-
-use crate::time::Time;
-use crate::units::seconds;
-use crate::zone::Zone;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_base::units::seconds;
 
 /// How the time column is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]

@@ -1,10 +1,11 @@
 //! The reference page of record batches, which are part of messages and of log segments.
 
+use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_records};
+use kafkascope_protocol::encode::{Record, RecordBatch};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::render::regions::record_regions;
+
 use super::{MessageExample, PageOptions, SampleValues, write_example, write_header};
-use crate::dissect::{DecodeOptions, Tree, dissect_records};
-use crate::encode::{Record, RecordBatch};
-use crate::protocol::Catalog;
-use crate::render::regions::record_regions;
 
 /// The reference page of a record batch with one record.
 #[derive(Debug)]

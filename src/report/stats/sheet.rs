@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 
+use kafkascope_base::text::escaped;
+use kafkascope_base::units;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::render::json::{close_bracket, integer, string};
+
 use super::super::colors::Colors;
 use super::super::escape;
-use crate::render::json::{close_bracket, integer, string};
-use crate::text::escaped;
-use crate::units;
-use crate::width::{start, width};
 
 /// A column.
 #[derive(Debug, Clone, Copy)]

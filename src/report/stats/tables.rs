@@ -3,14 +3,15 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
-use super::sheet::{Cell, Column, Sheet};
-use crate::dissect::{RecordsOverview, is_client_id};
-use crate::protocol::{ApiKey, Catalog};
-use crate::stats::{
+use kafkascope_analysis::stats::{
     ApiStats, Client, ConnectionStats, ErrorStats, Group, Interval, Links, Name, Statistics, Table, Topic, Traffic,
 };
-use crate::time::Time;
-use crate::zone::Zone;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{RecordsOverview, is_client_id};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use super::sheet::{Cell, Column, Sheet};
 
 /// Turns statistics into tables.
 #[derive(Debug, Clone, Copy)]

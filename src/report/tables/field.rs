@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use kafkascope_analysis::cell::Cell;
+use kafkascope_analysis::filter::is_known_path;
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::select::FieldPath;
+
 use super::json_path;
 use super::schema::Table;
-use crate::cell::Cell;
-use crate::filter::is_known_path;
-use crate::protocol::{Catalog, Side};
-use crate::select::FieldPath;
-use crate::suggest::did_you_mean;
 
 /// A field of the message, by its path in the JSON of `export`.
 #[derive(Debug, Clone)]

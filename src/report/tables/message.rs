@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use indexmap::IndexSet;
-
-use crate::conversation::Message;
-use crate::dissect::{Member, Span, TopicNames, Value, dissect, uuid_text};
-use crate::filter::entity_field;
-use crate::protocol::{Catalog, Field, Plan, Struct, TopicField, Type};
-use crate::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_analysis::filter::entity_field;
+use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, dissect, uuid_text};
+use kafkascope_protocol::protocol::{Catalog, Field, Plan, Struct, TopicField, Type};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_traffic::conversation::Message;
 
 /// What a message refers to.
 #[derive(Debug, Default)]
@@ -53,7 +52,7 @@ impl<'p> ReferenceReader<'p> {
             selection
         });
         let mut selector = Selector::new(selection, message.frame, consumer);
-        dissect::<dyn crate::dissect::Visitor>(&message.layout, message.frame, &mut selector);
+        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&message.layout, message.frame, &mut selector);
         selector.consumer.found
     }
 }

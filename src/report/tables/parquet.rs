@@ -4,14 +4,13 @@ use std::fmt::Write as _;
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use kafkascope_analysis::cell::{Cell, ColumnType, Header};
 use parquet::basic::Compression;
 use parquet::data_type::{BoolType, ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
 use parquet::errors::ParquetError;
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
-
-use crate::cell::{Cell, ColumnType, Header};
 
 /// Size in memory from which rows are written as a row group.
 const MAX_ROW_GROUP: usize = 32 << 20;

@@ -4,17 +4,17 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_analysis::cell::Cell;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::stream::ConnectionId;
 
 use super::message::{ReferenceReader, References};
 use super::records::{self, Batch, Found, Record};
 use super::schema::{Row, Table};
 use super::{TableLayout, json_path};
-use crate::cell::Cell;
-use crate::conversation::Message;
-use crate::dissect::{DecodeOptions, FaultSummary};
-use crate::protocol::Side;
 use crate::report::ndjson::NdjsonWriter;
-use crate::stream::ConnectionId;
 
 /// Connections whose names are cached.
 const MAX_CONNECTIONS: usize = 4096;

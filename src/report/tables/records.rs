@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use super::message::topic_name;
-use crate::cell::{Contents, Header, withheld};
-use crate::conversation::Message;
-use crate::dissect::{
+use kafkascope_analysis::cell::{Contents, Header, withheld};
+use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, Value, Visitor, dissect,
 };
-use crate::protocol::{Field, TopicField, Type};
+use kafkascope_protocol::protocol::{Field, TopicField, Type};
+use kafkascope_traffic::conversation::Message;
+
+use super::message::topic_name;
 
 /// A record batch or, in the legacy formats, a message with its own header.
 #[derive(Debug, Default)]
@@ -47,7 +48,7 @@ pub(super) fn read<'p>(
     options: DecodeOptions<'p>,
     found: &mut dyn FnMut(Found<'_>),
 ) -> FaultSummary {
-    if !message.layout.body.is_some_and(crate::protocol::Plan::has_records) {
+    if !message.layout.body.is_some_and(kafkascope_protocol::protocol::Plan::has_records) {
         return FaultSummary::default();
     }
     let reader = Reader {

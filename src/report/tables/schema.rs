@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use clap::ValueEnum;
+use kafkascope_analysis::cell::{Cell, ColumnType, withheld};
+use kafkascope_protocol::dissect::is_client_id;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_traffic::conversation::{Message, MessageKind, waited};
 
 use super::message::References;
 use super::records::{Batch, Record};
-use crate::cell::{Cell, ColumnType, withheld};
-use crate::conversation::{Message, MessageKind, waited};
-use crate::dissect::is_client_id;
-use crate::protocol::{Catalog, Side};
 
 /// The tables for `export --table`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

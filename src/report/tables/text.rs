@@ -1,9 +1,10 @@
 //! Rows as CSV and as lines of JSON.
 
-use crate::cell::{Cell, Header};
-use crate::render::json::{base64, close_bracket, float, integer, string};
+use kafkascope_analysis::cell::{Cell, Header};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::render::json::{base64, close_bracket, float, integer, string};
+
 use crate::report::escape;
-use crate::time::Time;
 
 /// Appends a row as comma-separated values (RFC 4180).
 ///
@@ -84,8 +85,10 @@ fn write_json(out: &mut Vec<u8>, cell: &Cell) {
 
 #[cfg(test)]
 mod tests {
+
+    use kafkascope_analysis::cell::Contents;
+
     use super::*;
-    use crate::cell::Contents;
 
     fn line(cell: &Cell) -> String {
         let mut out = Vec::new();

@@ -1,5 +1,10 @@
 //! Drawing the UI.
 
+use kafkascope_analysis::filter::find_field;
+use kafkascope_base::table::wrap;
+use kafkascope_base::text::sanitize;
+use kafkascope_base::units::counted;
+use kafkascope_traffic::conversation::Unanswered;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
@@ -9,11 +14,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{App, Mode};
 use crate::config::action::Action;
-use crate::conversation::Unanswered;
-use crate::filter::find_field;
-use crate::report::table::wrap;
 use crate::report::tls_notes::tls_notes;
-use crate::text::sanitize;
 use crate::tui::draw::layout::{Areas, Pane};
 use crate::tui::draw::text::{FOCUS_MARK, Pen, draw_title, keep_end};
 use crate::tui::input::prompt::{Prompt, Question};
@@ -25,7 +26,6 @@ use crate::tui::panes::columns::Columns;
 use crate::tui::panes::list::{ListOptions, NO_RESPONSE};
 use crate::tui::panes::{detail, menu};
 use crate::tui::views::ViewKind;
-use crate::units::counted;
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;

@@ -1,14 +1,15 @@
 //! Copying fields and saving messages.
 
+use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_base::units::counted;
+
 use super::{App, Mode, Request};
-use crate::index::MessageBuffer;
 use crate::report::ndjson::NdjsonWriter;
 use crate::tui::input::prompt::Question;
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::save::{Pending, SaveJob, SaveReply, Selection, formats};
 use crate::tui::jobs::target::Target;
 use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, copy};
-use crate::units::counted;
 
 impl App<'_, '_> {
     pub(super) fn open_copy_menu(&mut self) {

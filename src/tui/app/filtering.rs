@@ -1,13 +1,14 @@
 //! Filtering.
 
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_base::units::counted;
+
 use super::{App, Mode};
-use crate::filter::Filter;
-use crate::index::MessageBuffer;
 use crate::tui::draw::layout::Pane;
 use crate::tui::input::completion::Completion;
 use crate::tui::input::prompt::Question;
 use crate::tui::message::condition::Condition;
-use crate::units::counted;
 
 impl App<'_, '_> {
     /// Lists only matching messages; all if the filter is empty.

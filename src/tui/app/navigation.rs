@@ -1,9 +1,10 @@
 //! Going to other messages.
 
+use kafkascope_analysis::index::{Step, Wanted};
+use kafkascope_base::time::Time;
+
 use super::App;
-use crate::index::{Step, Wanted};
 use crate::report::list::TimeFormat;
-use crate::time::Time;
 use crate::tui::input::place::{Place, message_at};
 use crate::tui::message::pattern::Pattern;
 use crate::tui::panes::view::Destination;

@@ -4,20 +4,20 @@ use std::iter::successors;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step, Wanted};
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{DecodeOptions, DecodedValue, Member, NodeKind, Value};
+use kafkascope_protocol::protocol::Side;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{App, Mode};
 use crate::config::action::{Action, Motion};
-use crate::dissect::{DecodeOptions, DecodedValue, Member, NodeKind, Value};
-use crate::index::{MessageBuffer, MessageIndex, Step, Wanted};
-use crate::protocol::Side;
 use crate::tui::input::prompt::Question;
 use crate::tui::jobs::worker::Worker;
 use crate::tui::message::decoded::DecodedMessage;
 use crate::tui::panes::comparison::Comparison;
 use crate::tui::panes::viewer::Viewer;
-use crate::units::counted;
 
 /// What covers the panes.
 pub(in crate::tui) struct Reading<'p> {

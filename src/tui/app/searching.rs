@@ -1,11 +1,12 @@
 //! Searching.
 
+use kafkascope_base::units::counted;
+
 use super::App;
 use crate::tui::draw::layout::Pane;
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::search::{Count, CountJob, CountReply, SearchJob, SearchReply};
 use crate::tui::panes::view::Destination;
-use crate::units::counted;
 
 impl App<'_, '_> {
     /// Searches for the last pattern.

@@ -1,9 +1,10 @@
 //! Sorting the list, and selecting several rows.
 
+use kafkascope_base::units::counted;
+
 use super::App;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::jobs::sort::{SortBy, SortJob};
-use crate::units::counted;
 
 impl App<'_, '_> {
     /// Sorts the list, or restores the order of the capture.

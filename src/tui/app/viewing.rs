@@ -1,5 +1,7 @@
 //! Switching between views, and the views that are pages.
 
+use kafkascope_analysis::findings::Finding;
+use kafkascope_base::units::counted;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -9,14 +11,12 @@ use crate::config::action::{
     Action, CLIENT_HINTS, EVIDENCE_HINTS, FINDINGS_HINTS, GROUP_HINTS, LIST_HINTS, MESSAGE_HINTS, Motion,
     OVERVIEW_HINTS,
 };
-use crate::findings::Finding;
 use crate::tui::draw::layout::Pane;
 use crate::tui::draw::text::{Pen, draw_title};
 use crate::tui::jobs::exchanges;
 use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
 use crate::tui::views::{LadderScope, PagePane, ViewKind, findings, ladder};
-use crate::units::counted;
 
 /// Width of windows that show the keys of the views.
 const MIN_WINDOW_FOR_TABS: u16 = 60;

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use kafkascope_base::width::end;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -10,7 +11,6 @@ use ratatui::widgets::{Block, Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::theme::Theme;
-use crate::width::end;
 
 /// Writes a line from left to right. Text that doesn't fit ends with `…`.
 pub(crate) struct Pen<'b> {
@@ -133,7 +133,7 @@ pub(crate) fn short_size(bytes: u32) -> String {
         return format!("{bytes}B");
     }
     let mut text = String::new();
-    crate::units::short_bytes(&mut text, bytes.into());
+    kafkascope_base::units::short_bytes(&mut text, bytes.into());
     text
 }
 

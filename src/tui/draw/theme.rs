@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use kafkascope_protocol::render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 use terminal_colorsaurus::{Error, QueryOptions, background_color};
 
 use crate::config::screen::{Background, ColorDepth};
-use crate::render::regions::Region;
 
 impl ColorDepth {
     /// Detects the depth from environment variables, which `variable` looks up.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
+use kafkascope_analysis::filter::{FIELDS, FieldType, SPECIAL, find_field, literal, quote};
+use kafkascope_protocol::protocol::Catalog;
 use regex::Regex;
 
 use super::seen::SeenValues;
-use crate::filter::{FIELDS, FieldType, SPECIAL, find_field, literal, quote};
-use crate::protocol::Catalog;
 
 /// Words that could replace the one before the cursor.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Places that the user can go to: a message, a time, or a correlation id.
 
-use crate::filter::TimeRange;
-use crate::index::{MessageIndex, Step};
-use crate::time::Time;
-use crate::zone::Zone;
+use kafkascope_analysis::filter::TimeRange;
+use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

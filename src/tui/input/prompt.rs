@@ -1,11 +1,11 @@
 //! Text input in the bottom line.
 
 use crossterm::event::KeyCode;
+use kafkascope_analysis::filter::FilterError;
+use kafkascope_base::text::sanitize;
 
 use super::completion::Completion;
 use crate::config::keys::Key;
-use crate::filter::FilterError;
-use crate::text::sanitize;
 
 /// A question and the answer typed so far.
 #[derive(Debug)]

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
-
-use crate::conversation::Message;
-use crate::dissect::{Member, Scope, Span, Value, Visitor, dissect};
-use crate::filter::entity_field;
-use crate::index::{MessageBuffer, MessageIndex, Step};
-use crate::protocol::{ApiKey, Field, Side};
-use crate::stream::ConnectionId;
-use crate::text::is_unsafe;
+use kafkascope_analysis::filter::entity_field;
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::dissect::{Member, Scope, Span, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::{ApiKey, Field, Side};
+use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::stream::ConnectionId;
 
 /// Values with the name of their filter field.
 #[derive(Debug, Clone, Default)]

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::conversation::Unanswered;
-use crate::index::{MessageIndex, Step};
-use crate::protocol::Side;
+use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::conversation::Unanswered;
+
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::worker::{JobContext, Worker};
 

@@ -1,10 +1,11 @@
 //! Filtering all messages in the background.
 
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::index::matching::{self, Matches};
+use kafkascope_protocol::dissect::DecodeOptions;
+
 use super::worker::{JobContext, Worker};
-use crate::dissect::DecodeOptions;
-use crate::filter::Filter;
-use crate::index::MessageIndex;
-use crate::index::matching::{self, Matches};
 
 /// The active filter.
 pub(crate) struct ActiveFilter {

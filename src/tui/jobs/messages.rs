@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use crate::index::{IndexError, MessageBuffer, MessageIndex};
-use crate::pipeline::{Input, MessageInput};
+use kafkascope_analysis::index::{IndexError, MessageBuffer, MessageIndex};
+use kafkascope_analysis::pipeline::{Input, MessageInput};
 
 /// Message numbers by row: all messages of a capture, or some of them.
 #[derive(Debug, Clone, Default)]

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::index::matching::comments;
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_analysis::row::{Cell, Row, RowBuilder};
+use kafkascope_traffic::conversation::Message;
+
 use super::worker::JobContext;
-use crate::conversation::Message;
-use crate::index::matching::comments;
-use crate::index::{MessageBuffer, MessageIndex};
-use crate::row::{Cell, Row, RowBuilder};
 
 /// Time after which finished rows are shown, even if others are missing.
 const INTERVAL: Duration = Duration::from_millis(4);

@@ -2,21 +2,22 @@
 
 use std::io;
 
+use kafkascope_analysis::index::{IndexError, MessageIndex, Step};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::text::sanitize;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_traffic::stream::ConnectionId;
+
 use super::messages::{MessageList, pipeline_input};
 use super::target::{Target, sentence};
 use super::worker::{JobContext, Worker};
-use crate::dissect::DecodeOptions;
-use crate::index::{IndexError, MessageIndex, Step};
 use crate::os::files::Output;
 use crate::report::EXPORT_FORMATS;
 use crate::report::format::{Format, FormatOptions};
 use crate::report::list::TimeFormat;
 use crate::slice::{self, Level};
-use crate::stream::ConnectionId;
-use crate::text::sanitize;
 use crate::tui::message::copy::Copied;
-use crate::units::counted;
-use crate::zone::Zone;
 
 /// Messages to save, and where.
 pub(crate) struct SaveJob {

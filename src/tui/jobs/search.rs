@@ -4,15 +4,16 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use kafkascope_analysis::index::scan::scan;
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_analysis::pipeline::{Part, Renderer, Report};
+use kafkascope_analysis::repeated::RepeatedMessages;
+use kafkascope_analysis::row::{Row, RowBuilder};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::Message;
+
 use super::messages::MessageList;
 use super::worker::{JobContext, Worker};
-use crate::conversation::Message;
-use crate::dissect::{DecodeOptions, FaultSummary};
-use crate::index::scan::scan;
-use crate::index::{MessageBuffer, MessageIndex};
-use crate::pipeline::{Part, Renderer, Report};
-use crate::repeated::RepeatedMessages;
-use crate::row::{Row, RowBuilder};
 use crate::tui::message::decoded::DecodedMessage;
 use crate::tui::message::pattern::Pattern;
 

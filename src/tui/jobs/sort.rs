@@ -1,13 +1,13 @@
 //! Sorting the list in the background.
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Side;
 
 use super::messages::MessageList;
 use super::worker::JobContext;
-use crate::index::{MessageIndex, Step};
-use crate::protocol::Side;
 use crate::report::list::layout::Column;
-use crate::time::Time;
 
 /// What the list is sorted by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

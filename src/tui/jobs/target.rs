@@ -5,8 +5,9 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use kafkascope_base::text::sanitize;
+
 use crate::os::files::{Output, find_same};
-use crate::text::sanitize;
 
 /// A file to save to.
 #[derive(Debug, Clone, PartialEq, Eq)]

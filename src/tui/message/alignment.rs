@@ -2,9 +2,10 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use kafkascope_protocol::dissect::{NodeKind, Part, Scope, Value};
+
 use super::contents::{Piece, contents};
 use super::decoded::DecodedMessage;
-use crate::dissect::{NodeKind, Part, Scope, Value};
 
 /// A field in one or both messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

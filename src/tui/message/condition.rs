@@ -1,11 +1,12 @@
 //! Filter conditions for selected messages and fields.
 
+use kafkascope_analysis::filter::{entity_field, find_field, pattern_of, quote};
+use kafkascope_protocol::dissect::{NodeKind, Value, uuid_text, value_of};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_traffic::conversation::Message;
+
 use super::decoded::DecodedMessage;
 use super::node_path::field_path;
-use crate::conversation::Message;
-use crate::dissect::{NodeKind, Value, uuid_text, value_of};
-use crate::filter::{entity_field, find_field, pattern_of, quote};
-use crate::protocol::{ApiKey, Catalog};
 
 /// A field and its value, both as written in a filter.
 #[derive(Debug, Clone, PartialEq, Eq)]

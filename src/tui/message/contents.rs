@@ -1,9 +1,10 @@
 //! What a part of a message contains, in one line: `k7 = {"id":…}`, `Produce 0-13`, `orders: NOT_CONTROLLER`.
 
+use kafkascope_base::text::{display_bytes, display_text, one_line, sanitize};
+use kafkascope_base::units::{byte_count, counted};
+use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Scope, Value, uuid_text};
+
 use super::decoded::DecodedMessage;
-use crate::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Scope, Value, uuid_text};
-use crate::text::{display_bytes, display_text, one_line, sanitize};
-use crate::units::{byte_count, counted};
 
 /// A part of the line.
 #[derive(Debug, Clone, PartialEq, Eq)]

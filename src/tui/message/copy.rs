@@ -1,8 +1,9 @@
 //! The forms in which a field can be copied.
 
+use kafkascope_protocol::dissect::{NodeKind, Part, Value, uuid_text, value_of};
+
 use super::decoded::DecodedMessage;
 use super::node_path;
-use crate::dissect::{NodeKind, Part, Value, uuid_text, value_of};
 use crate::report::tree_json;
 
 /// The copy menu.

@@ -3,17 +3,16 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use crate::capture::Names;
-use crate::conversation::{Chunk, Message};
-use crate::dissect::{
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::{
     DecodeOptions, Member, Node, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };
-use crate::index::MessageIndex;
-use crate::protocol::{Catalog, Side};
-use crate::render::regions::Region;
-use crate::render::tree_formatter::{TreeFormatter, member_name};
-use crate::report::tree_text::title;
-use crate::zone::Zone;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::render::regions::Region;
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
+use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::conversation::{Chunk, Message};
 
 /// A message with its tree, and the mapping between nodes and bytes.
 #[derive(Debug)]

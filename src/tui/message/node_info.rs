@@ -1,12 +1,13 @@
 //! Contents of the detail pane for a field: its meaning, its encoding, and where it was captured.
 
+use kafkascope_analysis::names::interface_label;
+use kafkascope_base::text::one_line;
+use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Value, value_of};
+use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Field, SchemaField, Side, Type};
+use kafkascope_protocol::render::encoding;
+use kafkascope_protocol::render::tree_formatter::NodeLine;
+
 use super::decoded::DecodedMessage;
-use crate::dissect::{Member, NodeKind, Scope, Value, value_of};
-use crate::names::interface_label;
-use crate::protocol::{Catalog, Code, Enumeration, Field, SchemaField, Side, Type};
-use crate::render::encoding;
-use crate::render::tree_formatter::NodeLine;
-use crate::text::one_line;
 
 /// Labelled texts, the most important first.
 pub(crate) type Info = Vec<(&'static str, String)>;

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::fmt::Write;
 
+use kafkascope_protocol::dissect::{Member, NodeKind, Scope};
 use serde_json::value::RawValue;
 
 use super::decoded::DecodedMessage;
-use crate::dissect::{Member, NodeKind, Scope};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Segment {

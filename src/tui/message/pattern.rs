@@ -2,14 +2,14 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use kafkascope_analysis::row::{Cell, Row};
+use kafkascope_base::text::one_line;
+use kafkascope_protocol::dissect::NodeKind;
+use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_traffic::conversation::Message;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::decoded::DecodedMessage;
-use crate::conversation::Message;
-use crate::dissect::NodeKind;
-use crate::render::tree_formatter::TreeFormatter;
-use crate::row::{Cell, Row};
-use crate::text::one_line;
 
 /// Something to find in a message.
 #[derive(Debug, Clone)]

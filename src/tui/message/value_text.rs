@@ -1,9 +1,8 @@
 //! The text of a value for reading: escaped, with indented JSON, and with the position of each part in the original
 //! bytes.
 
+use kafkascope_base::text::is_unsafe;
 use serde::de::IgnoredAny;
-
-use crate::text::is_unsafe;
 
 /// A text and where it comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]

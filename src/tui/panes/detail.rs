@@ -1,17 +1,17 @@
 //! Details of the selected field: one line, or a pane.
 
+use kafkascope_base::table::wrap;
+use kafkascope_base::text::one_line;
+use kafkascope_protocol::dissect::{Member, NodeKind};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::render::encoding;
+use kafkascope_protocol::render::tree_formatter::NodeLine;
+use kafkascope_protocol::render::tree_text::write_span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
-use crate::dissect::{Member, NodeKind};
-use crate::protocol::Catalog;
-use crate::render::encoding;
-use crate::render::tree_formatter::NodeLine;
-use crate::render::tree_text::write_span;
-use crate::report::table::wrap;
-use crate::text::one_line;
 use crate::tui::draw::layout::TWO_COLUMNS;
 use crate::tui::draw::text::{Pen, draw_title, keep_end};
 use crate::tui::draw::theme::Theme;

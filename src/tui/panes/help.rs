@@ -1,11 +1,11 @@
 //! The help popup: all keys by topic.
 
+use kafkascope_base::table::wrap;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::config::action::{Action, Motion, TOPICS};
 use crate::config::keys::Keymap;
-use crate::report::table::wrap;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, draw_popup};
 use crate::tui::draw::theme::Theme;

@@ -1,12 +1,12 @@
 //! The hex pane: the bytes of a frame or of decompressed data, colored by the part of the message that they belong to.
 
+use kafkascope_protocol::dissect::Span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
 use crate::config::action::Motion;
 use crate::config::screen::HexWidth;
-use crate::dissect::Span;
 use crate::tui::draw::text::Pen;
 use crate::tui::draw::theme::Theme;
 use crate::tui::message::decoded::DecodedMessage;

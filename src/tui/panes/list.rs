@@ -4,25 +4,25 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use arrayvec::ArrayString;
+use kafkascope_analysis::row::{Cell, Row};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::columns::Columns;
-use crate::protocol::Side;
-use crate::render::regions::Region;
 use crate::report::exchanges::describe_halves;
 use crate::report::list::TimeFormat;
 use crate::report::list::layout::{Canvas, Column, Ink, Layout, Widths};
-use crate::row::{Cell, Row};
-use crate::time::Time;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{FOCUS_MARK, Pen};
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::exchanges::Exchange;
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::sort::SortBy;
-use crate::zone::Zone;
 
 /// The listed messages, and which one is selected.
 #[derive(Debug)]

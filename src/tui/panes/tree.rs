@@ -2,13 +2,13 @@
 
 use std::collections::HashSet;
 
+use kafkascope_protocol::dissect::{NodeKind, Scope};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
 use crate::config::action::Motion;
-use crate::dissect::{NodeKind, Scope};
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, short_size};
 use crate::tui::draw::theme::Theme;

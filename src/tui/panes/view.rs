@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use kafkascope_analysis::index::Step;
+
 use super::hex::{HexOptions, HexPane};
 use super::tree::TreePane;
-use crate::index::Step;
 use crate::tui::message::decoded::DecodedMessage;
 
 /// The tree and hex panes.

@@ -1,5 +1,6 @@
 //! A viewer for long values: wrapped text, JSON indented, with its bytes.
 
+use kafkascope_base::units::byte_count;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
@@ -12,7 +13,6 @@ use crate::tui::draw::text::{Pen, draw_title};
 use crate::tui::draw::theme::Theme;
 use crate::tui::message::pattern::Pattern;
 use crate::tui::message::value_text::ValueText;
-use crate::units::byte_count;
 
 /// An open value.
 #[derive(Debug)]

@@ -2,13 +2,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
+use kafkascope_protocol::protocol::{Catalog, Side, Type};
+use kafkascope_traffic::conversation::MessageKind;
 use serde_json::Value;
 
 use super::{MONOCHROME, TestUi, capture, read, with_ui};
-use crate::conversation::MessageKind;
-use crate::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
-use crate::index::MessageBuffer;
-use crate::protocol::{Catalog, Side, Type};
 use crate::report::ndjson::NdjsonWriter;
 use crate::report::tree_json;
 use crate::tui::app::{Mode, Request};
@@ -152,7 +152,7 @@ fn finds_fields_in_json() {
             NdjsonWriter::new(decoding).message(&mut line, &message);
             let decoded = DecodedMessage::new(&message, decoding, &index, &Arc::default());
             // Parsing the JSON for every node of a long message would take too long.
-            let step = crate::testing::step(1 + decoded.tree.nodes().len() / 30);
+            let step = kafkascope_testing::step(1 + decoded.tree.nodes().len() / 30);
             for (index, node) in (0..).zip(decoded.tree.nodes()).step_by(step) {
                 let json = node_path::find_json(&decoded, index, &line);
                 let path = node_path::path(&decoded, index);
@@ -203,7 +203,7 @@ fn secrets_are_never_copied() {
                 });
                 let Some((node, secret)) = secret.filter(|(_, secret)| secret.len() > 3) else { continue };
                 secrets += 1;
-                if secrets % crate::testing::step(4) != 0 {
+                if secrets % kafkascope_testing::step(4) != 0 {
                     continue;
                 }
                 let end = &secret[secret.len() - 4..];

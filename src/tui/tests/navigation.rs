@@ -3,8 +3,9 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
+use kafkascope_analysis::index::{MessageBuffer, Step};
+
 use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::index::{MessageBuffer, Step};
 use crate::tui::message::pattern::Pattern;
 
 /// Runs a test with a copy of a capture that can be modified.

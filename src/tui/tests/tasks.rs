@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_protocol::protocol::Catalog;
+
 use super::{MONOCHROME, TestUi, capture, read, root, with_ui};
-use crate::index::MessageBuffer;
-use crate::protocol::Catalog;
 
 const SIZE: (u16, u16) = (120, 40);
 

@@ -1,19 +1,19 @@
 //! The findings of `check`.
 
+use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::pipeline::Summary;
+use kafkascope_base::table::{columns, wrap};
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::render::regions::Region;
 use ratatui::style::{Modifier, Style};
 
 use super::page::{Page, Target};
 use super::{Content, Examined, Reply, Subset, examine};
-use crate::dissect::DecodeOptions;
-use crate::findings::{Checker, Finding, Severity, Thresholds};
-use crate::index::MessageIndex;
-use crate::pipeline::Summary;
-use crate::render::regions::Region;
 use crate::report::findings::closing;
-use crate::report::table::{columns, wrap};
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::worker::JobContext;
-use crate::units::counted;
 
 /// What was found.
 struct Findings {

@@ -3,24 +3,24 @@
 use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_analysis::facts::{Fact, FactReader};
+use kafkascope_analysis::index::{Entry, MessageBuffer, MessageIndex, Step};
+use kafkascope_analysis::row::{Cell, Row, RowBuilder};
+use kafkascope_base::text::sanitize;
+use kafkascope_base::units;
+use kafkascope_base::width::{end, start, width};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::render::regions::Region;
+use kafkascope_traffic::conversation::Unanswered;
+use kafkascope_traffic::stream::ConnectionId;
 use ratatui::style::Style;
 
 use super::page::{Page, Target};
 use super::{Content, Job, Reply};
-use crate::conversation::Unanswered;
-use crate::dissect::DecodeOptions;
-use crate::facts::{Fact, FactReader};
-use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
-use crate::protocol::{ApiKey, Side};
-use crate::render::regions::Region;
-use crate::row::{Cell, Row, RowBuilder};
-use crate::stream::ConnectionId;
-use crate::text::sanitize;
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::worker::JobContext;
 use crate::tui::panes::list::{NO_RESPONSE, shorten_members};
-use crate::units;
-use crate::width::{end, start, width};
 
 /// The messages of a group's members, or of a client, near a message.
 struct Ladder {

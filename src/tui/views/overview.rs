@@ -1,16 +1,16 @@
 //! The tables of `stats`.
 
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
 
 use super::page::{Page, Target};
 use super::{Content, Reply, Subset, examine};
-use crate::dissect::DecodeOptions;
-use crate::index::MessageIndex;
 use crate::report::stats::{OverviewTable, overview_tables};
-use crate::stats::Statistics;
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::worker::JobContext;
-use crate::zone::Zone;
 
 /// Totals and tables.
 struct Overview {

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
+use kafkascope_analysis::findings::Finding;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use crate::config::action::Motion;
-use crate::findings::Finding;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::Pen;
 use crate::tui::draw::theme::Theme;

@@ -6,6 +6,7 @@ mod context;
 mod damaged;
 mod encapsulation;
 mod merging;
+mod metrics;
 mod names;
 mod oracle;
 mod other_parser;

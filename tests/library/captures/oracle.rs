@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use kafkascope::conversation::Options;
-use kafkascope::dissect::{fit_request, fit_response};
+use kafkascope::dissect::{DecodeOptions, dissect, fit_request, fit_response};
+use kafkascope::output::json::{JsonWriter, close_bracket};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
 
 use crate::capture::pcapng;
 use crate::compare::{Extent, difference};
 use crate::json::Json;
-use crate::records::support::json;
 use crate::support::{decode, hex, oracle, report};
 
 #[test]
@@ -23,7 +23,13 @@ fn json_matches_kafkas_converters() {
         let (key, version) = (ApiKey(number("api_key") as i16), number("version") as i16);
         let is_request = message.at("type").text() == Some("request");
         let fit = if is_request { fit_request } else { fit_response }(&catalog, key, version, &frame, true, 0);
-        let (ours, faults) = json(&catalog, &fit.layout, &frame);
+        let mut out = b"{".to_vec();
+        let mut writer =
+            JsonWriter::new(DecodeOptions { show_secrets: true, ..DecodeOptions::new(&catalog) }, &mut out);
+        dissect(&fit.layout, &frame, &mut writer);
+        let faults = writer.into_faults();
+        close_bracket(&mut out, b'}');
+        let ours = Json::read(&out).unwrap();
 
         let mut differs = |what: String| {
             let name = message.at("api").text().unwrap();

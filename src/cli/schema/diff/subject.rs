@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use anyhow::{Context, bail};
+use kafkascope_base::small_file::read_text;
+use kafkascope_protocol::protocol::{Catalog, Schema, VersionRange, parse_schema, schema_files};
 
 use super::super::lookup::{self, newest, schema_for, unknown};
-use crate::protocol::{Catalog, Schema, VersionRange, parse_schema, schema_files};
-use crate::small_file::read_text;
 
 /// One side of a comparison.
 pub(super) struct Subject {

@@ -1,0 +1,226 @@
+//! Tables of limited size that keep the order of their rows.
+
+use std::hash::Hash;
+
+use foldhash::fast::RandomState;
+use indexmap::{Equivalent, IndexMap, IndexSet};
+
+/// Maximum number of rows. Further keys are summed up.
+const MAX_ROWS: usize = 1 << 16;
+/// Maximum total length of the names in a table, in bytes.
+const MAX_BYTES: usize = 16 << 20;
+
+/// A name from the capture; `None` for messages without one.
+pub type Name = Option<Box<[u8]>>;
+
+/// A borrowed [`Name`], for looking it up.
+#[derive(Debug, Clone, Copy, Hash, PartialEq, Eq)]
+pub struct NameRef<'n>(pub Option<&'n [u8]>);
+
+impl Equivalent<Name> for NameRef<'_> {
+    #[inline]
+    fn equivalent(&self, name: &Name) -> bool {
+        self.0 == name.as_deref()
+    }
+}
+
+/// Names by number, in the order in which they were added.
+#[derive(Debug, Default)]
+pub struct Names {
+    names: IndexSet<Name, RandomState>,
+    /// Total length.
+    bytes: usize,
+}
+
+impl Names {
+    #[inline]
+    pub fn add(&mut self, name: Option<&[u8]>) -> u32 {
+        let known = self.names.get_index_of(&NameRef(name));
+        known.unwrap_or_else(|| {
+            self.bytes += name.map_or(0, <[u8]>::len);
+            self.names.insert_full(name.map(Into::into)).0
+        }) as u32
+    }
+
+    pub fn get(&self, number: u32) -> NameRef<'_> {
+        NameRef(self.names.get_index(number as usize).and_then(Option::as_deref))
+    }
+
+    /// The number of a name.
+    pub fn find(&self, name: Option<&[u8]>) -> Option<u32> {
+        self.names.get_index_of(&NameRef(name)).map(|number| number as u32)
+    }
+
+    /// All names, in order of their numbers.
+    pub fn iter(&self) -> impl Iterator<Item = Option<&[u8]>> {
+        self.names.iter().map(Option::as_deref)
+    }
+
+    pub fn clear(&mut self) {
+        self.names.clear();
+        self.bytes = 0;
+    }
+
+    /// Approximate size in memory.
+    pub fn size(&self) -> usize {
+        self.bytes + self.names.len() * 48
+    }
+}
+
+/// Rows by key, in the order in which keys appeared. Keys that no longer fit share one row.
+#[derive(Debug)]
+pub struct Table<K, V> {
+    rows: IndexMap<K, V, RandomState>,
+    /// Total length of the names.
+    bytes: usize,
+    max_rows: usize,
+    others: Option<Box<V>>,
+}
+
+impl<K, V> Default for Table<K, V> {
+    fn default() -> Self {
+        Self::with_limit(MAX_ROWS)
+    }
+}
+
+impl<K, V> Table<K, V> {
+    /// For rows that need more memory than others.
+    pub(crate) fn with_limit(max_rows: usize) -> Self {
+        Self { rows: IndexMap::default(), bytes: 0, max_rows, others: None }
+    }
+
+    /// The rows, in the order in which their keys appeared.
+    pub fn rows(&self) -> impl ExactSizeIterator<Item = (&K, &V)> {
+        self.rows.iter()
+    }
+
+    /// The sum of all rows that didn't fit.
+    pub fn others(&self) -> Option<&V> {
+        self.others.as_deref()
+    }
+
+    /// The key of a row.
+    pub fn key(&self, row: u32) -> Option<&K> {
+        self.rows.get_index(row as usize).map(|(key, _)| key)
+    }
+}
+
+/// Number of the row for keys that didn't fit.
+const OTHERS: u32 = u32::MAX;
+
+impl<K: Hash + Eq, V: Default> Table<K, V> {
+    /// The row of a key, and its number.
+    pub fn row(&mut self, key: K) -> (u32, &mut V) {
+        let number = self
+            .rows
+            .get_index_of(&key)
+            .or_else(|| self.has_room(0).then(|| self.rows.insert_full(key, V::default()).0));
+        self.numbered(number)
+    }
+
+    pub fn get(&self, key: &K) -> Option<&V> {
+        self.rows.get(key)
+    }
+
+    /// The row of a key, if there is one.
+    pub fn find(&mut self, key: &K) -> Option<&mut V> {
+        self.rows.get_mut(key)
+    }
+
+    /// The row with this number.
+    pub fn at(&mut self, row: u32) -> &mut V {
+        self.numbered((row != OTHERS).then_some(row as usize)).1
+    }
+
+    /// Adds a row without a value, unless it exists or doesn't fit. `bytes` is the length of names in the key.
+    pub fn insert(&mut self, key: K, bytes: usize) -> bool {
+        let is_new = self.has_room(bytes) && self.rows.insert(key, V::default()).is_none();
+        self.bytes += if is_new { bytes } else { 0 };
+        is_new
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        self.rows.len() < self.max_rows && self.bytes + bytes <= MAX_BYTES
+    }
+
+    fn numbered(&mut self, number: Option<usize>) -> (u32, &mut V) {
+        match number.and_then(|number| Some((number, self.rows.get_index_mut(number)?.1))) {
+            Some((number, row)) => (number as u32, row),
+            None => (OTHERS, self.others.get_or_insert_default()),
+        }
+    }
+}
+
+impl<V: Default> Table<Name, V> {
+    /// The row of a name, and its number.
+    pub fn named(&mut self, name: NameRef<'_>) -> (u32, &mut V) {
+        let mut number = self.rows.get_index_of(&name);
+        let length = name.0.map_or(0, <[u8]>::len);
+        if number.is_none() && self.has_room(length) {
+            self.bytes += length;
+            number = Some(self.rows.insert_full(name.0.map(Into::into), V::default()).0);
+        }
+        self.numbered(number)
+    }
+}
+
+/// Numbers of other rows, without duplicates, in the order in which they were added.
+#[derive(Debug, Default)]
+pub struct Links {
+    pub rows: Vec<u32>,
+    /// There are more than could be kept.
+    pub has_more: bool,
+}
+
+/// Maximum number of links of a row.
+const MAX_LINKS: usize = 100;
+
+impl Links {
+    pub fn add(&mut self, row: u32) {
+        if self.rows.contains(&row) {
+            return;
+        }
+        if row == OTHERS || self.rows.len() >= MAX_LINKS {
+            self.has_more = true;
+        } else {
+            self.rows.push(row);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_beyond_the_limit_are_summed_up() {
+        let mut table = Table::<u64, u64>::with_limit(2);
+        for key in [7, 5, 7, 6, 4, 5] {
+            *table.row(key).1 += 1;
+        }
+        assert_eq!(table.rows().collect::<Vec<_>>(), [(&7, &2), (&5, &2)]);
+        assert_eq!(table.others(), Some(&2));
+    }
+
+    #[test]
+    fn total_length_of_names_is_limited() {
+        let mut table = Table::<Name, u64>::default();
+        let long = vec![b'x'; MAX_BYTES - 1];
+        for name in [Some(long.as_slice()), None, Some(b"ab"), Some(b"c"), Some(b"d"), None] {
+            *table.named(NameRef(name)).1 += 1;
+        }
+        let lengths: Vec<_> =
+            table.rows().map(|(name, count)| (name.as_ref().map(|name| name.len()), *count)).collect();
+        assert_eq!(lengths, [(Some(MAX_BYTES - 1), 1), (None, 2), (Some(1), 1)]);
+        assert_eq!(table.others(), Some(&2));
+    }
+
+    #[test]
+    fn links_are_distinct() {
+        let mut links = Links::default();
+        (0..2).flat_map(|_| 0..50).for_each(|row| links.add(row));
+        assert_eq!((links.rows.len(), links.has_more), (50, false));
+        (0..200).for_each(|row| links.add(row));
+        assert_eq!((links.rows.len(), links.has_more), (MAX_LINKS, true));
+    }
+}

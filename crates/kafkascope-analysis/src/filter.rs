@@ -1,0 +1,193 @@
+//! The filter language: selects messages by their properties and contents.
+//!
+//! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are bits, so that they can be
+//! evaluated in stages, and the results for a request can be combined with those for its response.
+
+mod condition;
+mod connections;
+mod contents;
+mod error;
+mod evaluation;
+mod field;
+mod matcher;
+mod parser;
+mod time;
+mod value;
+mod words;
+
+pub(crate) use connections::ConnectionConditions;
+pub use error::FilterError;
+pub use field::{FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_known as is_known_path};
+pub use matcher::Matcher;
+pub use parser::{SPECIAL, literal, pattern_of, quote};
+pub use time::TimeRange;
+pub use value::{Pattern, Value};
+
+use kafkascope_protocol::protocol::Catalog;
+
+use crate::zone::Zone;
+
+/// A parsed filter.
+#[derive(Debug, Clone)]
+pub struct Filter {
+    /// As typed.
+    pub text: Box<str>,
+    expression: Expression,
+    pub conditions: Vec<Condition>,
+    /// Conditions on fields in records and payloads, as bits.
+    in_contents: u64,
+    /// Words that are searched for as text, although something else may have been meant.
+    searched: Vec<String>,
+    /// Time zone of times of day.
+    zone: Zone,
+}
+
+/// A comparison of a field with values, such as `api == "Produce"`.
+#[derive(Debug, Clone)]
+pub struct Condition {
+    pub field: Field,
+    pub operator: Operator,
+    /// One of them has to match. Empty for [`Operator::Exists`].
+    pub values: Vec<Value>,
+}
+
+/// `!=` is the negation of `==`, and `in` is `==` with several values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operator {
+    Exists,
+    Equal,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+    Contains,
+    Matches,
+}
+
+impl Operator {
+    /// Whether it compares the order of values.
+    fn is_ordering(self) -> bool {
+        matches!(self, Self::Less | Self::LessOrEqual | Self::Greater | Self::GreaterOrEqual)
+    }
+}
+
+/// Maximum number of conditions that can be typed. [`Filter::and`] can add a few more, up to 64.
+pub(crate) const MAX_CONDITIONS: usize = 60;
+
+/// Which conditions were evaluated and which are met. Bits are positions in [`Filter::conditions`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Conditions {
+    pub(crate) evaluated: u64,
+    pub(crate) met: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Expression {
+    /// Position of a condition.
+    Condition(u8),
+    Not(Box<Self>),
+    And(Vec<Self>),
+    Or(Vec<Self>),
+}
+
+impl Filter {
+    /// Parses a filter. Times are in `zone`, unless they have an offset.
+    pub fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
+        parser::parse(text, catalog, zone)
+    }
+
+    /// Combines two filters, both of which have to match. They can have at most 64 conditions in total, and `other`
+    /// must not be an `or`.
+    #[must_use]
+    pub fn and(mut self, other: Self) -> Self {
+        let is_or = matches!(self.expression, Expression::Or(_));
+        self.text =
+            if is_or { format!("({}) {}", self.text, other.text) } else { format!("{} {}", self.text, other.text) }
+                .into();
+        let first = self.conditions.len();
+        debug_assert!(first + other.conditions.len() <= 64);
+        self.conditions.extend(other.conditions);
+        self.in_contents |= other.in_contents << first;
+        self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
+        self
+    }
+
+    /// Says which words became a text search without being quoted.
+    pub fn note(&self) -> Option<String> {
+        let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
+        (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")))
+    }
+
+    /// Whether the filter only selects clients: it matches all of their messages or none.
+    pub fn selects_clients(&self) -> bool {
+        use Field::{Client, ClientId, Software, User};
+        self.conditions.iter().all(|condition| matches!(condition.field, Client | ClientId | Software | User))
+    }
+
+    /// The conditions on a field, as bits.
+    pub(crate) fn conditions_on(&self, field: &Field) -> u64 {
+        self.bits(|condition| condition.field == *field)
+    }
+
+    /// The conditions whose fields come from a source, as bits.
+    pub(crate) fn conditions_from(&self, source: Source) -> u64 {
+        self.bits(|condition| condition.field.source() == source)
+    }
+
+    /// Selects conditions, as bits.
+    pub fn bits(&self, is_selected: impl Fn(&Condition) -> bool) -> u64 {
+        let selected = self.conditions.iter().enumerate().filter(|(_, condition)| is_selected(condition));
+        selected.fold(0, |bits, (number, _)| bits | 1 << number)
+    }
+
+    /// Whether a message matches. `None` if that depends on conditions that weren't evaluated yet.
+    pub(crate) fn evaluate(&self, conditions: Conditions) -> Option<bool> {
+        self.expression.evaluate(conditions)
+    }
+}
+
+impl Expression {
+    /// Adds `first` to the numbers of all conditions.
+    fn renumbered(self, first: u8) -> Self {
+        let all = |operands: Vec<Self>| operands.into_iter().map(|operand| operand.renumbered(first)).collect();
+        match self {
+            Self::Condition(number) => Self::Condition(number + first),
+            Self::Not(inner) => Self::Not(Box::new(inner.renumbered(first))),
+            Self::And(operands) => Self::And(all(operands)),
+            Self::Or(operands) => Self::Or(all(operands)),
+        }
+    }
+
+    fn evaluate(&self, conditions: Conditions) -> Option<bool> {
+        // The result of `and` and `or` is known as soon as one operand decides it.
+        let all = |operands: &[Self], decisive: bool| {
+            let mut result = Some(!decisive);
+            for operand in operands {
+                match operand.evaluate(conditions) {
+                    Some(value) if value == decisive => return Some(decisive),
+                    Some(_) => {}
+                    None => result = None,
+                }
+            }
+            result
+        };
+        match self {
+            Self::Condition(number) => {
+                let bit = 1 << number;
+                (conditions.evaluated & bit != 0).then_some(conditions.met & bit != 0)
+            }
+            Self::Not(inner) => inner.evaluate(conditions).map(|value| !value),
+            Self::And(operands) => all(operands, false),
+            Self::Or(operands) => all(operands, true),
+        }
+    }
+}
+
+impl std::ops::BitOr for Conditions {
+    type Output = Self;
+
+    /// Combines the results for a request and its response: one of them has to meet a condition.
+    fn bitor(self, other: Self) -> Self {
+        Self { evaluated: self.evaluated | other.evaluated, met: self.met | other.met }
+    }
+}

@@ -1,0 +1,145 @@
+//! Evaluates conditions on everything that a message contains, including records and payloads.
+
+use arrayvec::ArrayVec;
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Scope, Span, Value, Visitor, sasl_name};
+use kafkascope_protocol::protocol::{self, Plan, Type};
+use kafkascope_protocol::select::FieldPath;
+
+use super::evaluation::Evaluation;
+use super::{Condition, Field};
+
+/// Maximum depth of nested fields; the decoder has the same.
+const MAX_DEPTH: usize = 64;
+
+/// Decodes a whole message. Stops as soon as all wanted conditions are met.
+pub(super) struct Contents<'e, 'm, 'p> {
+    evaluation: &'e mut Evaluation<'m, 'p>,
+    /// Keys of the enclosing fields, as in JSON output.
+    keys: ArrayVec<&'p str, MAX_DEPTH>,
+    /// Headers are not part of any path.
+    in_header: bool,
+    in_legacy_record: bool,
+    /// The latest payload and array.
+    payload: Option<&'p Plan>,
+    array: Option<&'p protocol::Field>,
+}
+
+impl<'e, 'm, 'p> Contents<'e, 'm, 'p> {
+    pub(super) fn new(evaluation: &'e mut Evaluation<'m, 'p>) -> Self {
+        Self {
+            evaluation,
+            keys: ArrayVec::new(),
+            in_header: false,
+            in_legacy_record: false,
+            payload: None,
+            array: None,
+        }
+    }
+
+    /// Calls a function for each wanted condition.
+    fn each(&mut self, mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, &[&'p str], u8, &'m Condition)) {
+        let conditions = self.evaluation.conditions;
+        for (number, condition) in (0..).zip(conditions) {
+            if self.evaluation.wanted & !self.evaluation.met & 1 << number != 0 {
+                evaluate(self.evaluation, &self.keys, number, condition);
+            }
+        }
+    }
+
+    fn value_of(&mut self, key: Option<&'p str>, member: Member<'p>, value: Value<'_>) {
+        if self.in_header {
+            return;
+        }
+        let place = self.payload.zip(member.field().or(self.array));
+        self.each(|evaluation, keys, number, condition| match (&condition.field, value) {
+            (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
+                evaluation.note_any(number, member, value);
+            }
+            (Field::Topic | Field::Partition, _) if let Some(place) = place => {
+                evaluation.note_in_payload(number, place, member, value);
+            }
+            (Field::User, Value::String(Some(name))) if key == Some("username") => {
+                let name = if member.ty() == Type::SaslName { sasl_name(name) } else { name.into() };
+                evaluation.note(number, !name.is_empty(), |condition| condition.accepts_text(&name));
+            }
+            _ => {}
+        });
+    }
+}
+
+/// The key of a scope in JSON output, if it has one.
+fn key<'p>(scope: &Scope<'p>) -> Option<&'p str> {
+    let (Scope::Struct(member, _) | Scope::Array(member, ..) | Scope::Records(member, _) | Scope::Payload(member, _)) =
+        scope
+    else {
+        return matches!(scope, Scope::LegacyRecord).then_some("records");
+    };
+    member.field().map(protocol::Field::key)
+}
+
+impl<'p> Visitor<'p> for Contents<'_, '_, 'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        self.in_header |= matches!(scope, Scope::Header(..));
+        self.in_legacy_record |= matches!(scope, Scope::LegacyRecord);
+        match scope {
+            Scope::Payload(_, plan) => self.payload = Some(plan),
+            Scope::Array(member, ..) => self.array = member.field(),
+            _ => {}
+        }
+        if let Some(key) = key(&scope) {
+            // Paths that are too long can't match.
+            let _ = self.keys.try_push(key);
+        }
+        if let Scope::Array(member, _, Some(count)) = scope
+            && count > 0
+        {
+            self.value_of(None, member, Value::Int(count.into()));
+        }
+    }
+
+    fn leave(&mut self, scope: Scope<'p>, _: u32) {
+        self.in_header &= !matches!(scope, Scope::Header(..));
+        self.in_legacy_record &= !matches!(scope, Scope::LegacyRecord);
+        if key(&scope).is_some() {
+            self.keys.pop();
+        }
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        let field = member.field();
+        if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
+            self.value_of(field.map(protocol::Field::key), member, value);
+        }
+    }
+
+    fn record(&mut self, offset: i64, timestamp: i64) {
+        for (key, value) in [("offset", offset), ("timestamp", timestamp)] {
+            self.each(|evaluation, keys, number, condition| {
+                let is_named = |path: &FieldPath| path.is_end_of(keys.iter().copied().chain([key]));
+                if matches!(&condition.field, Field::Path(path) if is_named(path)) {
+                    evaluation.note(number, true, |condition| condition.accepts_number(value));
+                }
+            });
+        }
+    }
+
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.evaluation.decoding)
+    }
+
+    fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {
+        self.value_of(None, member, plain);
+    }
+
+    fn is_full(&self) -> bool {
+        self.evaluation.wanted & !self.evaluation.met == 0
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        if !matches!(fault.kind, FaultKind::Truncated { .. }) && !fault.kind.is_limit() {
+            self.each(|evaluation, _, number, condition| {
+                evaluation.note(number, condition.field == Field::Fault, |_| true);
+            });
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Evaluates filters on messages, in stages from cheap to expensive.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use kafkascope_protocol::dissect::{DecodeOptions, dissect, is_client_id};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::select::{PlanMap, Selector};
+use kafkascope_traffic::conversation::{Message, waited};
+
+use super::contents::Contents;
+use super::evaluation::{Evaluation, Program};
+use super::{Condition, Conditions, Field, Filter, Operator, Source};
+use crate::row::RowBuilder;
+
+/// Evaluates a filter on one thread.
+#[derive(Debug)]
+pub struct Matcher<'p> {
+    filter: Arc<Filter>,
+    decoding: DecodeOptions<'p>,
+    /// Which fields to read.
+    programs: PlanMap<'p, Program<'p>>,
+    rows: RowBuilder<'p>,
+    /// Conditions by the stage that evaluates them, as bits.
+    stages: Stages,
+    findings: Arc<Findings>,
+    /// Conditions that this thread has added to `findings.present` and `findings.skipped`.
+    added: (u64, u64),
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Stages {
+    envelope: u64,
+    body: u64,
+    /// The conditions in `body` that may need more than the fields of the message's schema, such as records.
+    contents: u64,
+    line: u64,
+}
+
+/// Shared by all threads, to explain why nothing matched.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    has_matched: AtomicBool,
+    /// Conditions whose fields occurred in a message, as bits.
+    present: AtomicU64,
+    /// Conditions that weren't evaluated for all messages, because others already decided the result.
+    skipped: AtomicU64,
+}
+
+impl<'p> Matcher<'p> {
+    /// Creates a matcher. Secrets are compared only if `decoding` shows them.
+    pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
+        let is_path = |condition: &Condition| matches!(condition.field, Field::Path(_));
+        let line = filter.conditions_on(&Field::Line);
+        let body = filter.conditions_from(Source::Subject)
+            | filter.conditions_from(Source::Body)
+            | filter.conditions_from(Source::Connection);
+        let stages = Stages {
+            envelope: filter.conditions_from(Source::Envelope),
+            body: body & !line,
+            contents: filter.bits(|condition| matches!(condition.field, Field::Fault | Field::User))
+                | filter.bits(is_path) & filter.in_contents,
+            line,
+        };
+        Self {
+            filter,
+            decoding,
+            programs: PlanMap::default(),
+            rows: RowBuilder::new(decoding.catalog),
+            stages,
+            findings: Arc::default(),
+            added: (0, 0),
+        }
+    }
+
+    /// Creates a matcher for another thread.
+    pub fn for_thread(&self) -> Self {
+        Self { findings: Arc::clone(&self.findings), ..Self::new(Arc::clone(&self.filter), self.decoding) }
+    }
+
+    pub fn filter(&self) -> &Filter {
+        &self.filter
+    }
+
+    /// Evaluates the conditions that don't need the body, which is cheap.
+    pub fn envelope(&self, message: &Message<'_, 'p>) -> Conditions {
+        let mut met = 0;
+        for (number, condition) in self.filter.conditions.iter().enumerate() {
+            let bit = 1 << number;
+            if self.stages.envelope & bit != 0 && self.is_met(condition, message) {
+                met |= bit;
+            }
+        }
+        Conditions { evaluated: self.stages.envelope, met }
+    }
+
+    fn is_met(&self, condition: &Condition, message: &Message<'_, 'p>) -> bool {
+        let number = |number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
+        match condition.field {
+            Field::Index => number(Some(message.index.cast_signed())),
+            Field::Time => condition.accepts_time(message.time, &self.filter.zone),
+            Field::Size => number(i64::try_from(message.size()).ok()),
+            Field::Side => number(Some((message.side() == Side::Response).into())),
+            Field::Api => number(message.key().map(|key| key.0.into())),
+            Field::Version => number(message.version().map(i64::from)),
+            Field::CorrelationId => number(message.correlation().map(i64::from)),
+            Field::Client => condition.accepts_address(message.client),
+            Field::Broker => condition.accepts_address(message.broker),
+            Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
+            Field::Connection => number(i64::try_from(message.connection.0).ok()),
+            Field::ClientId => message.client_id.is_some_and(|id| {
+                let is_shown = self.decoding.show_secrets || is_client_id(id);
+                !id.is_empty() && is_shown && condition.accepts_text(id)
+            }),
+            Field::Latency => number(message.request.map(|request| request.latency)),
+            Field::Tls => message.tls.is_some(),
+            Field::Gap => message.missing > 0,
+            Field::Guessed => message.inferred,
+            Field::Assumed => message.assumed_version.is_some(),
+            _ => false,
+        }
+    }
+
+    /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those in `known`,
+    /// and decodes only fields that the filter names.
+    pub fn matches(&mut self, message: &Message<'_, 'p>, mut known: Conditions) -> bool {
+        for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
+            if self.filter.evaluate(known).is_some() {
+                break;
+            }
+            known = known | self.evaluate(message, stage & !known.evaluated);
+        }
+        self.skip(known);
+        let matches = self.filter.evaluate(known) == Some(true);
+        if matches && !self.findings.has_matched.load(Ordering::Relaxed) {
+            self.findings.has_matched.store(true, Ordering::Relaxed);
+        }
+        matches
+    }
+
+    /// Notes that only the conditions in `known` are evaluated for a message.
+    pub fn skip(&mut self, known: Conditions) {
+        self.add_findings(0, self.stages.body & !known.evaluated);
+    }
+
+    /// Evaluates all conditions that can be evaluated on a single message, for combining them with those of the other
+    /// half of its exchange.
+    pub fn all(&mut self, message: &Message<'_, 'p>) -> Conditions {
+        let Stages { envelope, body, line, .. } = self.stages;
+        self.evaluate(message, envelope | body | line)
+    }
+
+    /// Evaluates the wanted conditions.
+    pub(crate) fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: u64) -> Conditions {
+        let mut met = 0;
+        if wanted & self.stages.envelope != 0 {
+            met |= self.envelope(message).met & wanted;
+        }
+        if wanted & self.stages.body != 0 {
+            met |= self.decode(message, wanted & self.stages.body);
+        }
+        if wanted & self.stages.line != 0 {
+            let line = self.rows.row(message).searchable();
+            let contains = |condition: &Condition| condition.field == Field::Line && condition.is_in(&line);
+            met |= self.filter.bits(contains) & wanted;
+        }
+        Conditions { evaluated: wanted, met }
+    }
+
+    /// Returns those of the wanted conditions that the body meets.
+    fn decode(&mut self, message: &Message<'_, 'p>, wanted: u64) -> u64 {
+        let Self { filter, decoding, programs, stages, .. } = self;
+        let mut evaluation = Evaluation::new(&filter.conditions, *decoding, message.topics, wanted);
+        let mut contents = stages.contents & wanted;
+        if let Some(plan) = message.layout.body {
+            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions));
+            if program.selected & wanted != 0 {
+                let mut selector = Selector::new(&program.selection, message.frame, evaluation);
+                dissect(&message.layout, message.frame, &mut selector);
+                evaluation = selector.consumer;
+                evaluation.finish();
+            }
+            if !program.has_contents {
+                contents &= !filter.in_contents;
+            }
+            if program.has_payloads {
+                contents |=
+                    wanted & filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition));
+            }
+        }
+        if let Some(topics) = message.session_topics() {
+            for (number, _) in (0..).zip(&filter.conditions).filter(|(_, condition)| condition.field == Field::Topic) {
+                evaluation
+                    .note(number, true, |condition| topics.iter().any(|name| condition.accepts_text(name.as_bytes())));
+            }
+        }
+        let times = filter.conditions_on(&Field::Waited) | filter.conditions_on(&Field::Delay);
+        if let Some(request) = message.request.filter(|_| times & wanted != 0) {
+            let wait = waited(message).unwrap_or(0);
+            for (number, condition) in (0..).zip(&filter.conditions).filter(|(number, _)| times & 1 << number != 0) {
+                let time = if condition.field == Field::Waited { wait } else { request.latency - wait };
+                // On its own, `waited` means that there was a wait.
+                evaluation.note(number, true, |condition| match condition.operator {
+                    Operator::Exists => time > 0,
+                    _ => condition.accepts_number(time),
+                });
+            }
+        }
+        let (mut met, mut present) = (evaluation.met, evaluation.present);
+        if contents & !met != 0 {
+            let decoding = decoding.with_topics(message.topics);
+            let mut evaluation = Evaluation::new(&filter.conditions, decoding, message.topics, contents & !met);
+            dissect::<dyn kafkascope_protocol::dissect::Visitor>(
+                &message.layout,
+                message.frame,
+                &mut Contents::new(&mut evaluation),
+            );
+            met |= evaluation.met;
+            present |= evaluation.present;
+        }
+        self.add_findings(present, 0);
+        met
+    }
+
+    fn add_findings(&mut self, present: u64, skipped: u64) {
+        if (present & !self.added.0) | (skipped & !self.added.1) != 0 {
+            self.added = (self.added.0 | present, self.added.1 | skipped);
+            self.findings.present.fetch_or(present, Ordering::Relaxed);
+            self.findings.skipped.fetch_or(skipped, Ordering::Relaxed);
+        }
+    }
+
+    /// Explains why no message matched; `None` if one did. Call it after all other threads have finished.
+    pub fn explain_no_match(&self) -> Option<String> {
+        if self.findings.has_matched.load(Ordering::Relaxed) {
+            return None;
+        }
+        let known = self.findings.present.load(Ordering::Relaxed) | self.findings.skipped.load(Ordering::Relaxed);
+        let absent = self.stages.body & !known;
+        let conditions = self.filter.conditions.iter().enumerate();
+        let mut names: Vec<String> = conditions
+            .filter(|(number, _)| absent & 1 << number != 0)
+            .map(|(_, condition)| condition.field.to_string())
+            .collect();
+        names.dedup();
+        Some(match names.as_slice() {
+            [] => "no message matches the filter".to_owned(),
+            _ => format!("no message matches the filter; none has the field {}", names.join(" or ")),
+        })
+    }
+}

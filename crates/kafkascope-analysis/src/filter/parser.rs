@@ -1,0 +1,572 @@
+//! The grammar of filters:
+//!
+//! ```text
+//! any       = all { ("or" | "||") all }
+//! all       = term { ["and" | "&&"] term }
+//! term      = ("not" | "!") term | "(" any ")" | FIELD OPERATOR VALUE | FIELD "in" "{" VALUE { "," VALUE } "}" | WORD
+//! ```
+
+use std::mem;
+use std::ops::Range;
+
+use kafkascope_base::quantity::{DURATIONS, SIZES};
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::select::FieldPath;
+use nom::branch::alt;
+use nom::bytes::complete::{escaped_transform, is_not, tag, take_till, take_while1};
+use nom::character::complete::{char, one_of};
+use nom::combinator::{map, opt, success, value};
+use nom::sequence::delimited;
+use nom::{IResult, Parser as _};
+
+use super::field::{self, Field, FieldType};
+use super::value::{Names, Pattern, Value, convert};
+use super::words::{self, After, is_lookalike};
+use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator};
+use crate::zone::Zone;
+
+/// Characters that end a word, apart from spaces.
+pub const SPECIAL: &str = "(){},\"'=<>!&|";
+/// Quotes of word processors, chats and Markdown. Any of a group closes the others: their order differs by language.
+const OTHER_QUOTES: [&str; 4] = ["“”„", "‘’‚", "«»", "`"];
+/// Maximum depth of parentheses and negations.
+const MAX_DEPTH: usize = 32;
+
+#[derive(Debug, Clone, PartialEq)]
+enum Token<'t> {
+    Open,
+    Close,
+    OpenSet,
+    CloseSet,
+    Comma,
+    And,
+    Or,
+    Not,
+    Compare(Comparison),
+    Word(&'t str),
+    Quoted(String),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Comparison {
+    Is(Operator),
+    IsNot(Operator),
+    In,
+}
+
+impl Token<'_> {
+    /// The comparison that the token stands for after a field. Elsewhere, Wireshark's `eq` and `lt` are plain words.
+    fn comparison(&self) -> Option<Comparison> {
+        Some(match self {
+            Self::Compare(comparison) => *comparison,
+            Self::Word("eq") => Comparison::Is(Operator::Equal),
+            Self::Word("ne") => Comparison::IsNot(Operator::Equal),
+            Self::Word("lt") => Comparison::Is(Operator::Less),
+            Self::Word("le") => Comparison::Is(Operator::LessOrEqual),
+            Self::Word("gt") => Comparison::Is(Operator::Greater),
+            Self::Word("ge") => Comparison::Is(Operator::GreaterOrEqual),
+            Self::Word("~") => Comparison::Is(Operator::Matches),
+            _ => return None,
+        })
+    }
+}
+
+pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter, FilterError> {
+    let tokens = tokens(text)?;
+    // cmd.exe passes single quotes on, and other quotes get into settings of services.
+    if let [(Token::Quoted(inner), _)] = tokens.as_slice()
+        && has_comparison(inner)
+    {
+        return parse(inner, catalog, zone);
+    }
+    let names = Names { catalog, zone };
+    let mut parser = Parser {
+        text,
+        tokens,
+        next: 0,
+        conditions: Vec::new(),
+        names,
+        depth: 0,
+        after: After::Other,
+        searched: Vec::new(),
+    };
+    let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
+    if parser.peek().is_some() {
+        return Err(parser.error("unexpected \")\"".to_owned()));
+    }
+    let mut filter = Filter {
+        text: text.into(),
+        expression,
+        conditions: parser.conditions,
+        in_contents: 0,
+        searched: parser.searched,
+        zone: zone.clone(),
+    };
+    filter.in_contents =
+        filter.bits(|condition| matches!(&condition.field, Field::Path(path) if field::is_in_contents(path, catalog)));
+    Ok(filter)
+}
+
+/// Whether a text compares a field, so that it is a filter itself.
+fn has_comparison(text: &str) -> bool {
+    tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
+        let is_field = |name: &str| field::find(name).is_some() || name.starts_with("records.");
+        matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
+    }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])
+}
+
+/// Splits a filter into tokens with their places.
+fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, FilterError> {
+    let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
+    while !rest.is_empty() {
+        let start = text.len() - rest.len();
+        let Ok((after, token)) = token(rest) else {
+            let first = rest.chars().next().unwrap_or_default();
+            let message = match first {
+                _ if is_quote(first) => "missing closing quote".to_owned(),
+                _ if first.is_ascii_graphic() => "unexpected character".to_owned(),
+                _ => format!("unexpected character U+{:04X}; type it again, or quote it", u32::from(first)),
+            };
+            return Err(FilterError { text: text.into(), message, at: start..start + first.len_utf8() });
+        };
+        tokens.push((token, start..text.len() - after.len()));
+        rest = after.trim_start();
+    }
+    Ok(tokens)
+}
+
+fn token(text: &str) -> IResult<&str, Token<'_>> {
+    let is = |operator| Token::Compare(Comparison::Is(operator));
+    let is_not = |operator| Token::Compare(Comparison::IsNot(operator));
+    alt((
+        value(Token::And, tag("&&")),
+        value(Token::Or, tag("||")),
+        value(is_not(Operator::Equal), alt((tag("!="), tag("≠")))),
+        value(is_not(Operator::Matches), tag("!~")),
+        value(is(Operator::Matches), tag("=~")),
+        value(is(Operator::Equal), alt((tag("=="), tag("=")))),
+        value(is(Operator::LessOrEqual), alt((tag("<="), tag("≤")))),
+        value(is(Operator::GreaterOrEqual), alt((tag(">="), tag("≥")))),
+        value(is(Operator::Less), tag("<")),
+        value(is(Operator::Greater), tag(">")),
+        value(Token::Not, char('!')),
+        value(Token::Open, char('(')),
+        value(Token::Close, char(')')),
+        value(Token::OpenSet, char('{')),
+        value(Token::CloseSet, char('}')),
+        value(Token::Comma, char(',')),
+        map(alt((quoted('"', "\\\""), quoted('\'', "\\'"))), Token::Quoted),
+        map(alt(OTHER_QUOTES.map(verbatim)), |text| Token::Quoted(text.to_owned())),
+        map(take_while1(|c: char| !(c.is_whitespace() || SPECIAL.contains(c) || is_quote(c) || is_lookalike(c))), word),
+    ))
+    .parse(text)
+}
+
+fn is_quote(character: char) -> bool {
+    matches!(character, '"' | '\'') || OTHER_QUOTES.iter().any(|quotes| quotes.contains(character))
+}
+
+fn verbatim<'t>(
+    quotes: &'static str,
+) -> impl nom::Parser<&'t str, Output = &'t str, Error = nom::error::Error<&'t str>> {
+    delimited(one_of(quotes), take_till(move |character| quotes.contains(character)), one_of(quotes))
+}
+
+fn quoted<'t>(
+    quote: char,
+    special: &'static str,
+) -> impl nom::Parser<&'t str, Output = String, Error = nom::error::Error<&'t str>> {
+    // Other backslashes stay, for regular expressions.
+    let content = opt(escaped_transform(is_not(special), '\\', alt((one_of(special), success('\\')))));
+    map(delimited(char(quote), content, char(quote)), Option::unwrap_or_default)
+}
+
+fn word(word: &str) -> Token<'_> {
+    match word.to_ascii_lowercase().as_str() {
+        "and" => Token::And,
+        "or" => Token::Or,
+        "not" => Token::Not,
+        "in" => Token::Compare(Comparison::In),
+        "contains" => Token::Compare(Comparison::Is(Operator::Contains)),
+        "matches" => Token::Compare(Comparison::Is(Operator::Matches)),
+        _ => Token::Word(word),
+    }
+}
+
+/// Writes a text as a value in a filter, with quotes if it needs them.
+pub fn literal(text: &str) -> String {
+    if matches!(token(text), Ok(("", Token::Word(_)))) && !text.starts_with('~') {
+        text.to_owned()
+    } else {
+        quote(text)
+    }
+}
+
+pub fn quote(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// Maximum length of texts in a filter that the user didn't type.
+const MAX_TEXT: usize = 60;
+
+/// Converts a text from a capture to a value in a filter, without quotes. Characters that can't be typed, and the end
+/// of a long text, are replaced by `*`.
+pub fn pattern_of(content: &[u8]) -> String {
+    let mut text = String::new();
+    let start = content.get(..4 * MAX_TEXT).unwrap_or(content);
+    for (position, character) in String::from_utf8_lossy(start).chars().take(MAX_TEXT + 1).enumerate() {
+        if position < MAX_TEXT && !is_unsafe(character) && character != char::REPLACEMENT_CHARACTER {
+            text.push(character);
+        } else if !text.ends_with('*') {
+            text.push('*');
+        }
+    }
+    text
+}
+
+struct Parser<'t> {
+    text: &'t str,
+    tokens: Vec<(Token<'t>, Range<usize>)>,
+    next: usize,
+    conditions: Vec<Condition>,
+    names: Names<'t>,
+    depth: usize,
+    /// What the next term follows.
+    after: After<'t>,
+    searched: Vec<String>,
+}
+
+impl<'t> Parser<'t> {
+    fn peek(&self) -> Option<&Token<'t>> {
+        self.tokens.get(self.next).map(|(token, _)| token)
+    }
+
+    /// Consumes a token if it is next.
+    fn accept(&mut self, token: &Token<'_>) -> bool {
+        let is_next = self.peek() == Some(token);
+        self.next += usize::from(is_next);
+        is_next
+    }
+
+    fn place(&self, token: usize) -> Range<usize> {
+        self.tokens.get(token).map_or(self.text.len()..self.text.len(), |(_, place)| place.clone())
+    }
+
+    /// An error at the next token.
+    fn error(&self, message: String) -> FilterError {
+        self.error_at(self.place(self.next), message)
+    }
+
+    fn error_at(&self, at: Range<usize>, message: String) -> FilterError {
+        FilterError { text: self.text.into(), message, at }
+    }
+
+    fn any(&mut self) -> Result<Expression, FilterError> {
+        let mut operands = vec![self.all()?];
+        while self.accept(&Token::Or) {
+            self.after = if let After::Value(name) = self.after { After::Alternative(name) } else { After::Other };
+            operands.push(self.all()?);
+        }
+        Ok(joined(operands, Expression::Or))
+    }
+
+    fn all(&mut self) -> Result<Expression, FilterError> {
+        let mut operands = vec![self.term()?];
+        loop {
+            let has_operator = self.accept(&Token::And);
+            if !has_operator && matches!(self.peek(), None | Some(Token::Or | Token::Close)) {
+                return Ok(joined(operands, Expression::And));
+            }
+            if has_operator {
+                self.after = After::Other;
+            }
+            operands.push(self.term()?);
+        }
+    }
+
+    fn term(&mut self) -> Result<Expression, FilterError> {
+        self.depth += 1;
+        if self.depth > MAX_DEPTH {
+            return Err(self.error("too many nested parentheses".to_owned()));
+        }
+        let place = self.place(self.next);
+        let Some((token, _)) = self.tokens.get(self.next).cloned() else {
+            return Err(self.error("expected a condition".to_owned()));
+        };
+        self.next += 1;
+        let expression = match token {
+            Token::Not => {
+                // `topic not orders` is still about the topic.
+                if !matches!(self.after, After::Field(_)) {
+                    self.after = After::Other;
+                }
+                Expression::Not(Box::new(self.term()?))
+            }
+            Token::Open => {
+                let inner = self.any()?;
+                if !self.accept(&Token::Close) {
+                    return Err(self.error_at(place, "missing closing parenthesis".to_owned()));
+                }
+                self.after = After::Other;
+                inner
+            }
+            Token::Word("-") if matches!(self.peek(), Some(Token::Quoted(_))) => {
+                Expression::Not(Box::new(self.term()?))
+            }
+            Token::Word(word) => match self.peek().and_then(Token::comparison) {
+                Some(comparison) => {
+                    self.next += 1;
+                    self.comparison(word, place, comparison)?
+                }
+                _ => self.bare_word(word, place)?,
+            },
+            Token::Quoted(text) => {
+                if let Some(problem) = words::misplaced(mem::replace(&mut self.after, After::Other)) {
+                    return Err(self.error_at(place, problem));
+                }
+                // The shell may have been expected to remove them.
+                if self.tokens.len() == 1 && !self.text.trim_start().starts_with('"') {
+                    self.searched.push(text.clone());
+                }
+                self.line(&text, place)?
+            }
+            _ => return Err(self.error_at(place, "expected a condition".to_owned())),
+        };
+        self.depth -= 1;
+        Ok(expression)
+    }
+
+    /// A condition after its field and operator.
+    fn comparison(
+        &mut self,
+        name: &'t str,
+        place: Range<usize>,
+        comparison: Comparison,
+    ) -> Result<Expression, FilterError> {
+        let (field, ty) = self.field(name, place.clone())?;
+        let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
+            operator
+        } else {
+            Operator::Equal
+        };
+        if !ty.allows(operator) {
+            return Err(self.error_at(self.place(self.next - 1), format!("{name} doesn't support this operator")));
+        }
+        let mut values = Vec::new();
+        let mut is_negated = matches!(comparison, Comparison::IsNot(_));
+        self.after = if operator.is_ordering() { After::Other } else { After::Value(name) };
+        if comparison == Comparison::In && self.accept(&Token::OpenSet) {
+            loop {
+                values.extend(self.value(ty, operator)?);
+                if self.accept(&Token::CloseSet) {
+                    break;
+                }
+                if !self.accept(&Token::Comma) {
+                    return Err(self.error("expected , or }".to_owned()));
+                }
+            }
+        } else if comparison == Comparison::In {
+            return Err(self.error("expected a set such as {orders, payments}".to_owned()));
+        } else if ty == FieldType::Flag {
+            match self.literal()?.to_ascii_lowercase().as_str() {
+                "true" | "1" => {}
+                "false" | "0" => is_negated = !is_negated,
+                _ => return Err(self.error_at(self.place(self.next - 1), "expected true or false".to_owned())),
+            }
+        } else {
+            values = self.value(ty, operator)?;
+        }
+        let is_zero = |value: &Value| matches!(value, Value::Number(0));
+        if field == Field::Error && operator == Operator::Equal && values.iter().any(is_zero) {
+            if values.len() > 1 {
+                return Err(self.error_at(place, "0 is not an error; add `or not error`".to_owned()));
+            }
+            // `error != 0` is the same as `error`.
+            values.clear();
+            is_negated = !is_negated;
+        }
+        let operator = match operator {
+            _ if values.is_empty() => Operator::Exists,
+            // Patterns for names were replaced by all codes that match.
+            Operator::Contains | Operator::Matches if matches!(values.first(), Some(Value::Number(_))) => {
+                Operator::Equal
+            }
+            _ => operator,
+        };
+        let condition = self.condition(Condition { field, operator, values }, place)?;
+        Ok(if is_negated { Expression::Not(Box::new(condition)) } else { condition })
+    }
+
+    fn value(&mut self, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
+        let mut literal = self.literal()?;
+        let units = match ty {
+            FieldType::Size => Some(SIZES),
+            FieldType::Duration | FieldType::Milliseconds | FieldType::Time => Some(DURATIONS),
+            _ => None,
+        };
+        // A unit, or a smaller amount: `1 min 30 s`.
+        while let (Some(units), Some(Token::Word(word))) = (&units, self.peek()) {
+            let continues = if literal.ends_with(|c: char| c.is_ascii_digit()) {
+                units.factor(word).is_some()
+            } else {
+                word.bytes().all(|digit| digit.is_ascii_digit()) || units.parse(word, None).is_some()
+            };
+            if !continues {
+                break;
+            }
+            literal += word;
+            self.next += 1;
+        }
+        if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
+            self.after = After::Quantity;
+        } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
+            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok())
+        {
+            return Err(self.error("expected a single number without a unit".to_owned()));
+        }
+        convert(&literal, ty, operator, self.names).map_err(|message| self.error_at(self.place(self.next - 1), message))
+    }
+
+    /// The text of a value.
+    fn literal(&mut self) -> Result<String, FilterError> {
+        let text = match self.peek() {
+            Some(Token::Word(word)) => (*word).to_owned(),
+            Some(Token::Quoted(text)) => text.clone(),
+            _ => return Err(self.error("expected a value; quote it if it has special characters".to_owned())),
+        };
+        self.next += 1;
+        Ok(text)
+    }
+
+    fn field(&self, name: &str, place: Range<usize>) -> Result<(Field, FieldType), FilterError> {
+        if let Some(info) = field::find(name) {
+            return Ok((info.field.clone(), info.ty));
+        }
+        if let Some(path) = self.path(name) {
+            let ty = field::type_of(&path, self.names.catalog);
+            return Ok((Field::Path(path), ty));
+        }
+        let mut hint = String::new();
+        let last = name.rsplit('.').next().unwrap_or(name);
+        if last == name {
+            hint = did_you_mean(name, field::FIELDS.iter().map(|info| info.name));
+        }
+        if hint.is_empty() {
+            hint = did_you_mean(last, field::all_keys(self.names.catalog).iter().map(String::as_str));
+        }
+        Err(self.error_at(place, format!("unknown field {name:?}{hint}")))
+    }
+
+    /// Parses the JSON path of a field that some message has.
+    fn path(&self, name: &str) -> Option<FieldPath> {
+        // Contents of a field have its name with an underscore: `_metadata`.
+        let keys = name.split('.').map(|key| key.strip_prefix('_').unwrap_or(key));
+        let name = keys.collect::<Vec<_>>().join(".");
+        let (path, _) =
+            FieldPath::parse(name.strip_prefix("body.").unwrap_or(&name)).filter(|(_, rest)| rest.is_empty())?;
+        field::is_known(&path, self.names.catalog).then_some(path)
+    }
+
+    /// A word on its own: a field that is present, a direction, an API, or text.
+    fn bare_word(&mut self, word: &'t str, place: Range<usize>) -> Result<Expression, FilterError> {
+        if let Some(rest) = word.strip_prefix('-').filter(|rest| rest.starts_with(char::is_alphabetic)) {
+            self.after = After::Other;
+            return Ok(Expression::Not(Box::new(self.bare_word(rest, place)?)));
+        }
+        let (lower, after) = (word.to_lowercase(), mem::replace(&mut self.after, After::Other));
+        let is = |field, number| Condition { field, operator: Operator::Equal, values: vec![Value::Number(number)] };
+        let condition = match lower.as_str() {
+            "request" | "requests" => is(Field::Side, 0),
+            "response" | "responses" => is(Field::Side, 1),
+            _ if words::matches_all(word) && !matches!(after, After::Field(_) | After::Alternative(_)) => {
+                return Ok(Expression::And(Vec::new()));
+            }
+            "odd" => {
+                let fields = [Field::Fault, Field::Gap, Field::Guessed, Field::Assumed];
+                let flags = fields.map(|field| Condition { field, operator: Operator::Exists, values: Vec::new() });
+                let flags = flags.into_iter().map(|flag| self.condition(flag, place.clone()));
+                return flags.collect::<Result<_, _>>().map(Expression::Or);
+            }
+            // Simple words such as `key` are more likely text.
+            _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())
+                && word.starts_with(|letter: char| !letter.is_uppercase())
+                && field::find(word).is_none()
+                && let Some(path) = self.path(word) =>
+            {
+                self.after = After::Field(word);
+                Condition { field: Field::Path(path), operator: Operator::Exists, values: Vec::new() }
+            }
+            _ => match (field::find(&lower), self.names.catalog.api_by_name(word)) {
+                (Some(info), _) => {
+                    let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
+                    self.after = if is_flag { After::Flag } else { After::Field(word) };
+                    Condition { field: info.field.clone(), operator: Operator::Exists, values: Vec::new() }
+                }
+                _ if let Some((name, _)) = word.split_once([':', '~'])
+                    && field::find(name).is_some() =>
+                {
+                    return Err(self.error_at(place, format!("use {name}=…, or quote the text")));
+                }
+                // A number is more likely a port or an id.
+                (None, Some(api)) if word.parse::<i64>().is_err() => is(Field::Api, api.key.0.into()),
+                _ if let Some(problem) = words::objection(&lower, after, self.tokens.len() == 1) => {
+                    return Err(self.error_at(place, problem));
+                }
+                _ => {
+                    self.searched.push(word.to_owned());
+                    return self.line(word, place);
+                }
+            },
+        };
+        self.condition(condition, place)
+    }
+
+    /// Text anywhere in the line of a message.
+    fn line(&mut self, text: &str, place: Range<usize>) -> Result<Expression, FilterError> {
+        // Lines are compared in lower case.
+        let values = vec![Value::Text(Pattern::Exact(text.to_lowercase().into_bytes().into()))];
+        self.condition(Condition { field: Field::Line, operator: Operator::Contains, values }, place)
+    }
+
+    fn condition(&mut self, condition: Condition, place: Range<usize>) -> Result<Expression, FilterError> {
+        if self.conditions.len() >= MAX_CONDITIONS {
+            return Err(self.error_at(place, format!("a filter can have at most {MAX_CONDITIONS} conditions")));
+        }
+        self.conditions.push(condition);
+        Ok(Expression::Condition((self.conditions.len() - 1) as u8))
+    }
+}
+
+/// Combines operands, unless there is only one.
+fn joined(mut operands: Vec<Expression>, join: fn(Vec<Expression>) -> Expression) -> Expression {
+    if operands.len() == 1 { operands.remove(0) } else { join(operands) }
+}
+
+impl FieldType {
+    fn allows(self, operator: Operator) -> bool {
+        match operator {
+            Operator::Exists | Operator::Equal => true,
+            _ if operator.is_ordering() => {
+                matches!(
+                    self,
+                    Self::Number
+                        | Self::Size
+                        | Self::Duration
+                        | Self::Time
+                        | Self::Code(_)
+                        | Self::Integer
+                        | Self::Milliseconds
+                        | Self::Any
+                )
+            }
+            _ => {
+                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Integer | Self::Any)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,191 @@
+//! Values in filters.
+
+use std::net::{IpAddr, SocketAddr};
+
+use kafkascope_base::quantity::{DURATIONS, SIZES};
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Catalog;
+use regex::bytes::{Regex, RegexBuilder};
+
+use super::Operator;
+use super::field::FieldType;
+use super::time::TimeRange;
+use crate::zone::Zone;
+
+/// A value, converted to the type of its field.
+#[derive(Debug, Clone)]
+pub enum Value {
+    /// A number, code, API key, size in bytes or duration in nanoseconds. For `type`, 0 is a request and 1 a response.
+    Number(i64),
+    Time(TimeRange),
+    Text(Pattern),
+    Address(AddressRange),
+    /// For fields whose type depends on the message: the value as text, and as a number if it is one.
+    Any(Pattern, Option<i64>),
+}
+
+/// What a text is compared with.
+#[derive(Debug, Clone)]
+pub enum Pattern {
+    Exact(Box<[u8]>),
+    Regex(Regex),
+}
+
+/// A network, a port, or both.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AddressRange {
+    /// Address and prefix length.
+    network: Option<(IpAddr, u32)>,
+    port: Option<u16>,
+}
+
+/// Maximum size of a compiled regular expression, in bytes.
+const MAX_REGEX: usize = 1 << 20;
+
+/// Context for parsing values.
+#[derive(Clone, Copy)]
+pub(super) struct Names<'c> {
+    pub(super) catalog: &'c Catalog,
+    /// Time zone of the times.
+    pub(super) zone: &'c Zone,
+}
+
+impl Pattern {
+    /// Whether the text matches.
+    pub fn matches(&self, text: &[u8]) -> bool {
+        match self {
+            Self::Exact(exact) => **exact == *text,
+            Self::Regex(regex) => regex.is_match(text),
+        }
+    }
+
+    /// Parses a value. `*` stands for any characters.
+    fn parse(text: &str, operator: Operator, ignores_case: bool) -> Result<Self, String> {
+        let source = match operator {
+            Operator::Matches => text.to_owned(),
+            Operator::Contains => regex::escape(text),
+            _ if !text.contains('*') && !ignores_case => return Ok(Self::Exact(text.as_bytes().into())),
+            _ => format!("^{}$", text.split('*').map(regex::escape).collect::<Vec<_>>().join("(?s:.)*")),
+        };
+        let source = if ignores_case { format!("(?i){source}") } else { source };
+        let regex = RegexBuilder::new(&source).size_limit(MAX_REGEX).dfa_size_limit(MAX_REGEX).build();
+        regex.map(Self::Regex).map_err(|error| {
+            let error = error.to_string();
+            format!("invalid regular expression: {}", error.lines().last().unwrap_or_default().trim())
+        })
+    }
+}
+
+impl AddressRange {
+    /// Whether an address and port are in the range.
+    pub fn contains(&self, address: SocketAddr) -> bool {
+        let is_in = |(network, bits): (IpAddr, u32)| match (network, address.ip().to_canonical()) {
+            (IpAddr::V4(network), IpAddr::V4(ip)) => (network.to_bits() ^ ip.to_bits()).leading_zeros() >= bits,
+            (IpAddr::V6(network), IpAddr::V6(ip)) => (network.to_bits() ^ ip.to_bits()).leading_zeros() >= bits,
+            _ => false,
+        };
+        self.network.is_none_or(is_in) && self.port.is_none_or(|port| port == address.port())
+    }
+
+    /// Parses `10.0.0.7`, `10.0.0.7:9092`, `:9092`, `10.0.0.0/8`, `::1` or `[::1]:9092`.
+    fn parse(text: &str) -> Option<Self> {
+        let whole = |ip: IpAddr| (ip.to_canonical(), if ip.to_canonical().is_ipv4() { 32 } else { 128 });
+        if let Ok(port) = text.strip_prefix(':').unwrap_or(text).parse() {
+            return Some(Self { network: None, port: Some(port) });
+        }
+        if let Ok(address) = text.parse::<SocketAddr>() {
+            return Some(Self { network: Some(whole(address.ip())), port: Some(address.port()) });
+        }
+        if let Some((network, bits)) = text.split_once('/') {
+            let (ip, all) = whole(network.parse().ok()?);
+            let bits = bits.parse().ok().filter(|bits| *bits <= all)?;
+            return Some(Self { network: Some((ip, bits)), port: None });
+        }
+        Some(Self { network: Some(whole(text.parse().ok()?)), port: None })
+    }
+}
+
+/// Converts a literal to values of a type. Returns several if it is a pattern for names.
+pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Names<'_>) -> Result<Vec<Value>, String> {
+    let one = |value: Option<Value>, expected: &str| value.map(|value| vec![value]).ok_or_else(|| expected.to_owned());
+    let number = || integer(text).map(Value::Number);
+    match ty {
+        FieldType::Text => Ok(vec![Value::Text(Pattern::parse(text, operator, false)?)]),
+        FieldType::Any if operator.is_ordering() && integer(text).is_none() => Err("expected a number".to_owned()),
+        FieldType::Any => Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))]),
+        FieldType::Integer => {
+            let pattern = Pattern::parse(text, operator, true)?;
+            let mut codes = names.catalog.enumerations().iter().flat_map(|enumeration| enumeration.codes.iter());
+            if number().is_none() && !codes.any(|code| pattern.matches(code.name.as_bytes())) {
+                return Err("expected a number, or the name of a code".to_owned());
+            }
+            convert(text, FieldType::Any, operator, names)
+        }
+        FieldType::Milliseconds => {
+            let time = DURATIONS.parse(text, None).map(|time| Value::Number(time / Time::MILLISECOND));
+            one(number().or(time), "expected milliseconds, or a duration such as 2s")
+        }
+        FieldType::Number => one(number(), "expected a number"),
+        FieldType::Size => {
+            one(SIZES.parse(text, Some(1)).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
+        }
+        FieldType::Duration => {
+            one(DURATIONS.parse(text, None).map(Value::Number), "expected a duration with a unit, such as 100ms or 2s")
+        }
+        FieldType::Time => one(
+            TimeRange::parse(text, names.zone).map(Value::Time),
+            "expected a time such as 18:49:31.250, 2026-11-29T18:49:31Z, 1795978171 or +5s",
+        ),
+        FieldType::Side => match text.to_ascii_lowercase().as_str() {
+            "request" => Ok(vec![Value::Number(0)]),
+            "response" => Ok(vec![Value::Number(1)]),
+            _ => Err("expected request or response".to_owned()),
+        },
+        FieldType::Address => one(
+            AddressRange::parse(text).map(Value::Address),
+            "expected an address such as 10.0.0.7, 10.0.0.7:9092, :9092 or 10.0.0.0/8; client ids are in client_id",
+        ),
+        FieldType::Api => {
+            let apis = names.catalog.apis();
+            let keys = apis.iter().map(|api| (i64::from(api.key.0), api.name.as_str()));
+            codes(text, operator, keys, "API")
+        }
+        FieldType::Code(enumeration) => {
+            let codes_of = names.catalog.enumerations().by_name(enumeration);
+            let labels = codes_of.into_iter().flat_map(|codes| codes.codes.iter().map(|code| (code.code, &*code.name)));
+            codes(text, operator, labels, if enumeration == "ErrorCode" { "error" } else { "name" })
+        }
+        FieldType::Flag => Err("expected true or false".to_owned()),
+    }
+}
+
+/// The codes whose names match, or a code itself.
+fn codes<'n>(
+    text: &str,
+    operator: Operator,
+    known: impl Iterator<Item = (i64, &'n str)> + Clone,
+    what: &str,
+) -> Result<Vec<Value>, String> {
+    if let Some(code) = integer(text) {
+        return Ok(vec![Value::Number(code)]);
+    }
+    let pattern = Pattern::parse(text, operator, true)?;
+    let matching = known.clone().filter(|(_, name)| pattern.matches(name.as_bytes()));
+    let matching: Vec<Value> = matching.map(|(code, _)| Value::Number(code)).collect();
+    if matching.is_empty() {
+        let names: Vec<&str> = known.map(|(_, name)| name).collect();
+        let hint = did_you_mean(text, names.iter().copied());
+        let is_short = hint.is_empty() && names.len() < 10;
+        return Err(if is_short { format!("expected {}", names.join(", ")) } else { format!("unknown {what}{hint}") });
+    }
+    Ok(matching)
+}
+
+/// Parses a decimal or hexadecimal number.
+fn integer(text: &str) -> Option<i64> {
+    match text.strip_prefix("0x") {
+        Some(digits) => i64::from_str_radix(digits, 16).ok(),
+        None => text.parse().ok(),
+    }
+}

@@ -1,0 +1,181 @@
+//! `unanswered-requests`: requests get no response.
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
+
+use super::{Open, SECOND};
+use crate::bounded::Table;
+use crate::findings::finding::{Cited, Findings};
+use crate::findings::info::{Area, Info, Severity, Threshold};
+use crate::findings::observation::{Client, Field, Observation};
+use crate::findings::{Detector, Interest, MAX_CASES};
+use std::collections::BTreeSet;
+
+static INFO: Info = Info {
+    name: "unanswered-requests",
+    severity: Severity::Warning,
+    area: Area::Connections,
+    title: "Requests get no response",
+    why: "The client doesn't know what became of them. It sends them again after request.timeout.ms or on a new \
+          connection, and gives up after delivery.timeout.ms or default.api.timeout.ms.",
+    remedy: "If clients close the connection, the broker was too slow: look for overload, slow disks or garbage \
+             collection before you raise request.timeout.ms. If the broker closes it, its log has the reason: a \
+             restart, an invalid request, or one above socket.request.max.bytes.",
+    source: "https://kafka.apache.org/documentation/#producerconfigs_request.timeout.ms",
+    thresholds: &[&COUNT],
+};
+
+static COUNT: Threshold =
+    Threshold { name: "unanswered-requests.count", default: 3, about: "requests of the same client" };
+
+/// Clients that close a connection earlier are stopping, and don't wait for responses, in nanoseconds.
+const MIN_WAIT: i64 = SECOND / 2;
+
+#[derive(Debug)]
+pub(super) struct UnansweredRequests {
+    connections: Open<Pending>,
+    cases: Table<Client, Case>,
+}
+
+/// Unanswered requests of a connection that is being closed.
+#[derive(Debug, Default)]
+struct Pending {
+    client: Option<Client>,
+    cited: Cited,
+    apis: BTreeSet<ApiKey>,
+    /// The server doesn't speak Kafka.
+    is_other: bool,
+}
+
+#[derive(Debug, Default)]
+struct Case {
+    cited: Cited,
+    apis: BTreeSet<ApiKey>,
+    /// Requests that the broker skipped, or that were lost because client or broker closed the connection.
+    skipped: u64,
+    by_client: u64,
+    by_broker: u64,
+}
+
+impl Default for UnansweredRequests {
+    fn default() -> Self {
+        Self { connections: Open::default(), cases: Table::with_limit(MAX_CASES) }
+    }
+}
+
+impl<'p> Detector<'p> for UnansweredRequests {
+    fn info(&self) -> &'static Info {
+        &INFO
+    }
+
+    fn interest(&self) -> Interest {
+        Interest::Apis(&[])
+    }
+
+    fn unanswered(&mut self, request: &Observation<'p>, reason: Unanswered, time: Time) {
+        // Brokers wait with these responses for data or for other members.
+        let max_wait = request.top().int(Field::MaxWait).map(|wait| wait.saturating_mul(Time::MILLISECOND));
+        let is_waiting = matches!(request.key, Some(ApiKey::JOIN_GROUP | ApiKey::SYNC_GROUP))
+            || max_wait.is_some_and(|wait| time.since(request.time) < wait.saturating_add(SECOND));
+        match reason {
+            Unanswered::Skipped => {
+                let case = self.cases.row(request.sender()).1;
+                case.skipped += 1;
+                case.cited.add(request, None);
+                case.apis.extend(request.key);
+            }
+            Unanswered::Closed if !is_waiting => {
+                let pending = self.connections.get(request.connection);
+                pending.client = Some(request.sender());
+                pending.cited.add(request, None);
+                pending.apis.extend(request.key);
+            }
+            _ => {}
+        }
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent) {
+        if let (ConnectionEventKind::OtherServer { .. }, Some(connection)) = (event.kind, event.connection) {
+            self.connections.get(connection.0).is_other = true;
+        }
+        let (Some(pending), ConnectionEventKind::Closed { by, .. }) = (self.connections.closed(event), event.kind)
+        else {
+            return;
+        };
+        let Some((client, (first, _))) = pending.client.zip(pending.cited.times).filter(|_| !pending.is_other) else {
+            return;
+        };
+        // Requests that cross the broker's FIN were never processed.
+        let is_lost = match by {
+            Some(Side::Request) => event.time.since(first) >= MIN_WAIT,
+            Some(Side::Response) => event.time >= first,
+            None => false,
+        };
+        if is_lost {
+            let case = self.cases.row(client).1;
+            case.cited.append(&pending.cited);
+            case.apis.extend(pending.apis);
+            let count = if by == Some(Side::Request) { &mut case.by_client } else { &mut case.by_broker };
+            *count += pending.cited.count;
+        }
+    }
+
+    fn report(&self, findings: &mut Findings<'_>) {
+        let min = findings.threshold(&COUNT);
+        for (client, case) in findings.cases(&self.cases) {
+            if case.cited.count.cast_signed() < min {
+                continue;
+            }
+            let mut draft = findings.draft(&INFO, &case.cited);
+            let client = draft.client(*client);
+            let apis: Vec<_> = case.apis.iter().map(|key| draft.api_name(*key)).collect();
+            draft.filter(&format!("type=request api in {{{}}}", apis.join(", ")));
+            let reasons = [
+                (case.by_client, "the client gave up waiting"),
+                (case.by_broker, "the broker closed the connection"),
+                (case.skipped, "the broker only answered later ones"),
+            ];
+            let reasons: Vec<_> = reasons.iter().filter(|(count, _)| *count > 0).map(|(_, reason)| *reason).collect();
+            let requests = units::counted(case.cited.count, "request", "requests");
+            draft.finish(format!("{client} got no response to {requests}: {}", reasons.join(", or ")));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use kafkascope_protocol::protocol::{ApiKey, Side};
+
+    use crate::findings::tests::{Link, Scenario, check_file, summaries};
+
+    #[test]
+    fn recognizes_timeouts() {
+        let findings = check_file("resent-batches.pcap");
+        let expected = "orders got no response to 4 requests: the client gave up waiting";
+        assert_eq!(summaries(&findings, "unanswered-requests"), [expected]);
+    }
+
+    /// Sends three requests without responses, and closes the connection.
+    fn close(api: ApiKey, version: i16, by: Side) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        let link = Link("shop", 1, 1);
+        scenario.exchange(link, ApiKey::METADATA, 7, &[], &[]);
+        for _ in 0..3 {
+            scenario.request(link, api, version, &[]);
+        }
+        scenario.wait(100);
+        scenario.close(link, by);
+        summaries(&scenario.findings(), "unanswered-requests")
+    }
+
+    #[test]
+    fn ignores_clients_that_stop() {
+        let expected = "shop got no response to 3 requests: the broker closed the connection";
+        assert_eq!(close(ApiKey::METADATA, 7, Side::Response), [expected]);
+        assert!(close(ApiKey::METADATA, 7, Side::Request).is_empty());
+        assert!(close(ApiKey::FETCH, 11, Side::Response).is_empty());
+    }
+}

@@ -1,0 +1,77 @@
+//! `authorization-failed`: a client lacks permissions.
+
+use crate::findings::codes::{
+    CLUSTER_AUTHORIZATION_FAILED, DELEGATION_TOKEN_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED,
+    TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+};
+use crate::findings::info::{Area, Info, Severity, Threshold};
+use crate::findings::observation::Field;
+use crate::findings::repeated_error::RepeatedError;
+
+static INFO: Info = Info {
+    name: "authorization-failed",
+    severity: Severity::Error,
+    area: Area::Errors,
+    title: "A client isn't authorized",
+    why: "Clients don't retry after this error: the producer or consumer fails until someone grants the permission.",
+    remedy: "Check that the client logs in as the right user, then add the missing ACL. Consumers need Read on the \
+             topic and the group, producers Write on the topic and the transactional id: kafka-acls.sh --add \
+             --allow-principal User:NAME --topic TOPIC, with --consumer --group GROUP or with --producer.",
+    source: "https://kafka.apache.org/documentation/#security_authz",
+    thresholds: &[&COUNT],
+};
+
+static COUNT: Threshold =
+    Threshold { name: "authorization-failed.count", default: 1, about: "errors for the same client and resource" };
+
+pub(super) const CODES: [i64; 5] = [
+    TOPIC_AUTHORIZATION_FAILED,
+    GROUP_AUTHORIZATION_FAILED,
+    CLUSTER_AUTHORIZATION_FAILED,
+    TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+];
+
+pub(super) fn detector() -> RepeatedError {
+    RepeatedError::new(&INFO, |code| CODES.contains(&code), Field::Topic, &COUNT)
+}
+
+#[cfg(test)]
+mod tests {
+
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::findings::codes::{GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED};
+    use crate::findings::tests::{Link, Scenario, int, summaries, text};
+
+    #[test]
+    fn names_resource_and_operation() {
+        let mut scenario = Scenario::new();
+        let topic = [("topics[0].name", text("secret")), ("topics[0].errorCode", int(TOPIC_AUTHORIZATION_FAILED))];
+        scenario.exchange(Link("billing", 1, 1), ApiKey::METADATA, 7, &[("topics[0].name", text("secret"))], &topic);
+        let group =
+            [("coordinators[0].key", text("audit")), ("coordinators[0].errorCode", int(GROUP_AUTHORIZATION_FAILED))];
+        scenario.exchange(
+            Link("audit-1", 2, 1),
+            ApiKey::FIND_COORDINATOR,
+            4,
+            &[("coordinatorKeys[0]", text("audit"))],
+            &group,
+        );
+        let findings = scenario.findings();
+        let expected = [
+            "billing got TOPIC_AUTHORIZATION_FAILED from Metadata for topic secret",
+            "audit-1 got GROUP_AUTHORIZATION_FAILED from FindCoordinator for group audit",
+        ];
+        assert_eq!(summaries(&findings, "authorization-failed"), expected);
+        assert_eq!(findings.len(), 2);
+    }
+
+    #[test]
+    fn ignores_existing_topics() {
+        let mut scenario = Scenario::new();
+        let topic = [("topics[0].name", text("orders"))];
+        scenario.exchange(Link("billing", 1, 1), ApiKey::METADATA, 7, &topic, &topic);
+        assert!(scenario.findings().is_empty());
+    }
+}

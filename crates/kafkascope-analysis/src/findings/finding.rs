@@ -1,0 +1,294 @@
+//! Findings and their evidence.
+
+use std::collections::HashSet;
+
+use arrayvec::ArrayVec;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::Fault;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use super::info::{Area, Info, Severity, Threshold, Thresholds};
+use super::observation::{Client, Fact, Observation};
+use super::symbols::{Symbol, Symbols};
+use crate::bounded::Table;
+
+/// Something worth reporting.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    pub info: &'static Info,
+    pub severity: Severity,
+    /// One sentence with the figures of this case. Escaped.
+    pub summary: String,
+    /// What to do in this case.
+    pub remedy: &'static str,
+    /// The client that it is about, if it is a single one. Escaped.
+    pub client: Option<String>,
+    /// Selects the messages that it is about.
+    pub filter: String,
+    pub evidence: Vec<Evidence>,
+    /// Number of messages or connections concerned. Findings with more come first.
+    pub count: u64,
+}
+
+/// A message that proves a finding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Evidence {
+    /// Number of the message.
+    pub message: u64,
+    pub time: Time,
+    /// The area of its API.
+    pub area: Option<Area>,
+    /// The field that matters, if it is a single one.
+    pub field: Option<CitedField>,
+}
+
+/// A field in a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CitedField {
+    /// JSON path.
+    pub path: String,
+    /// Position in the frame.
+    pub offset: u32,
+    pub length: u32,
+}
+
+/// Messages cited for a finding; further ones are only counted.
+const MAX_CITED: usize = 5;
+
+/// Counts messages and keeps the first ones as evidence.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Cited {
+    pub count: u64,
+    /// Times of the first and the last message.
+    pub times: Option<(Time, Time)>,
+    evidence: ArrayVec<Evidence, MAX_CITED>,
+}
+
+impl Cited {
+    /// Adds a message, and the field that matters.
+    pub(crate) fn add<'p>(&mut self, message: &Observation<'p>, fact: Option<&Fact<'p>>) {
+        self.cite(message, || {
+            let fact = fact?;
+            Some(CitedField { path: message.path(fact), offset: fact.span.start, length: fact.span.len })
+        });
+    }
+
+    /// Adds a message with invalid bytes.
+    pub(crate) fn add_fault(&mut self, message: &Observation<'_>, fault: &Fault) {
+        let field = || CitedField { path: fault.path.clone(), offset: fault.span.start, length: fault.span.len };
+        self.cite(message, || Some(field()));
+    }
+
+    fn cite(&mut self, message: &Observation<'_>, field: impl FnOnce() -> Option<CitedField>) {
+        self.count += 1;
+        self.times = Some((self.times.map_or(message.time, |(first, _)| first), message.time));
+        if !self.evidence.is_full() {
+            self.evidence.push(Evidence {
+                message: message.index,
+                time: message.time,
+                area: message.key.and_then(Area::of),
+                field: field(),
+            });
+        }
+    }
+
+    /// Adds later messages.
+    pub(crate) fn append(&mut self, later: &Self) {
+        self.count += later.count;
+        if let Some((first, last)) = later.times {
+            self.times = Some((self.times.map_or(first, |(first, _)| first), last));
+        }
+        self.evidence.extend(later.evidence.iter().take(self.evidence.remaining_capacity()).cloned());
+    }
+
+    /// Time between the first and the last message, in nanoseconds.
+    pub(crate) fn duration(&self) -> i64 {
+        self.times.map_or(0, |(first, last)| last.since(first))
+    }
+}
+
+/// Times of the first and the last message of a client.
+#[derive(Debug, Default)]
+pub struct Activity(pub(super) Option<(Time, Time)>);
+
+/// Collects findings.
+#[derive(Debug)]
+pub(crate) struct Findings<'c> {
+    /// Time of the last message.
+    pub now: Option<Time>,
+    /// Only some messages were examined.
+    pub is_filtered: bool,
+    names: &'c Symbols,
+    catalog: &'c Catalog,
+    thresholds: &'c Thresholds,
+    clients: &'c Table<Client, Activity>,
+    pub(super) found: Vec<Finding>,
+    /// Some cases were not tracked.
+    pub(super) is_limited: bool,
+    /// Clients whose trouble with a group has been reported.
+    explained: HashSet<(Symbol, Client)>,
+}
+
+impl<'c> Findings<'c> {
+    pub(super) fn new(
+        names: &'c Symbols,
+        catalog: &'c Catalog,
+        thresholds: &'c Thresholds,
+        clients: &'c Table<Client, Activity>,
+    ) -> Self {
+        Self {
+            now: None,
+            is_filtered: false,
+            names,
+            catalog,
+            thresholds,
+            clients,
+            found: Vec::new(),
+            is_limited: false,
+            explained: HashSet::new(),
+        }
+    }
+
+    /// The cases of a detector, without those beyond the limit.
+    pub(crate) fn cases<'t, K, V>(
+        &mut self,
+        cases: &'t Table<K, V>,
+    ) -> impl Iterator<Item = (&'t K, &'t V)> + use<'t, K, V> {
+        self.is_limited |= cases.others().is_some();
+        cases.rows()
+    }
+
+    pub(crate) fn threshold(&self, threshold: &Threshold) -> i64 {
+        self.thresholds.get(threshold)
+    }
+
+    /// Times of the first and the last message of a client.
+    pub(crate) fn activity(&self, client: Client) -> Option<(Time, Time)> {
+        self.clients.get(&client)?.0
+    }
+
+    pub(crate) fn bytes(&self, name: Symbol) -> &'c [u8] {
+        self.names.bytes(name)
+    }
+
+    /// Says that a finding explains the trouble of a client with a group, so that its consequences aren't reported.
+    pub(crate) fn explain(&mut self, group: Symbol, client: Client) {
+        self.explained.insert((group, client));
+    }
+
+    pub(crate) fn is_explained(&self, group: Symbol, client: Client) -> bool {
+        self.explained.contains(&(group, client))
+    }
+
+    /// Whether clients simply repeat a request after this error.
+    pub(crate) fn is_retriable(&self, code: i64) -> bool {
+        self.catalog.enumerations().by_name("ErrorCode").and_then(|errors| errors.code(code)?.retriable) == Some(true)
+    }
+
+    /// Starts a finding about the messages in `cited`.
+    pub(crate) fn draft(&mut self, info: &'static Info, cited: &Cited) -> Draft<'_, 'c> {
+        let finding = Finding {
+            info,
+            severity: info.severity,
+            summary: String::new(),
+            remedy: info.remedy,
+            client: None,
+            filter: String::new(),
+            evidence: cited.evidence.to_vec(),
+            count: cited.count,
+        };
+        Draft { findings: self, finding }
+    }
+}
+
+/// A finding that is being written. Its filter must select the messages that it is about.
+#[derive(Debug)]
+pub(crate) struct Draft<'f, 'c> {
+    findings: &'f mut Findings<'c>,
+    finding: Finding,
+}
+
+impl Draft<'_, '_> {
+    /// Adds conditions to the filter: `api=Produce`.
+    pub(crate) fn filter(&mut self, conditions: &str) {
+        self.finding.filter.push_str(conditions);
+        self.finding.filter.push(' ');
+    }
+
+    /// Says that the finding is about this client. Returns its name for the summary.
+    pub(crate) fn client(&mut self, client: Client) -> String {
+        let names = self.findings.names;
+        names.client_condition(&mut self.finding.filter, client);
+        let text = names.client(client);
+        self.finding.client = Some(text.clone());
+        text
+    }
+
+    /// Adds a condition for a name, such as `topic=orders`. Returns the name for the summary.
+    pub(crate) fn name(&mut self, field: &str, name: Symbol) -> String {
+        let names = self.findings.names;
+        names.condition(&mut self.finding.filter, field, name);
+        names.text(name)
+    }
+
+    /// Adds a condition for an error code. Returns the name of the error for the summary.
+    pub(crate) fn error(&mut self, code: i64) -> String {
+        let name = self.error_name(code);
+        self.filter(&format!("error={name}"));
+        name
+    }
+
+    /// The name of an error code, which isn't added to the filter.
+    pub(crate) fn error_name(&self, code: i64) -> String {
+        let errors = self.findings.catalog.enumerations().by_name("ErrorCode");
+        errors.and_then(|errors| errors.label(code)).map_or_else(|| code.to_string(), ToOwned::to_owned)
+    }
+
+    /// Changes the number of messages or connections concerned.
+    pub(crate) fn count(&mut self, count: u64) {
+        self.finding.count = count;
+    }
+
+    /// What an error means, for the end of a sentence: `no coordinator available`.
+    pub(crate) fn error_meaning(&self, code: i64) -> String {
+        let errors = self.findings.catalog.enumerations().by_name("ErrorCode");
+        let about = errors.and_then(|errors| errors.code(code)).map_or("unknown error", |error| &error.about);
+        // What follows is advice for clients.
+        let meaning = about.split(';').next().unwrap_or(about);
+        let is_acronym = meaning.chars().nth(1).is_some_and(char::is_uppercase);
+        match meaning.split_at_checked(1) {
+            Some((first, rest)) if !is_acronym => first.to_lowercase() + rest,
+            _ => meaning.to_owned(),
+        }
+    }
+
+    /// Name of an API.
+    pub(crate) fn api_name(&self, key: ApiKey) -> String {
+        self.findings.catalog.api(key).map_or_else(|| format!("API {}", key.0), |api| api.name.clone())
+    }
+
+    /// A name for the summary that isn't part of the filter.
+    pub(crate) fn text(&self, name: Symbol) -> String {
+        self.findings.names.text(name)
+    }
+
+    pub(crate) fn client_text(&self, client: Client) -> String {
+        self.findings.names.client(client)
+    }
+
+    /// Replaces the general remedy.
+    pub(crate) fn remedy(&mut self, remedy: &'static str) {
+        self.finding.remedy = remedy;
+    }
+
+    pub(crate) fn severity(&mut self, severity: Severity) {
+        self.finding.severity = severity;
+    }
+
+    /// Adds the finding, with one sentence that has the figures of this case.
+    pub(crate) fn finish(mut self, summary: String) {
+        self.finding.summary = summary;
+        self.finding.filter.truncate(self.finding.filter.trim_end().len());
+        self.findings.found.push(self.finding);
+    }
+}

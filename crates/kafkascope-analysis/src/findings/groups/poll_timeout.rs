@@ -1,0 +1,228 @@
+//! `poll-timeout`: a consumer leaves its group because it doesn't poll often enough.
+
+use std::net::IpAddr;
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::repeatedly;
+use crate::bounded::Table;
+use crate::findings::finding::{Cited, Findings};
+use crate::findings::info::{Area, Info, Severity};
+use crate::findings::observation::{Client, Fact, Field, Observation};
+use crate::findings::symbols::Symbol;
+use crate::findings::{Detector, Interest};
+
+static INFO: Info = Info {
+    name: "poll-timeout",
+    severity: Severity::Error,
+    area: Area::Groups,
+    title: "Consumers leave their group because processing takes too long",
+    why: "A consumer that doesn't call poll() for max.poll.interval.ms leaves its group. The group rebalances, and the \
+          records that the consumer was processing are processed again, because it can't commit their offsets anymore.",
+    remedy: "Lower max.poll.records, or raise max.poll.interval.ms above the longest time between two calls of poll(). \
+             If single records take long, process them on another thread and pause their partitions.",
+    source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-62%3A+Allow+consumer+to+send+heartbeats+from+a+\
+             background+thread",
+    thresholds: &[],
+};
+
+/// What the Java client and kafka-python say when they leave (KIP-800).
+const REASON: &[u8] = b"poll timeout has expired";
+
+#[derive(Debug, Default)]
+pub(super) struct PollTimeout {
+    /// By member id.
+    members: Table<Symbol, Member>,
+    /// The last Fetch request of each client and host.
+    fetches: Table<(Client, IpAddr), Option<Time>>,
+    /// By group, client and reason.
+    departures: Table<(Symbol, Client, Option<Symbol>), Departures>,
+}
+
+#[derive(Debug, Default)]
+struct Member {
+    /// `max.poll.interval.ms`, in nanoseconds.
+    interval: i64,
+    joined: Option<Time>,
+}
+
+#[derive(Debug, Default)]
+struct Departures {
+    cited: Cited,
+    interval: i64,
+    connection: u64,
+    /// How often the client joined again on the same connection. So it didn't leave because it was closed.
+    returns: u64,
+    /// Departures without a Fetch request for the whole interval.
+    silent: u64,
+}
+
+impl PollTimeout {
+    fn add(&mut self, member: Option<Symbol>, interval: Option<i64>, time: Time) {
+        if let (Some(member), Some(interval @ 1..)) = (member, interval) {
+            let interval = interval.saturating_mul(Time::MILLISECOND);
+            *self.members.row(member).1 = Member { interval, joined: Some(time) };
+        }
+    }
+
+    fn leave<'p>(&mut self, request: &Observation<'p>, group: Symbol, member: &Fact<'p>, reason: Option<&Fact<'p>>) {
+        let known = member.name().and_then(|member| self.members.find(&member));
+        let (interval, joined) = known.map_or((0, None), |member| (member.interval, member.joined));
+        let fetched = self.fetches.find(&(request.sender(), request.client.ip())).copied().flatten();
+        // The first request after a call of poll() can come a bit later.
+        let has_passed = |since: Time| interval > 0 && request.time.since(since) >= interval - interval / 10;
+        if reason.is_none() && !joined.is_some_and(has_passed) {
+            return;
+        }
+        let case = (group, request.sender(), reason.and_then(Fact::name));
+        let departures = self.departures.row(case).1;
+        departures.cited.add(request, Some(reason.unwrap_or(member)));
+        departures.interval = interval.max(departures.interval);
+        departures.connection = request.connection;
+        departures.silent += u64::from(fetched.is_some_and(has_passed));
+    }
+
+    fn join(&mut self, request: &Observation<'_>, group: Symbol) {
+        if let Some(departures) = self.departures.find(&(group, request.sender(), None)) {
+            departures.returns += u64::from(departures.connection == request.connection);
+        }
+    }
+}
+
+impl<'p> Detector<'p> for PollTimeout {
+    fn info(&self) -> &'static Info {
+        &INFO
+    }
+
+    fn interest(&self) -> Interest {
+        Interest::Apis(&[ApiKey::FETCH, ApiKey::JOIN_GROUP, ApiKey::LEAVE_GROUP, ApiKey::CONSUMER_GROUP_HEARTBEAT])
+    }
+
+    fn request(&mut self, request: &Observation<'p>) {
+        if request.key == Some(ApiKey::FETCH) {
+            *self.fetches.row((request.sender(), request.client.ip())).1 = Some(request.time);
+            return;
+        }
+        let top = request.top();
+        let Some(group) = top.name(Field::Group) else { return };
+        match request.key {
+            Some(ApiKey::JOIN_GROUP) => self.join(request, group),
+            Some(ApiKey::LEAVE_GROUP) => {
+                for (row, member) in request.rows_with(Field::Member) {
+                    self.leave(request, group, member, row.get(Field::Reason));
+                }
+            }
+            _ => {
+                self.add(top.name(Field::Member), top.int(Field::RebalanceTimeout), request.time);
+                match (top.int(Field::Generation), top.get(Field::Member)) {
+                    (Some(0), _) => self.join(request, group),
+                    (Some(..0), Some(member)) => self.leave(request, group, member, None),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
+        if let Some(request) = request.filter(|request| request.key == Some(ApiKey::JOIN_GROUP)) {
+            let interval = request.top().int(Field::RebalanceTimeout);
+            self.add(response.top().name(Field::Member), interval, response.time);
+        }
+    }
+
+    fn report(&self, findings: &mut Findings<'_>) {
+        for ((group, client, reason), departures) in findings.cases(&self.departures) {
+            let is_silent = departures.silent == departures.cited.count;
+            let is_timeout = match reason {
+                Some(reason) => findings.bytes(*reason).windows(REASON.len()).any(|part| part == REASON),
+                // librdkafka fetches in the background, so only the time when it leaves speaks for it.
+                None => departures.returns > u64::from(!is_silent),
+            };
+            if !is_timeout {
+                continue;
+            }
+            findings.explain(*group, *client);
+            let mut draft = findings.draft(&INFO, &departures.cited);
+            let client = draft.client(*client);
+            let group = draft.name("group", *group);
+            draft.filter(if reason.is_some() {
+                "api=LeaveGroup"
+            } else {
+                "api in {LeaveGroup, ConsumerGroupHeartbeat}"
+            });
+            let times = repeatedly(&departures.cited);
+            let interval = match departures.interval {
+                0 => String::new(),
+                interval => format!(" ({})", units::duration(interval)),
+            };
+            draft.finish(match reason {
+                Some(_) => format!(
+                    "{client} left group {group}{times} because processing took longer than \
+                     max.poll.interval.ms{interval}"
+                ),
+                None if is_silent => format!(
+                    "{client} left group {group}{times} after it had fetched nothing for max.poll.interval.ms{interval}"
+                ),
+                None => format!(
+                    "{client} left group {group}{times} and came back, probably because processing took longer than \
+                     max.poll.interval.ms{interval}"
+                ),
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::findings::groups::tests::Member;
+    use crate::findings::tests::{Link, Scenario, int, summaries, text};
+
+    const LINK: Link = Link("billing-1", 1, 1);
+    const MEMBERS: [Member; 3] =
+        [Member { link: LINK, id: "a" }, Member { link: LINK, id: "b" }, Member { link: LINK, id: "c" }];
+
+    fn leave(reason: &str) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        for (member, generation) in MEMBERS.iter().zip(1..) {
+            member.join(&mut scenario, generation, "range");
+            scenario.wait(300_000);
+            member.leave(&mut scenario, reason);
+        }
+        let findings = scenario.findings();
+        assert!(findings.len() <= 1, "{findings:?}");
+        summaries(&findings, "poll-timeout")
+    }
+
+    #[test]
+    fn reports_members_that_say_so() {
+        let expected = "billing-1 left group billing 3 times in 10 min because processing took longer than \
+                        max.poll.interval.ms (5 min)";
+        assert_eq!(leave("consumer poll timeout has expired."), [expected]);
+        assert!(leave("the consumer is being closed").is_empty());
+    }
+
+    /// Clients before KIP-800 don't give a reason.
+    fn leave_silently(idle: u64, returns_on: Link) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        MEMBERS[0].join(&mut scenario, 1, "range");
+        scenario.exchange(Link("billing-1", 2, 1), ApiKey::FETCH, 11, &[], &[]);
+        scenario.wait(idle);
+        let request = [("groupId", text("billing")), ("memberId", text("a"))];
+        scenario.exchange(LINK, ApiKey::LEAVE_GROUP, 1, &request, &[("errorCode", int(0))]);
+        Member { link: returns_on, id: "b" }.join(&mut scenario, 2, "range");
+        summaries(&scenario.findings(), "poll-timeout")
+    }
+
+    #[test]
+    fn recognizes_members_that_stop_fetching() {
+        let expected = "billing-1 left group billing after it had fetched nothing for max.poll.interval.ms (5 min)";
+        assert_eq!(leave_silently(301_000, LINK), [expected]);
+        assert!(leave_silently(260_000, LINK).is_empty());
+        assert!(leave_silently(301_000, Link("billing-1", 3, 1)).is_empty(), "a restart");
+    }
+}

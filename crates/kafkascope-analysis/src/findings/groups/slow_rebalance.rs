@@ -1,0 +1,167 @@
+//! `slow-rebalance`: a group waits for a member that is busy.
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::protocol::ApiKey;
+
+use crate::bounded::Table;
+use crate::findings::finding::{Cited, Findings};
+use crate::findings::info::{Area, Info, Severity, Threshold};
+use crate::findings::observation::{Client, Field, Observation};
+use crate::findings::symbols::Symbol;
+use crate::findings::{Detector, Interest, MAX_CASES};
+
+static INFO: Info = Info {
+    name: "slow-rebalance",
+    severity: Severity::Warning,
+    area: Area::Groups,
+    title: "A group waits for a member that is busy",
+    why: "A rebalance ends when all members have joined, which they do in poll(). Until then, those that have joined \
+          consume nothing.",
+    remedy: "Lower max.poll.records of the slow consumer, so that it calls poll() more often. A lower \
+             max.poll.interval.ms limits how long the others wait.",
+    source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-62%3A+Allow+consumer+to+send+heartbeats+from+a+\
+             background+thread",
+    thresholds: &[&SECONDS],
+};
+
+// The broker itself waits for group.initial.rebalance.delay.ms, 3 s, after each new member.
+static SECONDS: Threshold =
+    Threshold { name: "slow-rebalance.seconds", default: 10, about: "seconds that members waited in a rebalance" };
+
+#[derive(Debug)]
+pub(super) struct SlowRebalance {
+    groups: Table<Symbol, Group>,
+    /// Whether a member has joined a rebalance before, by member id.
+    members: Table<Symbol, bool>,
+}
+
+#[derive(Debug, Default)]
+struct Group {
+    /// The last client that joined or left, when, and whether it was a member before.
+    last: Option<(Client, Time, bool)>,
+    generation: i64,
+    /// Responses to the members that waited longest in each rebalance.
+    cited: Cited,
+    longest: i64,
+    /// The client that the group waited for. `None` if it never joined.
+    culprit: Option<Client>,
+}
+
+impl Default for SlowRebalance {
+    fn default() -> Self {
+        Self { groups: Table::with_limit(MAX_CASES), members: Table::default() }
+    }
+}
+
+impl<'p> Detector<'p> for SlowRebalance {
+    fn info(&self) -> &'static Info {
+        &INFO
+    }
+
+    fn interest(&self) -> Interest {
+        Interest::Apis(&[ApiKey::JOIN_GROUP, ApiKey::LEAVE_GROUP])
+    }
+
+    fn request(&mut self, request: &Observation<'p>) {
+        let Some(group) = request.top().name(Field::Group) else { return };
+        let mut members = request.rows_with(Field::Member).filter_map(|(_, member)| member.name());
+        let is_known = members.any(|member| self.members.find(&member).is_some());
+        self.groups.row(group).1.last = Some((request.sender(), request.time, is_known));
+    }
+
+    fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
+        let Some(request) = request.filter(|request| request.key == Some(ApiKey::JOIN_GROUP)) else { return };
+        let (Some(group), Some(generation)) = (request.top().name(Field::Group), response.top().get(Field::Generation))
+        else {
+            return;
+        };
+        if response.has(Field::Error) {
+            return;
+        }
+        if let Some(member) = response.top().name(Field::Member) {
+            *self.members.row(member).1 = true;
+        }
+        let group = self.groups.row(group).1;
+        let waited = response.time.since(request.time);
+        let Some((client, time, is_known)) = group.last.filter(|_| waited >= SECOND) else { return };
+        let is_absent = response.time.since(time) >= waited / 2;
+        if !is_known && !is_absent {
+            // New members prolong the rebalance, which is normal when consumers start.
+            return;
+        }
+        if generation.int() > group.generation {
+            group.generation = generation.int();
+            group.cited.add(response, Some(generation));
+        }
+        if waited > group.longest {
+            group.longest = waited;
+            group.culprit = Some(client).filter(|_| !is_absent);
+        }
+    }
+
+    fn report(&self, findings: &mut Findings<'_>) {
+        let min = findings.threshold(&SECONDS).saturating_mul(SECOND);
+        for (name, group) in findings.cases(&self.groups) {
+            let is_explained = group.culprit.is_some_and(|client| findings.is_explained(*name, client));
+            if group.longest < min || is_explained {
+                continue;
+            }
+            let mut draft = findings.draft(&INFO, &group.cited);
+            let name = draft.name("group", *name);
+            draft.filter("api=JoinGroup latency>1s");
+            let longest = units::duration(group.longest);
+            let culprit = group
+                .culprit
+                .map_or_else(|| "a member that never joined".to_owned(), |client| draft.client_text(client));
+            draft.finish(format!("members of group {name} waited {longest} in a rebalance for {culprit}"));
+        }
+    }
+}
+
+/// In nanoseconds. Shorter waits are never cited, whatever the threshold.
+const SECOND: i64 = 1000 * Time::MILLISECOND;
+
+#[cfg(test)]
+mod tests {
+
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::findings::groups::tests::Member;
+    use crate::findings::tests::{Link, Scenario, int, summaries, text};
+
+    const BUSY: Member = Member { link: Link("billing-1", 1, 1), id: "a" };
+
+    /// A new member joins, and has to wait for another one.
+    fn wait(seconds: u64, other: Option<Member>) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        BUSY.join(&mut scenario, 1, "range");
+        let link = Link("billing-2", 2, 1);
+        let id = scenario.request(link, ApiKey::JOIN_GROUP, 9, &[("groupId", text("billing"))]);
+        scenario.wait(seconds * 1000);
+        if let Some(other) = other {
+            let request = [("groupId", text("billing")), ("memberId", text(other.id))];
+            scenario.exchange(other.link, ApiKey::JOIN_GROUP, 9, &request, &[("generationId", int(2))]);
+        }
+        scenario.response(link, ApiKey::JOIN_GROUP, 9, id, &[("generationId", int(2)), ("memberId", text("b"))]);
+        summaries(&scenario.findings(), "slow-rebalance")
+    }
+
+    #[test]
+    fn names_the_member_that_joins_last() {
+        let expected = "members of group billing waited 48 s in a rebalance for billing-1";
+        assert_eq!(wait(48, Some(BUSY)), [expected]);
+        assert!(wait(9, Some(BUSY)).is_empty());
+    }
+
+    #[test]
+    fn recognizes_members_that_never_join() {
+        let expected = "members of group billing waited 48 s in a rebalance for a member that never joined";
+        assert_eq!(wait(48, None), [expected]);
+    }
+
+    #[test]
+    fn ignores_consumers_that_start() {
+        assert!(wait(48, Some(Member { link: Link("billing-3", 3, 1), id: "c" })).is_empty());
+    }
+}

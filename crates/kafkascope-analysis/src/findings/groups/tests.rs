@@ -1,0 +1,47 @@
+//! Members of a group for testing findings.
+
+use kafkascope_protocol::protocol::ApiKey;
+
+use crate::findings::tests::{Link, Scenario, Set, int, text};
+
+/// A member of the group `billing`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Member {
+    pub(super) link: Link,
+    pub(super) id: &'static str,
+}
+
+impl Member {
+    fn values(self) -> [Set<'static>; 2] {
+        [("groupId", text("billing")), ("memberId", text(self.id))]
+    }
+
+    /// Joins the group and gets partitions.
+    pub(super) fn join(self, scenario: &mut Scenario, generation: i64, assignor: &str) {
+        let request = [
+            ("groupId", text("billing")),
+            ("sessionTimeoutMs", int(45_000)),
+            ("rebalanceTimeoutMs", int(300_000)),
+            ("protocolType", text("consumer")),
+        ];
+        let response =
+            [("generationId", int(generation)), ("memberId", text(self.id)), ("protocolName", text(assignor))];
+        scenario.exchange(self.link, ApiKey::JOIN_GROUP, 9, &request, &response);
+        scenario.exchange(self.link, ApiKey::SYNC_GROUP, 5, &self.values(), &[]);
+    }
+
+    pub(super) fn leave(self, scenario: &mut Scenario, reason: &str) {
+        let request =
+            [("groupId", text("billing")), ("members[0].memberId", text(self.id)), ("members[0].reason", text(reason))];
+        scenario.exchange(self.link, ApiKey::LEAVE_GROUP, 5, &request, &[]);
+    }
+
+    pub(super) fn heartbeat(self, scenario: &mut Scenario, error: i64) {
+        scenario.exchange(self.link, ApiKey::HEARTBEAT, 4, &self.values(), &[("errorCode", int(error))]);
+    }
+
+    pub(super) fn commit(self, scenario: &mut Scenario, error: i64) {
+        let response = [("topics[0].name", text("orders")), ("topics[0].partitions[0].errorCode", int(error))];
+        scenario.exchange(self.link, ApiKey::OFFSET_COMMIT, 8, &self.values(), &response);
+    }
+}

@@ -1,0 +1,215 @@
+//! Traffic for testing findings: captures in `tests/data/findings`, and messages that tests describe.
+
+use std::collections::HashMap;
+use std::io::Cursor;
+use std::num::NonZeroUsize;
+
+use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
+use kafkascope_traffic::stream::KeyLog;
+
+use super::{Checker, Finding, Severity, Thresholds};
+use crate::pipeline::{self, CaptureInput, Input, Selection};
+
+/// Findings in a capture in `tests/data/findings`.
+pub(super) fn check_file(name: &str) -> Vec<Finding> {
+    let path = kafkascope_testing::project_path("tests/data/findings").join(name);
+    check(std::fs::read(&path).unwrap_or_else(|error| panic!("{name}: {error}")))
+}
+
+/// Findings in a capture.
+fn check(capture: Vec<u8>) -> Vec<Finding> {
+    let catalog = Catalog::builtin();
+    let mut captures = Captures::new();
+    captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
+    let input = CaptureInput {
+        captures,
+        catalog: &catalog,
+        options: Options::default(),
+        keys: KeyLog::default(),
+        selection: Selection::new(Vec::new(), None),
+        filter: None,
+        jobs: NonZeroUsize::MIN,
+        early_damage: Vec::new(),
+        on_damage: Box::new(|damage| panic!("{damage}")),
+    };
+    let mut checker = Checker::new(&catalog, Thresholds::default(), false, false);
+    pipeline::run(Input::Captures(Box::new(input)), &mut checker).unwrap();
+    let (findings, is_limited) = checker.findings();
+    assert!(!is_limited);
+    findings
+}
+
+/// The summaries of the findings with this name.
+pub(super) fn summaries(findings: &[Finding], name: &str) -> Vec<String> {
+    findings.iter().filter(|finding| finding.info.name == name).map(|finding| finding.summary.clone()).collect()
+}
+
+/// A value in a message, by its JSON path.
+pub(super) type Set<'a> = (&'a str, Datum);
+
+pub(super) fn int(value: i64) -> Datum {
+    Datum::Int(value)
+}
+
+pub(super) fn text(value: &str) -> Datum {
+    Datum::text(value)
+}
+
+/// Builds a capture message by message. Messages have minimal values except for those that are set.
+pub(super) struct Scenario {
+    catalog: Catalog,
+    capture: Vec<u8>,
+    /// In microseconds.
+    time: u64,
+    /// Next sequence numbers by connection.
+    connections: HashMap<Link, [u32; 2]>,
+    correlation_id: i32,
+}
+
+/// A connection: the client id, the client's port, and the last byte of the broker's address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Link(pub(super) &'static str, pub(super) u16, pub(super) u8);
+
+impl Scenario {
+    pub(super) fn new() -> Self {
+        let header = [0xa1b2_c3d4_u32, 0x0004_0002, 0, 0, 1 << 18, 101].map(u32::to_be_bytes).concat();
+        let capture = [&header[..4], &[0, 2, 0, 4], &header[8..]].concat();
+        Self {
+            catalog: Catalog::builtin(),
+            capture,
+            time: 1_700_000_000_000_000,
+            connections: HashMap::new(),
+            correlation_id: 0,
+        }
+    }
+
+    /// Lets time pass.
+    pub(super) fn wait(&mut self, milliseconds: u64) {
+        self.time += milliseconds * 1000;
+    }
+
+    /// Sends a request, and returns its correlation id.
+    pub(super) fn request(&mut self, link: Link, api: ApiKey, version: i16, values: &[Set<'_>]) -> i32 {
+        self.correlation_id += 1;
+        let header = Header { correlation_id: self.correlation_id, client_id: Some(link.0.into()), tagged: Vec::new() };
+        self.message(link, api, Side::Request, version, &header, values);
+        self.correlation_id
+    }
+
+    /// Answers the request with this correlation id.
+    pub(super) fn response(&mut self, link: Link, api: ApiKey, version: i16, id: i32, values: &[Set<'_>]) {
+        let header = Header { correlation_id: id, ..Header::default() };
+        self.message(link, api, Side::Response, version, &header, values);
+    }
+
+    /// Sends a request and its response 1 ms later.
+    pub(super) fn exchange(
+        &mut self,
+        link: Link,
+        api: ApiKey,
+        version: i16,
+        request: &[Set<'_>],
+        response: &[Set<'_>],
+    ) {
+        let id = self.request(link, api, version, request);
+        self.wait(1);
+        self.response(link, api, version, id, response);
+    }
+
+    /// Closes a connection.
+    pub(super) fn close(&mut self, link: Link, by: Side) {
+        self.segment(link, by, 0x11, &[]);
+        self.segment(link, if by == Side::Request { Side::Response } else { Side::Request }, 0x11, &[]);
+        self.connections.remove(&link);
+    }
+
+    pub(super) fn findings(self) -> Vec<Finding> {
+        check(self.capture)
+    }
+
+    fn message(&mut self, link: Link, api: ApiKey, side: Side, version: i16, header: &Header, values: &[Set<'_>]) {
+        let plan = self.catalog.api_plan(api, side, version).unwrap();
+        let mut body = minimal(plan);
+        for (path, value) in values {
+            set(&mut body, plan, path, value.clone());
+        }
+        let frame = frame(&self.catalog, api, side, version, header, &body).unwrap();
+        if !self.connections.contains_key(&link) {
+            self.segment(link, Side::Request, 0x02, &[]);
+            self.segment(link, Side::Response, 0x12, &[]);
+        }
+        for part in frame.chunks(60_000) {
+            self.segment(link, side, 0x18, part);
+        }
+    }
+
+    /// Adds a TCP segment in an IPv4 packet.
+    pub(super) fn segment(&mut self, link: Link, side: Side, flags: u8, payload: &[u8]) {
+        let (from, to) = if side == Side::Request { (0, 1) } else { (1, 0) };
+        let addresses = [[10, 0, 0, 200], [10, 0, 0, link.2]];
+        let ports = [link.1, 9092].map(u16::to_be_bytes);
+        let sequence = self.connections.entry(link).or_insert([1000, 5000]);
+        let [next, acknowledged] = [sequence[from], sequence[to]].map(u32::to_be_bytes);
+        sequence[from] += payload.len() as u32 + u32::from(flags & 3 != 0);
+        let length = 40 + payload.len();
+        let packet = [
+            &[0x45, 0][..],
+            &(length as u16).to_be_bytes(),
+            &[0, 1, 0, 0, 64, 6, 0, 0],
+            &addresses[from],
+            &addresses[to],
+            &ports[from],
+            &ports[to],
+            &next,
+            &acknowledged,
+            &[0x50, flags, 0xff, 0xff, 0, 0, 0, 0],
+            payload,
+        ];
+        let (seconds, microseconds) = ((self.time / 1_000_000) as u32, (self.time % 1_000_000) as u32);
+        let record = [seconds, microseconds, length as u32, length as u32].map(u32::to_be_bytes);
+        self.capture.extend(record.concat());
+        self.capture.extend(packet.concat());
+        self.time += 10;
+    }
+}
+
+/// Sets a value. Arrays get as many elements as the path needs.
+fn set(body: &mut Instance, plan: &Plan, path: &str, value: Datum) {
+    for (start, _) in path.match_indices('[') {
+        let index: usize = path[start + 1..].split(']').next().unwrap().parse().unwrap();
+        let Some(Datum::Array(Some(elements))) = body.at_mut(plan, &path[..start]) else {
+            panic!("no array at {path}")
+        };
+        let element = elements[0].clone();
+        elements.resize(elements.len().max(index + 1), element);
+    }
+    *body.at_mut(plan, path).unwrap_or_else(|| panic!("no field {path}")) = value;
+}
+
+/// The tables in `tests/data/findings/README.md` say what is wrong in each capture. Nothing else may be reported,
+/// except for notes.
+#[test]
+fn captures_have_the_findings_that_their_descriptions_name() {
+    let read = |path: &str| std::fs::read(kafkascope_testing::project_path(path)).unwrap();
+    let readme = String::from_utf8(read("tests/data/findings/README.md")).unwrap();
+    let mut folder = "tests/data/findings";
+    let mut wrong = Vec::new();
+    for line in readme.lines() {
+        if line == "## Captures elsewhere" {
+            folder = "captures";
+        }
+        let Some((file, rest)) = line.strip_prefix("| `").and_then(|line| line.split_once("` | ")) else { continue };
+        let mut expected: Vec<&str> = rest.split('|').next().unwrap().trim().split(", ").collect();
+        expected.retain(|name| !name.is_empty());
+        let findings = check(read(&format!("{folder}/{file}")));
+        let missing = expected.iter().filter(|name| !findings.iter().any(|finding| finding.info.name == **name));
+        wrong.extend(missing.map(|name| format!("{file}: no {name}")));
+        let unexpected = findings.iter().filter(|finding| finding.severity > Severity::Note);
+        let unexpected = unexpected.filter(|finding| !expected.contains(&finding.info.name));
+        wrong.extend(unexpected.map(|finding| format!("{file}: {}: {}", finding.info.name, finding.summary)));
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}

@@ -1,0 +1,35 @@
+//! An index of all messages in a capture.
+//!
+//! A [`MessageIndex`] stores only what can't be read from the capture again: where the bytes of each message are, how
+//! to decode them, and which request a response answers. An [`Indexer`] fills it while other threads read: one thread
+//! finds the messages, the others check them for errors and compress the index.
+//!
+//! Messages that are read again are checked against the index: the frame length, the API and version of a request, the
+//! correlation id of a response. If the capture was modified in the meantime, the result is an error, not another
+//! message.
+//!
+//! Topic names are the ones known at the time of reading, so they can include names that were learned after the
+//! message.
+
+mod checker;
+mod entry;
+mod events;
+mod find;
+mod indexer;
+pub mod matching;
+mod message_index;
+mod notifier;
+mod page;
+mod read;
+pub mod scan;
+#[cfg(test)]
+mod tests;
+mod unanswered;
+
+pub use entry::Entry;
+pub use find::Wanted;
+pub use indexer::Indexer;
+pub use message_index::{MessageIndex, Status, Step};
+pub use notifier::Notifier;
+
+pub use read::{IndexError, MessageBuffer};

@@ -1,0 +1,146 @@
+//! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
+
+use kafkascope_protocol::dissect::{DecodeOptions, Interest, Member, MessageLayout, Span, Value, Visitor, dissect};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::conversation::Message;
+
+use super::entry::{MessageType, Problems, Record};
+use super::message_index::MessageIndex;
+use super::page::{PackedPage, Packer, Page};
+
+/// Frames of a page are copied for other threads up to this size in total. Larger ones are checked at once.
+const MAX_COPIED: usize = 1 << 20;
+
+/// A page whose messages may not all have been checked yet.
+#[derive(Debug, Default)]
+pub(super) struct UncheckedPage {
+    pub(super) page: Page,
+    /// Positions in the page of the messages to check.
+    unchecked: Vec<u32>,
+    /// Their frames.
+    frames: Vec<u8>,
+    /// Those of checked messages that weren't counted yet.
+    problems: Problems,
+}
+
+impl UncheckedPage {
+    /// Adds the next message.
+    pub(super) fn push(&mut self, mut record: Record, message: &Message<'_, '_>, checker: &mut Checker<'_, '_>) {
+        if self.frames.len() + message.frame.len() <= MAX_COPIED {
+            self.unchecked.push((self.page.end() - self.page.first()) as u32);
+            self.frames.extend_from_slice(message.frame);
+        } else {
+            self.problems += checker.check_message(&mut record, message.frame);
+        }
+        self.page.push(record, message.chunks);
+    }
+
+    /// Moves the messages to another page. Both keep their allocations.
+    pub(super) fn move_to(&mut self, other: &mut Self) {
+        other.restart(self.page.first());
+        other.page.extend_from(&self.page);
+        other.unchecked.append(&mut self.unchecked);
+        other.frames.append(&mut self.frames);
+        other.problems = std::mem::take(&mut self.problems);
+    }
+
+    /// Starts another page. Keeps the allocations.
+    pub(super) fn restart(&mut self, first: u64) {
+        self.page.restart(first);
+        self.unchecked.clear();
+        self.frames.clear();
+    }
+}
+
+/// A compressed page on its way into the index.
+#[derive(Debug, Default)]
+pub(super) struct CheckedPage {
+    pub(super) page: PackedPage,
+    /// Those that weren't counted before.
+    pub(super) problems: Problems,
+}
+
+/// Checks and compresses pages on one thread.
+pub(super) struct Checker<'i, 'p> {
+    index: &'i MessageIndex<'p>,
+    /// The index's list of types, or the beginning of it.
+    types: Vec<MessageType<'p>>,
+    packer: Packer,
+}
+
+impl<'i, 'p> Checker<'i, 'p> {
+    pub(super) fn new(index: &'i MessageIndex<'p>) -> Self {
+        Self { index, types: Vec::new(), packer: Packer::new() }
+    }
+
+    pub(super) fn pack(&mut self, page: &mut UncheckedPage) -> CheckedPage {
+        let problems = self.check(page);
+        CheckedPage { page: self.packer.pack(&mut page.page), problems }
+    }
+
+    /// Checks the messages that weren't checked yet. Returns the problems since the last call.
+    pub(super) fn check(&mut self, page: &mut UncheckedPage) -> Problems {
+        let UncheckedPage { page, unchecked, frames, problems } = page;
+        let mut rest = frames.as_slice();
+        for place in unchecked.drain(..) {
+            let Some(record) = page.record_mut(place as usize) else { continue };
+            let (frame, after) = rest.split_at_checked(record.frame_length as usize).unwrap_or((rest, &[]));
+            rest = after;
+            *problems += self.check_message(record, frame);
+        }
+        frames.clear();
+        std::mem::take(problems)
+    }
+
+    /// Notes whether a message has faults and error codes.
+    fn check_message(&mut self, record: &mut Record, frame: &[u8]) -> Problems {
+        let number = record.message_type as usize;
+        if number >= self.types.len() {
+            let state = self.index.state();
+            self.types.extend_from_slice(state.types.get(self.types.len()..).unwrap_or_default());
+        }
+        let Some(message_type) = self.types.get(number) else { return Problems::default() };
+        let layout = MessageLayout { truncated: record.truncated(), ..message_type.layout };
+        let has_token = !layout.context.mechanism.is_empty();
+        let may_have_errors = layout.side == Side::Response && layout.body.is_some_and(|plan| plan.top().has_errors);
+        let mut visitor = CheckingVisitor {
+            token: has_token.then(|| DecodeOptions::new(self.index.catalog())),
+            interest: if may_have_errors { Interest::Errors } else { Interest::None },
+            has_errors: false,
+        };
+        let entry = &mut record.entry;
+        entry.has_faults = dissect(&layout, frame, &mut visitor).faults > 0;
+        entry.has_errors = may_have_errors && visitor.has_errors;
+        Problems { faulty: (entry.has_faults && entry.missing == 0).into(), failed: entry.has_errors.into() }
+    }
+}
+
+/// Only finds out whether there are faults and error codes.
+struct CheckingVisitor<'p> {
+    /// For decoding SASL tokens as the summary does.
+    token: Option<DecodeOptions<'p>>,
+    interest: Interest,
+    has_errors: bool,
+}
+
+impl<'p> Visitor<'p> for CheckingVisitor<'p> {
+    #[inline]
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    fn interest(&self) -> Interest {
+        if self.token.is_some() { Interest::All } else { self.interest }
+    }
+
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        self.token
+    }
+
+    #[inline]
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        if let (Member::Field(field), Value::Int(code)) = (member, value) {
+            self.has_errors |= field.is_error_code && code != 0;
+        }
+    }
+}

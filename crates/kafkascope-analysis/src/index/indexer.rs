@@ -1,0 +1,291 @@
+//! Filling the index from captures.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{DecodeContext, MessageLayout};
+use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
+use kafkascope_traffic::capture::{Captures, Packet, Spool};
+use kafkascope_traffic::conversation::{
+    ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
+};
+use kafkascope_traffic::stream::{ConnectionId, KeyLog};
+
+use super::checker::{CheckedPage, Checker, UncheckedPage};
+use super::entry::{Endpoints, Entry, MessageType, Record};
+use super::message_index::{MessageIndex, PacketComments};
+use super::page::Page;
+use crate::pool::{Feeder, Pool};
+
+/// Reads captures and adds their messages to an index.
+pub struct Indexer<'i, 'p> {
+    captures: Captures,
+    session: MessageReader<'p, Writer<'i, 'p>>,
+}
+
+impl<'i, 'p> Indexer<'i, 'p> {
+    /// Creates an indexer for an empty index. The captures must have been opened with
+    /// [`Reread::Yes`](kafkascope_traffic::capture::Reread).
+    pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
+        let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
+        session.use_names(captures.names().clone());
+        let mut sources = captures.sources();
+        let mut state = index.state_mut();
+        // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
+        let mut add_spool = |name| match Spool::new() {
+            Ok(spool) => {
+                sources.push(spool.source(name));
+                Some((spool, sources.len() as u16 - 1))
+            }
+            Err(error) => {
+                state.status.errors.push(format!("cannot store {name}: {error}"));
+                None
+            }
+        };
+        if let Some((spool, source)) = add_spool("reassembled IP fragments") {
+            session.keep_datagrams(spool, source);
+        }
+        if let Some((spool, source)) = add_spool("decrypted TLS data") {
+            session.keep_plaintext(spool, source);
+        }
+        state.sources = sources.into();
+        state.names = captures.names().clone();
+        state.status.total = captures.length();
+        state.status.opened = true;
+        drop(state);
+        Self { captures, session }
+    }
+
+    /// Decrypts TLS connections with secrets from a key log, which may still be growing.
+    #[must_use]
+    pub fn with_keys(mut self, keys: KeyLog) -> Self {
+        self.session.use_keys(keys);
+        self
+    }
+
+    /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
+    pub fn run(mut self, stop: &AtomicBool) {
+        let index = self.session.sink().index;
+        let pool = Arc::new(PagePool::new(index.jobs(), Feeder::Busy));
+        let worker = |_| {
+            let mut checker = Checker::new(index);
+            move |_, page: &mut UncheckedPage| checker.pack(page)
+        };
+        self.session.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
+        pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
+    }
+
+    fn read(&mut self, stop: &AtomicBool) {
+        self.session.use_overlap(self.captures.overlap());
+        if self.captures.may_have_secrets() {
+            self.session.expect_keys();
+        }
+        let is_live = self.captures.length().is_none();
+        let mut packets = 0_u64;
+        while !stop.load(Ordering::Relaxed) && !self.session.sink().has_failed() {
+            let is_waiting = is_live && !self.captures.is_ready();
+            if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
+                self.session.sink().publish(is_waiting);
+                self.update_status(false);
+            }
+            packets += 1;
+            match &self.captures.next() {
+                Ok(Some(packet)) => {
+                    self.session.sink().packet(packet);
+                    self.session.packet(packet);
+                }
+                Ok(None) => break,
+                Err(damage) => self.session.sink().index.state_mut().status.errors.push(damage.to_string()),
+            }
+        }
+        for secrets in self.captures.last_secrets() {
+            self.session.learn(secrets);
+        }
+        self.session.finish();
+        self.session.sink().publish(true);
+        self.update_status(true);
+    }
+
+    fn update_status(&mut self, finished: bool) {
+        let topics = self.session.topics().clone();
+        let (packets, streams, tls) = (self.session.packets(), *self.session.streams(), self.session.tls());
+        let conversation = self.session.counters();
+        let mut state = self.session.sink().index.state_mut();
+        state.topics = topics;
+        let status = &mut state.status;
+        (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
+        (status.bytes, status.drops) = (self.captures.offset(), self.captures.drops());
+        status.finished = finished;
+    }
+}
+
+/// Full pages on their way to the other threads, and compressed ones on their way back.
+type PagePool = Pool<UncheckedPage, CheckedPage>;
+
+/// Packets between updates of the status.
+const PACKETS_PER_UPDATE: u64 = 1024;
+
+/// Identifies a message type: side, addresses of the plans for header and body, presence of the length prefix, assumed
+/// version, whether it's a bare SASL token, and context, which is large and mostly empty.
+type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Option<Box<DecodeContext>>);
+
+/// Captures have a few hundred message types. Beyond the limit, context is dropped, and with it the decoding of some
+/// payloads.
+const MAX_TYPES: usize = 1 << 14;
+
+/// Adds messages to the index, a page at a time if they come quickly.
+struct Writer<'i, 'p> {
+    index: &'i MessageIndex<'p>,
+    /// The last page, including messages that readers can't see yet.
+    current: UncheckedPage,
+    /// Carries the next full page to another thread.
+    spare: UncheckedPage,
+    /// Checks messages that aren't left to other threads.
+    checker: Checker<'i, 'p>,
+    /// Full pages, if there are other threads.
+    pool: Option<Arc<PagePool>>,
+    types: HashMap<TypeKey, u32>,
+    /// Connections that the index has.
+    connections: HashSet<ConnectionId>,
+}
+
+impl<'i, 'p> Writer<'i, 'p> {
+    fn new(index: &'i MessageIndex<'p>) -> Self {
+        let mut current = UncheckedPage::default();
+        current.restart(1);
+        let (types, connections) = (HashMap::new(), HashSet::new());
+        Self {
+            index,
+            current,
+            spare: UncheckedPage::default(),
+            checker: Checker::new(index),
+            pool: None,
+            types,
+            connections,
+        }
+    }
+
+    /// Handles a packet before its messages.
+    fn packet(&mut self, packet: &Packet<'_>) {
+        if packet.number == 1 {
+            self.index.state_mut().status.first = Some(packet.time);
+        }
+        if let Some(place) = packet.comments_at() {
+            let comments = PacketComments { packet: packet.number, before: self.current.page.end(), place };
+            self.index.state_mut().comments.push(comments);
+        }
+    }
+
+    /// Makes messages visible to readers: all so far, or those that need no waiting for other threads.
+    fn publish(&mut self, all: bool) {
+        if let Some(pool) = &self.pool {
+            self.add(pool.pop(false));
+            while all && !pool.is_empty() && !pool.has_failed() {
+                self.add(pool.pop(true));
+            }
+        }
+        // The first messages are visible at once, even if few packets are Kafka. Later ones appear a page at a time.
+        if !all && self.current.page.first() > 1 {
+            return;
+        }
+        let problems = self.checker.check(&mut self.current);
+        let mut state = self.index.state_mut();
+        state.status.add(problems);
+        state.extend_last_page(&self.current.page);
+    }
+
+    /// Queues the current page for compression, and starts the next one.
+    fn finish_page(&mut self) {
+        let end = self.current.page.end();
+        if let Some(pool) = &self.pool {
+            while pool.is_full() && !pool.has_failed() {
+                self.add(pool.pop(true));
+            }
+            // A page that another core has used is slow to write to in small steps, so `current` stays on this thread.
+            self.current.move_to(&mut self.spare);
+            self.spare = pool.push(std::mem::take(&mut self.spare));
+            self.add(pool.pop(false));
+        } else {
+            let page = self.checker.pack(&mut self.current);
+            self.add(vec![page]);
+        }
+        self.current.restart(end);
+    }
+
+    /// Adds the next compressed pages to the index.
+    fn add(&self, pages: Vec<CheckedPage>) {
+        for CheckedPage { page, problems } in pages {
+            let mut state = self.index.state_mut();
+            state.status.add(problems);
+            state.last_page = Arc::new(Page::new(page.end()));
+            state.pages.push(page);
+        }
+    }
+
+    /// Returns true if another thread panicked, so that pages are missing.
+    fn has_failed(&self) -> bool {
+        self.pool.as_ref().is_some_and(|pool| pool.has_failed())
+    }
+
+    fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
+        let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context } = message.layout;
+        let context = Some(context).filter(|context| !context.is_empty() && self.types.len() < MAX_TYPES);
+        let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
+        let is_token = message.kind == MessageKind::SaslToken;
+        let boxed = context.map(|context| Box::new(*context));
+        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, boxed);
+        let next = self.types.len() as u32;
+        *self.types.entry(key).or_insert_with(|| {
+            let layout =
+                MessageLayout { truncated: 0, context: context.copied().unwrap_or_default(), ..message.layout };
+            self.index.state_mut().types.push(MessageType { layout, assumed: message.assumed_version, is_token });
+            next
+        })
+    }
+}
+
+impl<'p> MessageSink<'p> for Writer<'_, 'p> {
+    fn message(&mut self, message: &Message<'_, 'p>) {
+        let Envelope { connection, client, broker, tls, .. } = message.envelope;
+        // The connection of an answered request is known.
+        if message.request.is_none() && self.connections.insert(connection) {
+            self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
+        }
+        let entry = Entry {
+            index: message.index,
+            time: message.time,
+            connection,
+            side: message.side(),
+            key: message.layout.body.and_then(|plan| plan.api_key).map(ApiKey),
+            request: message.request.map(|exchange| exchange.request),
+            wait: message.request.and_then(|exchange| exchange.wait),
+            is_out_of_order: message.request.is_some_and(|exchange| exchange.is_out_of_order),
+            expected_correlation: message.expected_correlation,
+            unanswered: None,
+            size: message.size(),
+            missing: message.missing,
+            inferred: message.inferred,
+            has_faults: false,
+            has_errors: false,
+        };
+        let message_type = self.message_type(message);
+        let frame_length = message.frame.len() as u64;
+        let record = Record { entry, message_type, stream_offset: message.stream_offset, frame_length, chunks_end: 0 };
+        self.current.push(record, message, &mut self.checker);
+        if self.current.page.is_full() {
+            self.finish_page();
+        }
+    }
+
+    fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        let mut state = self.index.state_mut();
+        state.set_unanswered(request, reason);
+        state.events.push(self.current.page.end(), Event::Unanswered(request, reason, time));
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent) {
+        self.index.state_mut().events.push(self.current.page.end(), Event::Connection(*event));
+    }
+}

@@ -1,0 +1,441 @@
+//! The index, shared by one writer and any number of readers.
+
+use std::collections::VecDeque;
+use std::num::NonZeroUsize;
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_traffic::capture::{CommentsAt, Names, PacketCounters, Source};
+use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
+use kafkascope_traffic::stream::{self, ConnectionId};
+
+use super::entry::{Endpoints, Entry, MessageType, Problems};
+use super::events::EventLog;
+use super::find::Wanted;
+use super::notifier::Notifier;
+use super::page::{PackedPage, Page};
+use super::read::{IndexError, IndexedMessage, MessageBuffer, read_comments};
+use super::unanswered::UnansweredRequests;
+use crate::pipeline::Summary;
+
+/// Number of pages that stay unpacked, of up to 200 kB each.
+const MAX_UNPACKED: usize = 24;
+/// Responses to later requests on the same connection, after which no response is expected: brokers answer in order.
+const MAX_LATER_RESPONSES: usize = 16;
+
+/// All messages of a capture, by number.
+#[derive(Debug)]
+pub struct MessageIndex<'p> {
+    catalog: &'p Catalog,
+    state: RwLock<State<'p>>,
+    notifier: Notifier,
+    jobs: Option<NonZeroUsize>,
+}
+
+/// Locked while a page is unpacked, never while a file is read.
+#[derive(Debug)]
+pub(super) struct State<'p> {
+    /// All pages but the last.
+    pub(super) pages: Vec<PackedPage>,
+    pub(super) last_page: Arc<Page>,
+    /// The pages that were used last, the latest first. Neighboring messages are often read together, and several
+    /// threads read at different places.
+    unpacked: Mutex<VecDeque<Arc<Page>>>,
+    unanswered: UnansweredRequests,
+    pub(super) events: EventLog,
+    pub(super) types: Vec<MessageType<'p>>,
+    pub(super) connections: HashMap<ConnectionId, Endpoints>,
+    /// In packet order.
+    pub(super) comments: Vec<PacketComments>,
+    pub(super) topics: TopicNames,
+    pub(super) sources: Arc<[Source]>,
+    pub(super) names: Names,
+    pub(super) status: Status,
+}
+
+/// A packet with comments.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PacketComments {
+    pub(super) packet: u64,
+    /// Number of the first message that is complete with this packet or a later one.
+    pub(super) before: u64,
+    pub(super) place: CommentsAt,
+}
+
+/// Progress and totals of indexing.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Status {
+    /// The captures are open. Opening waits for their first bytes.
+    pub opened: bool,
+    /// Packet totals.
+    pub packets: PacketCounters,
+    /// Anomalies in TCP streams.
+    pub streams: stream::Counters,
+    /// Message totals and anomalies.
+    pub conversation: conversation::Counters,
+    /// Number of capture bytes processed.
+    pub bytes: u64,
+    /// Size of the captures in bytes; `None` if it isn't known yet.
+    pub total: Option<u64>,
+    /// Packets dropped during capture, as reported so far.
+    pub drops: u64,
+    /// Time of the first packet.
+    pub first: Option<Time>,
+    /// Messages with decoding errors, except for those with missing bytes.
+    pub faulty: u64,
+    /// Responses with an error code other than 0.
+    pub failed: u64,
+    /// TLS totals.
+    pub tls: stream::TlsCounters,
+    /// No more messages will be added.
+    pub finished: bool,
+    /// Errors and warnings, one sentence each. They can contain any characters, including control characters.
+    pub errors: Vec<String>,
+}
+
+impl Status {
+    /// The totals so far, as the pipeline would report them.
+    pub fn summary(&self) -> Summary {
+        Summary {
+            packets: self.packets,
+            streams: self.streams,
+            messages: self.conversation,
+            tls: self.tls.clone(),
+            drops: self.drops,
+            input_errors: self.errors.len() as u64,
+            ..Summary::default()
+        }
+    }
+
+    pub(super) fn add(&mut self, problems: Problems) {
+        self.faulty += problems.faulty;
+        self.failed += problems.failed;
+    }
+}
+
+/// Search direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// Toward later messages.
+    Forward,
+    /// Toward earlier messages.
+    Backward,
+}
+
+impl<'p> MessageIndex<'p> {
+    /// Creates an empty index.
+    pub fn new(catalog: &'p Catalog) -> Self {
+        let state = State {
+            pages: Vec::new(),
+            unpacked: Mutex::default(),
+            last_page: Arc::new(Page::new(1)),
+            unanswered: UnansweredRequests::default(),
+            events: EventLog::default(),
+            types: Vec::new(),
+            connections: HashMap::default(),
+            comments: Vec::new(),
+            topics: TopicNames::default(),
+            sources: Arc::default(),
+            names: Names::default(),
+            status: Status::default(),
+        };
+        Self { catalog, state: RwLock::new(state), notifier: Notifier::default(), jobs: None }
+    }
+
+    /// Sets the number of threads that build and search the index; by default one per core.
+    #[must_use]
+    pub fn with_jobs(self, jobs: Option<NonZeroUsize>) -> Self {
+        Self { jobs, ..self }
+    }
+
+    pub fn jobs(&self) -> NonZeroUsize {
+        self.jobs.or_else(|| std::thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN)
+    }
+
+    /// The catalog used to decode the messages.
+    pub fn catalog(&self) -> &'p Catalog {
+        self.catalog
+    }
+
+    /// Notified of every change to the index. Other threads that work for the same waiting thread can use it too.
+    pub fn notifier(&self) -> &Notifier {
+        &self.notifier
+    }
+
+    /// Number of messages so far. They are numbered from 1.
+    pub fn len(&self) -> u64 {
+        self.state().last_page.end() - 1
+    }
+
+    /// Returns true if there are no messages yet.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Progress and totals.
+    pub fn status(&self) -> Status {
+        self.state().status.clone()
+    }
+
+    /// Ends indexing with an error, for captures that can't be opened.
+    pub fn fail(&self, error: String) {
+        let status = &mut self.state_mut().status;
+        status.errors.push(error);
+        status.finished = true;
+    }
+
+    /// Reads a message from the capture. It borrows from the buffer until the next one is read.
+    ///
+    /// # Errors
+    /// If there is no such message, or the capture no longer contains it.
+    pub fn message<'s>(&self, index: u64, buffer: &'s mut MessageBuffer) -> Result<Message<'s, 'p>, IndexError> {
+        let found = self.find(index)?;
+        let sources = found.sources.clone();
+        let message = found.read(buffer);
+        if let Some(source) = sources.iter().find(|source| source.take_modified()) {
+            let error = format!("{} has changed since it was opened; what is shown may be wrong", source.name());
+            self.state_mut().status.errors.push(error);
+        }
+        message
+    }
+
+    /// Reads the bytes of a message after its first gap, which aren't part of its [frame](Message::frame).
+    ///
+    /// # Errors
+    /// As [`MessageIndex::message`].
+    pub fn bytes_after_gap(&self, index: u64) -> Result<Vec<u8>, IndexError> {
+        self.find(index)?.read_after_gap()
+    }
+
+    /// Returns the properties of a message that are available without reading it.
+    pub fn entry(&self, index: u64) -> Option<Entry> {
+        let page = self.state().page(index)?;
+        page.get(index).map(|(record, _)| record.entry)
+    }
+
+    /// Why a request has no response, if that is known.
+    pub fn unanswered(&self, request: u64) -> Option<Unanswered> {
+        self.state().unanswered.get(request)
+    }
+
+    /// Iterates over the messages after or before a number, which doesn't need to exist.
+    pub fn entries(&self, from: u64, step: Step) -> impl Iterator<Item = Entry> {
+        let mut next = match step {
+            Step::Forward => from.saturating_add(1),
+            Step::Backward => from.min(self.len() + 1).saturating_sub(1),
+        };
+        // The lock is only held to get a page, so that indexing can continue.
+        let mut page = Arc::new(Page::new(next));
+        std::iter::from_fn(move || {
+            if !page.contains(next) {
+                page = self.state().page(next)?;
+            }
+            let (record, _) = page.get(next)?;
+            match step {
+                Step::Forward => next += 1,
+                Step::Backward => next -= 1,
+            }
+            Some(record.entry)
+        })
+    }
+
+    /// Events from a position on, up to the first message after `last`, each with the number of the next message.
+    /// Returns also whether some are missing because there were too many.
+    pub fn events(&self, from: usize, last: u64) -> (Vec<(u64, Event)>, bool) {
+        let state = self.state();
+        (state.events.get(from, last).to_vec(), state.events.is_limited())
+    }
+
+    /// The request of a response, or the response to a request. A late response takes long to find.
+    pub fn counterpart(&self, index: u64) -> Option<u64> {
+        self.near_counterpart(index, usize::MAX)
+    }
+
+    /// Like [`MessageIndex::counterpart`], but a response is only found among the next `distance` messages.
+    pub fn near_counterpart(&self, index: u64, distance: usize) -> Option<u64> {
+        let entry = self.entry(index)?;
+        if entry.side == Side::Response {
+            return entry.request;
+        }
+        if entry.unanswered.is_some() {
+            return None;
+        }
+        let connection = entry.connection;
+        let later = self.entries(index, Step::Forward).take(distance);
+        let mut responses = later.filter(|entry| entry.connection == connection && entry.request >= Some(index));
+        // The response itself counts as well.
+        responses
+            .by_ref()
+            .take(MAX_LATER_RESPONSES + 1)
+            .find(|entry| entry.request == Some(index))
+            .map(|entry| entry.index)
+    }
+
+    /// Comments of the packets that contain a message. They can contain any characters, including control characters.
+    ///
+    /// # Errors
+    /// As [`MessageIndex::message`].
+    pub fn packet_comments(&self, index: u64) -> Result<Vec<String>, IndexError> {
+        let found = self.find(index)?;
+        let mut packets: Vec<_> = found.chunks.iter().map(|chunk| chunk.packet).collect();
+        packets.sort_unstable();
+        packets.dedup();
+        let places: Vec<_> = {
+            let comments = &self.state().comments;
+            let of = |packet| comments.binary_search_by_key(packet, |comments| comments.packet).ok();
+            packets.iter().filter_map(of).filter_map(|found| comments.get(found)).map(|found| found.place).collect()
+        };
+        read_comments(&found.sources, &places)
+    }
+
+    /// Comments of the packets between the end of the previous message and the end of this one. They can contain any
+    /// characters, including control characters.
+    ///
+    /// # Errors
+    /// As [`MessageIndex::message`].
+    pub fn comments_before(&self, index: u64) -> Result<Vec<String>, IndexError> {
+        let (sources, places) = {
+            let state = self.state();
+            let first = state.comments.partition_point(|comments| comments.before < index);
+            let of = state.comments.iter().skip(first).take_while(|comments| comments.before == index);
+            (state.sources.clone(), of.map(|comments| comments.place).collect::<Vec<_>>())
+        };
+        read_comments(&sources, &places)
+    }
+
+    /// Memory used by the index in bytes, without topic names.
+    pub fn memory(&self) -> usize {
+        let state = self.state();
+        let pages: usize = state.pages.iter().map(PackedPage::memory).sum();
+        pages
+            + state.last_page.memory()
+            + state.unanswered.memory()
+            + state.events.memory()
+            + state.types.capacity() * size_of::<MessageType<'_>>()
+            + state.connections.capacity() * size_of::<(ConnectionId, Endpoints)>()
+            + state.comments.capacity() * size_of::<PacketComments>()
+    }
+
+    fn find(&self, index: u64) -> Result<IndexedMessage<'p>, IndexError> {
+        self.state().find(index).ok_or(IndexError::NoMessage { index })
+    }
+
+    pub(super) fn state(&self) -> RwLockReadGuard<'_, State<'p>> {
+        // Even after a panic, all messages are complete.
+        self.state.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn state_mut(&self) -> RwLockWriteGuard<'_, State<'p>> {
+        let state = self.state.write().unwrap_or_else(PoisonError::into_inner);
+        // A woken thread waits for the lock, so it sees this update.
+        self.notifier.notify();
+        state
+    }
+}
+
+impl<'p> State<'p> {
+    /// Adds what a newer version of the last page contains in addition.
+    pub(super) fn extend_last_page(&mut self, newer: &Page) {
+        let page = Arc::make_mut(&mut self.last_page);
+        page.extend_from(newer);
+        page.mark_unanswered(&self.unanswered);
+    }
+
+    pub(super) fn set_unanswered(&mut self, request: u64, reason: Unanswered) {
+        self.unanswered.insert(request, reason);
+        let unpacked = self.unpacked.get_mut().unwrap_or_else(PoisonError::into_inner);
+        for page in unpacked.iter_mut().chain([&mut self.last_page]) {
+            let place = request.wrapping_sub(page.first()) as usize;
+            if page.contains(request)
+                && let Some(record) = Arc::make_mut(page).record_mut(place)
+            {
+                record.entry.unanswered = Some(reason);
+            }
+        }
+    }
+
+    pub(super) fn page(&self, index: u64) -> Option<Arc<Page>> {
+        if index >= self.last_page.first() {
+            return Some(self.last_page.clone());
+        }
+        let lock = || self.unpacked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut unpacked = lock();
+        if let Some(at) = unpacked.iter().position(|page| page.contains(index)) {
+            if at > 0 {
+                let page = unpacked.remove(at)?;
+                unpacked.push_front(page);
+            }
+            return unpacked.front().cloned();
+        }
+        drop(unpacked);
+        // Other threads can read meanwhile.
+        let after = self.pages.partition_point(|page| page.first <= index);
+        let mut page = self.pages.get(after.checked_sub(1)?)?.unpack(&self.types);
+        page.mark_unanswered(&self.unanswered);
+        let page = Arc::new(page);
+        let mut unpacked = lock();
+        unpacked.truncate(MAX_UNPACKED - 1);
+        unpacked.push_front(page.clone());
+        Some(page)
+    }
+
+    fn find(&self, index: u64) -> Option<IndexedMessage<'p>> {
+        let page = self.page(index)?;
+        let (record, chunks) = page.get(index)?;
+        let request = match record.entry.request {
+            Some(request) => {
+                let page = self.page(request)?;
+                let (record, chunks) = page.get(request)?;
+                Some((record.entry, record.frame_chunks(chunks).to_vec()))
+            }
+            None => None,
+        };
+        Some(IndexedMessage {
+            record: *record,
+            chunks: chunks.to_vec(),
+            request,
+            message_type: *self.types.get(record.message_type as usize)?,
+            endpoints: *self.connections.get(&record.entry.connection)?,
+            sources: self.sources.clone(),
+            topics: self.topics.clone(),
+            names: self.names.clone(),
+        })
+    }
+}
+
+impl MessageIndex<'_> {
+    /// The next message after or before a number that is wanted and meets a condition.
+    pub fn find_next(&self, from: u64, step: Step, wanted: Wanted, condition: impl Fn(&Entry) -> bool) -> Option<u64> {
+        let mut next = match step {
+            Step::Forward => from.saturating_add(1),
+            Step::Backward => from.min(self.len() + 1).saturating_sub(1),
+        };
+        loop {
+            let page = {
+                let state = self.state();
+                let after = state.pages.partition_point(|page| page.first <= next);
+                let packed = after.checked_sub(1).and_then(|at| state.pages.get(at)).filter(|page| next < page.end());
+                if let Some(packed) = packed.filter(|page| !page.contents.may_contain(wanted)) {
+                    next = match step {
+                        Step::Forward => packed.end(),
+                        Step::Backward => packed.first.saturating_sub(1),
+                    };
+                    continue;
+                }
+                state.page(next).filter(|page| page.contains(next))?
+            };
+            while let Some((record, _)) = page.get(next) {
+                if wanted.matches(&record.entry) && condition(&record.entry) {
+                    return Some(next);
+                }
+                match step {
+                    Step::Forward => next += 1,
+                    Step::Backward => next -= 1,
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! Reading messages again from the capture.
+
+use std::borrow::Cow;
+use std::io;
+use std::sync::Arc;
+
+use kafkascope_protocol::dissect::{MessageLayout, RequestHead, TopicNames};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::capture::{CommentsAt, Location, Names, Source};
+use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
+
+use super::entry::{Endpoints, Entry, MessageType, Record};
+
+/// Pieces at most this far apart are read at once. Packet headers and an acknowledgment fit in between.
+const MAX_DISTANCE: u64 = 256;
+/// Length of the frame prefix and the fixed part of a request header.
+const FIXED_HEAD: u64 = 14;
+/// Enough for most client ids.
+const USUAL_CLIENT_ID: u64 = 64;
+const MAX_CLIENT_ID: u64 = i16::MAX as u64;
+
+/// Holds the data of the message that was read last, and is reused for the next one.
+#[derive(Debug, Default)]
+pub struct MessageBuffer {
+    chunks: Vec<Chunk>,
+    packets: Vec<u64>,
+    frame: Vec<u8>,
+    /// The beginning of the request that a response answers.
+    request: Vec<u8>,
+    topics: TopicNames,
+    names: Names,
+}
+
+/// Why a message can't be read.
+#[derive(Debug, thiserror::Error)]
+pub enum IndexError {
+    /// The number is 0 or greater than the number of messages so far.
+    #[error("there is no message {index}")]
+    NoMessage {
+        /// The message number.
+        index: u64,
+    },
+    /// The capture can't be read, or was truncated after it was indexed.
+    #[error("cannot read {name}: {source} (byte {offset})")]
+    Io {
+        /// Name of the capture.
+        name: String,
+        /// File offset.
+        offset: u64,
+        /// The underlying error.
+        source: io::Error,
+    },
+    /// The capture was modified after it was indexed.
+    #[error("cannot read {name}: the file has been modified (byte {offset})")]
+    Modified {
+        /// Name of the capture.
+        name: String,
+        /// File offset.
+        offset: u64,
+    },
+}
+
+/// Everything that the index stores about a message.
+#[derive(Debug)]
+pub(super) struct IndexedMessage<'p> {
+    pub(super) record: Record,
+    pub(super) chunks: Vec<Chunk>,
+    /// For a response: its request, and the chunks of the request's frame.
+    pub(super) request: Option<(Entry, Vec<Chunk>)>,
+    pub(super) message_type: MessageType<'p>,
+    pub(super) endpoints: Endpoints,
+    pub(super) sources: Arc<[Source]>,
+    pub(super) topics: TopicNames,
+    pub(super) names: Names,
+}
+
+impl<'p> IndexedMessage<'p> {
+    /// Reads the message. Tests verify that the result equals what [`conversation`](kafkascope_traffic::conversation) emitted.
+    pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
+        let Record { entry, stream_offset, .. } = self.record;
+        read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame)?;
+        let length_prefix = buffer.frame.first_chunk().map(|length| u32::from_be_bytes(*length));
+        if length_prefix.is_some_and(|length| u64::from(length) + 4 != entry.size) {
+            return Err(self.modified(&self.chunks));
+        }
+        let (kind, client_id) = self.kind(&buffer.frame, &mut buffer.request)?;
+        let exchange = self.request.as_ref().map(|(request, _)| AnsweredRequest {
+            request: request.index,
+            latency: entry.time.since(request.time),
+            wait: entry.wait,
+            is_out_of_order: entry.is_out_of_order,
+            tag: 0,
+        });
+        let Endpoints { client, broker, tls } = self.endpoints;
+        buffer.packets.clear();
+        buffer.packets.extend(self.chunks.iter().map(|chunk| chunk.packet));
+        buffer.packets.sort_unstable();
+        buffer.packets.dedup();
+        (buffer.chunks, buffer.topics, buffer.names) = (self.chunks, self.topics, self.names);
+        Ok(Message {
+            envelope: Envelope {
+                index: entry.index,
+                time: entry.time,
+                connection: entry.connection,
+                client,
+                broker,
+                kind,
+                layout: MessageLayout { truncated: self.record.truncated(), ..self.message_type.layout },
+                assumed_version: self.message_type.assumed,
+                inferred: entry.inferred,
+                missing: entry.missing,
+                tls,
+                stream_offset,
+                request: exchange,
+                expected_correlation: entry.expected_correlation,
+            },
+            client_id,
+            frame: &buffer.frame,
+            packets: &buffer.packets,
+            chunks: &buffer.chunks,
+            topics: &buffer.topics,
+            names: &buffer.names,
+        })
+    }
+
+    /// Determines kind and client id. For a response both depend on its request, whose head is read into `request`.
+    fn kind<'b>(
+        &self,
+        frame: &'b [u8],
+        request: &'b mut Vec<u8>,
+    ) -> Result<(MessageKind, Option<&'b [u8]>), IndexError> {
+        let MessageType { layout, assumed, is_token } = self.message_type;
+        if is_token {
+            return Ok((MessageKind::SaslToken, None));
+        }
+        let (key, version, correlation, client_id) = match (layout.side, &self.request) {
+            (Side::Request, _) => match head_of(frame) {
+                Some(head) if self.is_expected(&head) => {
+                    (Some(head.key), Some(head.version), Some(head.correlation), head.client_id)
+                }
+                None if layout.body.is_none() => (None, None, None, None),
+                _ => return Err(self.modified(&self.chunks)),
+            },
+            (Side::Response, Some((_, chunks))) => {
+                let head = self.read_head(chunks, request)?;
+                if correlation_of(frame) != Some(head.correlation) {
+                    return Err(self.modified(&self.chunks));
+                }
+                // A broker responds with version 0 if it doesn't support the version of an ApiVersions request.
+                let plan = layout.body.filter(|_| assumed.is_none());
+                let version = plan.map_or(head.version, |plan| plan.version);
+                (Some(head.key), Some(version), Some(head.correlation), head.client_id)
+            }
+            (Side::Response, None) => {
+                let version = layout.body.map(|plan| plan.version);
+                (self.message_type.key(), version, correlation_of(frame), None)
+            }
+        };
+        Ok((MessageKind::Api { key, version, correlation }, client_id))
+    }
+
+    /// Reads the beginning of a request.
+    fn read_head<'b>(&self, chunks: &[Chunk], buffer: &'b mut Vec<u8>) -> Result<RequestHead<'b>, IndexError> {
+        for length in [FIXED_HEAD + USUAL_CLIENT_ID, FIXED_HEAD + MAX_CLIENT_ID] {
+            let end = chunks.first().map_or(0, |chunk| chunk.start + length);
+            let mut chunks = chunks_before(chunks, end).to_vec();
+            if let Some(last) = chunks.last_mut() {
+                last.end = last.end.min(end);
+            }
+            read_pieces(&self.sources, &chunks, buffer)?;
+            if head_of(buffer).is_some() {
+                break;
+            }
+        }
+        head_of(buffer).filter(|head| self.is_expected(head)).ok_or_else(|| self.modified(chunks))
+    }
+
+    /// Returns true if the head of the request matches the plan that was chosen for it, or for its response.
+    fn is_expected(&self, head: &RequestHead<'_>) -> bool {
+        let MessageType { layout, assumed, .. } = self.message_type;
+        layout.body.is_none_or(|plan| {
+            let is_fallback = plan.version == 0 && head.key == ApiKey::API_VERSIONS;
+            plan.api_key == Some(head.key.0) && (assumed.is_some() || is_fallback || plan.version == head.version)
+        })
+    }
+
+    /// Reads the chunks after the first gap.
+    pub(super) fn read_after_gap(&self) -> Result<Vec<u8>, IndexError> {
+        let frame_chunks = self.record.frame_chunks(&self.chunks).len();
+        let mut bytes = Vec::new();
+        read_pieces(&self.sources, self.chunks.get(frame_chunks..).unwrap_or_default(), &mut bytes)?;
+        Ok(bytes)
+    }
+
+    fn modified(&self, chunks: &[Chunk]) -> IndexError {
+        let place = chunks.first().map(|chunk| chunk.place).unwrap_or_default();
+        IndexError::Modified { name: name_of(&self.sources, place), offset: place.offset }
+    }
+}
+
+fn head_of(frame: &[u8]) -> Option<RequestHead<'_>> {
+    RequestHead::read(frame.get(4..)?)
+}
+
+fn correlation_of(frame: &[u8]) -> Option<i32> {
+    frame.get(4..)?.first_chunk().map(|correlation| i32::from_be_bytes(*correlation))
+}
+
+/// Replaces the buffer with the bytes of the chunks. Adjacent chunks are read together with what is between them.
+fn read_pieces(sources: &[Source], chunks: &[Chunk], buffer: &mut Vec<u8>) -> Result<(), IndexError> {
+    buffer.clear();
+    let is_near = |chunk: &Chunk, next: &Chunk| {
+        let distance = next.place.offset.checked_sub(chunk.place.offset + chunk.end - chunk.start);
+        next.place.source == chunk.place.source && distance.is_some_and(|distance| distance <= MAX_DISTANCE)
+    };
+    for run in chunks.chunk_by(is_near) {
+        let ([first, ..], [.., last]) = (run, run) else { continue };
+        let start = buffer.len();
+        let length = last.place.offset - first.place.offset + last.end - last.start;
+        buffer.resize(start + length as usize, 0);
+        read_at(sources, first.place, buffer.get_mut(start..).unwrap_or_default())?;
+        let mut end = start;
+        for chunk in run {
+            let from = start + (chunk.place.offset - first.place.offset) as usize;
+            let length = (chunk.end - chunk.start) as usize;
+            buffer.copy_within(from..from + length, end);
+            end += length;
+        }
+        buffer.truncate(end);
+    }
+    Ok(())
+}
+
+/// Reads the comments of packets.
+pub(super) fn read_comments(sources: &[Source], places: &[CommentsAt]) -> Result<Vec<String>, IndexError> {
+    let mut comments = Vec::new();
+    for at in places {
+        let mut options = vec![0; at.length as usize];
+        read_at(sources, at.place, &mut options)?;
+        comments.extend(at.comments(&options).map(Cow::into_owned));
+    }
+    Ok(comments)
+}
+
+fn read_at(sources: &[Source], place: Location, buffer: &mut [u8]) -> Result<(), IndexError> {
+    let read = match sources.get(usize::from(place.source)) {
+        Some(source) => source.read_at(buffer, place.offset),
+        None => Err(io::ErrorKind::NotFound.into()),
+    };
+    read.map_err(|source| IndexError::Io { name: name_of(sources, place), offset: place.offset, source })
+}
+
+fn name_of(sources: &[Source], place: Location) -> String {
+    sources.get(usize::from(place.source)).map(|source| source.name().to_owned()).unwrap_or_default()
+}

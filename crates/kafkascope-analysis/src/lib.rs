@@ -1,0 +1,23 @@
+//! What can be concluded from Kafka's messages: summaries, filters, statistics and findings.
+//!
+//! Knows no terminal, signals or output files.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+
+pub mod bounded;
+pub mod cell;
+pub mod exchange;
+pub mod facts;
+pub mod filter;
+pub mod findings;
+pub mod index;
+pub mod log_messages;
+pub mod names;
+pub mod pipeline;
+pub mod pool;
+pub mod repeated;
+pub mod row;
+pub mod stats;
+pub mod summary;
+pub mod zone;

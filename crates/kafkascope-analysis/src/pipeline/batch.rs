@@ -1,0 +1,107 @@
+//! Messages copied out of their connections' buffers, to be decoded on another thread.
+
+use std::ops::Range;
+
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
+
+use super::Item;
+use crate::filter::Conditions;
+
+/// Bytes after which a batch is full.
+const FULL: usize = 384 << 10;
+/// Messages and other items after which a batch is full.
+const MAX_ITEMS: usize = 1024;
+
+/// Consecutive messages, unanswered requests, connection events and packet comments of a capture.
+#[derive(Debug, Default)]
+pub(super) struct Batch<'p> {
+    bytes: Vec<u8>,
+    chunks: Vec<Chunk>,
+    packets: Vec<u64>,
+    items: Vec<Item<Stored<'p>>>,
+    /// Topic and host names as they were known when the messages arrived.
+    topics: Vec<TopicNames>,
+    names: Vec<Names>,
+}
+
+/// A message whose borrowed parts are ranges of its batch's buffers.
+#[derive(Debug)]
+pub(super) struct Stored<'p> {
+    envelope: Envelope<'p>,
+    frame: Range<usize>,
+    client_id: Option<Range<usize>>,
+    chunks: Range<usize>,
+    packets: Range<usize>,
+    topics: usize,
+    names: usize,
+    /// The conditions of the filter that were already evaluated.
+    pub(super) known: Conditions,
+}
+
+impl<'p> Batch<'p> {
+    pub(super) fn push_message(&mut self, message: &Message<'_, 'p>, known: Conditions) {
+        if !self.names.last().is_some_and(Names::is_current) {
+            self.names.push(message.names.snapshot());
+        }
+        if self.topics.last().is_none_or(|topics| topics.version() != message.topics.version()) {
+            self.topics.push(message.topics.clone());
+        }
+        let stored = Stored {
+            envelope: message.envelope,
+            frame: append(&mut self.bytes, message.frame),
+            client_id: message.client_id.map(|name| append(&mut self.bytes, name)),
+            chunks: append(&mut self.chunks, message.chunks),
+            packets: append(&mut self.packets, message.packets),
+            topics: self.topics.len() - 1,
+            names: self.names.len() - 1,
+            known,
+        };
+        self.items.push(Item::Message(stored));
+    }
+
+    pub(super) fn push(&mut self, item: Item<Stored<'p>>) {
+        self.items.push(item);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes.len() >= FULL || self.items.len() >= MAX_ITEMS
+    }
+
+    pub(super) fn items(&self) -> &[Item<Stored<'p>>] {
+        &self.items
+    }
+
+    #[inline]
+    pub(super) fn message(&self, stored: &Stored<'p>) -> Option<Message<'_, 'p>> {
+        Some(Message {
+            envelope: stored.envelope,
+            client_id: stored.client_id.clone().map(|range| self.bytes.get(range).unwrap_or_default()),
+            frame: self.bytes.get(stored.frame.clone())?,
+            packets: self.packets.get(stored.packets.clone())?,
+            chunks: self.chunks.get(stored.chunks.clone())?,
+            topics: self.topics.get(stored.topics)?,
+            names: self.names.get(stored.names)?,
+        })
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.bytes.clear();
+        self.chunks.clear();
+        self.packets.clear();
+        self.items.clear();
+        self.topics.clear();
+        self.names.clear();
+    }
+}
+
+fn append<T: Copy>(all: &mut Vec<T>, more: &[T]) -> Range<usize> {
+    let start = all.len();
+    all.extend_from_slice(more);
+    start..all.len()
+}

@@ -1,0 +1,54 @@
+//! What a capture can't show. That no problem was found is only evidence for the rest.
+
+use kafkascope_base::units::counted;
+
+use super::Summary;
+
+/// Something that is missing from a capture, or can't be read.
+#[derive(Debug, Clone, Copy)]
+pub struct Loss {
+    /// Name in JSON.
+    pub key: &'static str,
+    pub count: u64,
+    /// With `(s)` for the plural.
+    text: &'static str,
+}
+
+impl Summary {
+    /// All kinds of losses, also those that didn't occur.
+    pub fn losses(&self) -> impl Iterator<Item = Loss> {
+        let Self { packets, streams, messages, tls, .. } = self;
+        let unreadable = packets.lost_fragments
+            + packets.tunnels
+            + packets.invalid_headers
+            + packets.wrong_checksums
+            + packets.unknown_link;
+        let losses = [
+            ("dropped_packets", self.drops, "packet(s) dropped during capture"),
+            ("gaps", streams.gaps, "gap(s)"),
+            ("truncated", messages.truncated, "truncated message(s)"),
+            ("unmatched", messages.unmatched, "unmatched response(s)"),
+            ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
+            ("before_stream_start", streams.before_start, "packet(s) from before the start of a stream"),
+            ("tls_not_decrypted", tls.undecrypted(), "TLS connection(s) not decrypted"),
+            ("tls_partly_decrypted", tls.partly_decrypted, "TLS connection(s) only partly decrypted"),
+            ("invalid_lengths", messages.invalid_lengths, "invalid frame length(s)"),
+            ("dropped_connections", streams.evicted, "idle connection(s) dropped"),
+            ("unreadable_packets", unreadable, "unreadable packet(s)"),
+            ("input_errors", self.input_errors, "error(s) in the input"),
+        ];
+        losses.into_iter().map(|(key, count, text)| Loss { key, count, text })
+    }
+
+    /// Describes the losses that occurred: `2 gaps`.
+    pub fn missing(&self) -> Vec<String> {
+        let describe = |Loss { count, text, .. }| counted(count, &text.replace("(s)", ""), &text.replace("(s)", "s"));
+        let losses = self.losses().filter(|loss| loss.count > 0).map(describe);
+        losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).collect()
+    }
+
+    /// Whether no Kafka connection was captured in both directions.
+    pub fn is_one_way(&self) -> bool {
+        self.messages.one_way > 0 && self.messages.one_way >= self.messages.connections
+    }
+}

@@ -1,0 +1,327 @@
+//! A message as a row of the message list.
+
+use std::net::SocketAddr;
+use std::ops::Range;
+
+use foldhash::{HashMap, HashMapExt};
+use itoa::Buffer;
+use kafkascope_base::text::sanitize;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::dissect::is_client_id;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::conversation::{Message, MessageKind, waited};
+use kafkascope_traffic::stream::ConnectionId;
+
+use crate::names::host_name;
+use crate::summary::{Summarizer, write_text};
+
+/// A text of a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cell {
+    Client,
+    ClientId,
+    Broker,
+    Api,
+    Version,
+    Correlation,
+    Size,
+    Latency,
+    /// Names of error codes.
+    Errors,
+    /// What the message asks for or returns.
+    Summary,
+    /// What is wrong with the message or was inferred: faults, gaps, guesses.
+    Notes,
+    /// Packet comments before the message.
+    Comment,
+}
+
+/// Number of [`Cell`]s.
+const CELLS: usize = Cell::Comment as usize + 1;
+
+/// A message as it is listed. All texts are safe to print.
+#[derive(Debug, Clone, Default)]
+pub struct Row {
+    pub index: u64,
+    /// None if the message can't be read again.
+    pub side: Option<Side>,
+    pub time: Option<Time>,
+    /// Part of the message is missing from the capture.
+    pub is_truncated: bool,
+    /// It has faults of its own, apart from missing bytes.
+    pub is_faulty: bool,
+    /// Where the client's address starts in its cell. Of a loopback address, only the port is shown.
+    address_start: u8,
+    /// The broker waited by design, which explains a high latency.
+    pub has_waited: bool,
+    text: String,
+    /// Where each cell ends in the text.
+    ends: [u32; CELLS],
+}
+
+impl Row {
+    /// The row of a message that can't be read again.
+    pub fn unreadable(index: u64, why: &str) -> Self {
+        let mut row = Self { index, ..Self::default() };
+        row.set(Cell::Api, |text| text.push('?'));
+        row.set(Cell::Notes, |text| text.push_str(&sanitize(why)));
+        row
+    }
+
+    /// Appends a cell; cells are set in the order of their declaration.
+    pub fn set(&mut self, cell: Cell, write: impl FnOnce(&mut String)) {
+        write(&mut self.text);
+        self.ends.iter_mut().skip(cell as usize).for_each(|end| *end = self.text.len() as u32);
+    }
+
+    /// Like [`Row::set`], but the caller must also append the next cell.
+    #[inline]
+    fn push(&mut self, cell: Cell, write: impl FnOnce(&mut String)) {
+        write(&mut self.text);
+        if let Some(end) = self.ends.get_mut(cell as usize) {
+            *end = self.text.len() as u32;
+        }
+    }
+
+    /// Adds something that became known later to [`Cell::Notes`].
+    pub fn add_note(&mut self, note: &str) {
+        let Range { start, end } = self.range(Cell::Notes);
+        if self.get(Cell::Notes).contains(note) || !self.text.is_char_boundary(end) {
+            return;
+        }
+        let separator = if start == end { "" } else { ", " };
+        self.text.insert_str(end, &format!("{separator}{note}"));
+        let added = (separator.len() + note.len()) as u32;
+        self.ends.iter_mut().skip(Cell::Notes as usize).for_each(|end| *end += added);
+    }
+
+    /// Replaces the text of a cell.
+    pub fn replace(&mut self, cell: Cell, text: &str) {
+        let Range { start, end } = self.range(cell);
+        if self.text.is_char_boundary(start) && self.text.is_char_boundary(end) && start <= end {
+            self.text.replace_range(start..end, text);
+            let ends = self.ends.iter_mut().skip(cell as usize);
+            ends.for_each(|place| *place = (*place as usize + text.len() - (end - start)) as u32);
+        }
+    }
+
+    pub fn get(&self, cell: Cell) -> &str {
+        self.text.get(self.range(cell)).unwrap_or_default()
+    }
+
+    /// The texts of all cells.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Id and address of the client, as shown.
+    pub fn client(&self) -> (&str, &str) {
+        (self.get(Cell::ClientId), self.text.get(self.address_range()).unwrap_or_default())
+    }
+
+    /// Where the shown part of the client's address is in the text of the row.
+    #[inline]
+    pub fn address_range(&self) -> Range<usize> {
+        usize::from(self.address_start)..self.range(Cell::Client).end
+    }
+
+    /// Like [`Row::get`], without checking character boundaries.
+    #[inline]
+    pub fn bytes(&self, cell: Cell) -> &[u8] {
+        self.text.as_bytes().get(self.range(cell)).unwrap_or_default()
+    }
+
+    /// Where a cell is in the text of the row.
+    #[inline]
+    pub fn range(&self, cell: Cell) -> Range<usize> {
+        let end = |cell: usize| self.ends.get(cell).map_or(0, |end| *end as usize);
+        (cell as usize).checked_sub(1).map_or(0, end)..end(cell as usize)
+    }
+
+    /// Approximate size in memory.
+    pub fn size(&self) -> usize {
+        size_of::<Self>() + self.text.capacity()
+    }
+
+    /// Everything that the row shows, in lower case, for searching.
+    pub(crate) fn searchable(&self) -> String {
+        let side = self.side.map_or("", Side::as_str);
+        let cells = [
+            Cell::Client,
+            Cell::Broker,
+            Cell::Api,
+            Cell::Version,
+            Cell::Errors,
+            Cell::Summary,
+            Cell::Notes,
+            Cell::Comment,
+            Cell::ClientId,
+        ];
+        let mut text = side.to_owned();
+        for cell in cells {
+            text.push(' ');
+            text.push_str(self.get(cell));
+        }
+        text.to_lowercase()
+    }
+}
+
+/// Connections whose endpoints are cached as text.
+const MAX_ENDPOINTS: usize = 4096;
+/// Maximum length of a client id, in characters.
+const MAX_CLIENT_ID: usize = 256;
+/// Bytes allocated for the text of a row; most are shorter.
+const TYPICAL_ROW: usize = 192;
+
+/// Builds rows.
+#[derive(Debug)]
+pub struct RowBuilder<'p> {
+    catalog: &'p Catalog,
+    summarizer: Summarizer<'p>,
+    endpoints: HashMap<ConnectionId, Endpoints>,
+    /// Number of named hosts when the endpoints were cached.
+    named_hosts: usize,
+}
+
+impl<'p> RowBuilder<'p> {
+    pub fn new(catalog: &'p Catalog) -> Self {
+        Self { catalog, summarizer: Summarizer::new(catalog), endpoints: HashMap::new(), named_hosts: 0 }
+    }
+
+    pub fn row(&mut self, message: &Message<'_, 'p>) -> Row {
+        let mut row = Row::default();
+        self.fill(&mut row, message);
+        row
+    }
+
+    /// Replaces a row, and uses its memory again.
+    pub fn fill(&mut self, row: &mut Row, message: &Message<'_, 'p>) {
+        row.index = message.index;
+        row.side = Some(message.side());
+        row.time = Some(message.time);
+        row.is_truncated = message.missing > 0;
+        row.text.clear();
+        row.text.reserve(TYPICAL_ROW);
+        let start = &self.endpoints(message).row;
+        row.text.push_str(&start.text);
+        (row.ends, row.address_start) = (start.ends, start.address_start);
+        let api = match (message.kind, message.key()) {
+            (MessageKind::SaslToken, _) => "SaslToken",
+            (_, Some(key)) => self.catalog.api(key).map_or("", |api| api.name.as_str()),
+            (_, None) => "",
+        };
+        row.push(Cell::Api, |text| text.push_str(if api.is_empty() { "?" } else { api }));
+        // For an unknown API, the key says more than the version.
+        let version = match (message.key().filter(|_| api.is_empty()), message.version()) {
+            (Some(key), _) => Some(('#', key.0)),
+            (None, Some(version)) => Some(('v', version)),
+            (None, None) => None,
+        };
+        row.push(Cell::Version, |text| {
+            if let Some((sign, version)) = version {
+                text.push(sign);
+                units::integer(text, version);
+            }
+        });
+        row.push(Cell::Correlation, |text| {
+            if let Some(correlation) = message.correlation() {
+                text.push_str(Buffer::new().format(correlation));
+            }
+        });
+        row.push(Cell::Size, |text| units::short_bytes(text, message.size()));
+        row.push(Cell::Latency, |text| {
+            if let Some(exchange) = message.request {
+                units::latency(text, exchange.latency);
+            }
+        });
+        let summary = self.summarizer.summarize(message);
+        row.push(Cell::Errors, |text| text.push_str(summary.errors));
+        // Brokers report errors without waiting.
+        let waited = waited(message).filter(|waited| *waited > 0 && summary.errors.is_empty());
+        row.has_waited = waited.is_some();
+        row.push(Cell::Summary, |text| {
+            text.push_str(summary.text);
+            if let Some(waited) = waited {
+                text.push_str(if summary.text.is_empty() { "" } else { ", " });
+                write_wait(text, message, waited);
+            }
+        });
+        row.set(Cell::Notes, |text| text.push_str(summary.notes));
+        row.is_faulty = summary.is_faulty;
+    }
+
+    fn endpoints(&mut self, message: &Message<'_, 'p>) -> &Endpoints {
+        let named = message.names.hosts();
+        if self.endpoints.len() >= MAX_ENDPOINTS || named != self.named_hosts {
+            self.endpoints.clear();
+            self.named_hosts = named;
+        }
+        let endpoints = self.endpoints.entry(message.connection).or_insert_with(|| Endpoints::new(message));
+        let id = message.client_id.unwrap_or_default();
+        if endpoints.client_id != id {
+            endpoints.set_client_id(id);
+        }
+        endpoints
+    }
+}
+
+/// Client and broker of a connection, as text.
+#[derive(Debug)]
+struct Endpoints {
+    /// The cells up to the broker, which all rows of the connection start with.
+    row: Row,
+    /// Where the port of a loopback address starts, from the colon; 0 for other addresses.
+    port_start: u8,
+    /// The last client id, as sent.
+    client_id: Vec<u8>,
+}
+
+impl Endpoints {
+    #[cold]
+    fn new(message: &Message<'_, '_>) -> Self {
+        let client = endpoint(message.names, message.client);
+        let port = client.rfind(':').filter(|_| message.client.ip().is_loopback());
+        let port_start = port.and_then(|at| u8::try_from(at).ok()).unwrap_or(0);
+        let mut row = Row::default();
+        row.set(Cell::Client, |text| text.push_str(&client));
+        row.set(Cell::Broker, |text| text.push_str(&broker(message)));
+        Self { row, port_start, client_id: Vec::new() }
+    }
+
+    #[cold]
+    fn set_client_id(&mut self, id: &[u8]) {
+        id.clone_into(&mut self.client_id);
+        let mut text = String::new();
+        // With a wrong length, it may be a part of the message and include a secret.
+        write_text(&mut text, if is_client_id(id) { id } else { b"<withheld>" }, MAX_CLIENT_ID);
+        self.row.replace(Cell::ClientId, &text);
+        self.row.address_start = if id.is_empty() { 0 } else { self.port_start };
+    }
+}
+
+/// Writes how long the broker waited: `waited 1500 of 1500 ms` for data.
+fn write_wait(out: &mut String, message: &Message<'_, '_>, waited: i64) {
+    out.push_str("waited ");
+    out.push_str(Buffer::new().format(waited / Time::MILLISECOND));
+    match message.request.and_then(|request| request.wait) {
+        Some(wait) if wait.min_bytes > 0 => {
+            out.push_str(" of ");
+            out.push_str(Buffer::new().format(wait.max_ms));
+            out.push_str(" ms");
+        }
+        _ => out.push_str(" ms for the group"),
+    }
+}
+
+/// A broker on its client's host is shown by its port alone.
+fn broker(message: &Message<'_, '_>) -> String {
+    let (client, broker) = (message.client, message.broker);
+    if client.ip() == broker.ip() { format!(":{}", broker.port()) } else { endpoint(message.names, broker) }
+}
+
+/// An endpoint, by its host name if it has one.
+fn endpoint(names: &Names, end: SocketAddr) -> String {
+    host_name(names, end.ip()).map_or_else(|| end.to_string(), |name| format!("{name}:{}", end.port()))
+}

@@ -1,0 +1,271 @@
+//! One-line summaries of messages: `1 broker, orders (3 partitions)`.
+//!
+//! What a summary contains is defined by rules in `schemas/summaries.tsv`. A rule is compiled once for each version of
+//! a message; after that, only the fields that it needs are read. Error codes, throttling and faults are added to every
+//! summary.
+
+mod collector;
+mod errors;
+mod payload;
+mod program;
+mod rule;
+mod slot;
+mod token;
+
+use std::fmt::Write;
+use std::sync::LazyLock;
+
+use foldhash::HashMap;
+use kafkascope_base::units::{self, byte_count};
+use kafkascope_protocol::dissect::{Fault, FaultKind, Part, Span, Visitor, dissect};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::select::{PlanMap, Selector};
+use kafkascope_protocol::wire::WireErrorKind;
+use kafkascope_traffic::conversation::Message;
+
+use super::repeated::RepeatedMessages;
+use collector::{Anomalies, Collected, Collector, PayloadStyle};
+use payload::PayloadSummarizer;
+use program::Program;
+use rule::Rule;
+pub use slot::write_text;
+
+static SUMMARIES: &str = include_str!("../data/summaries.tsv");
+/// Rules by message name.
+static RULES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| rules().collect());
+
+/// Maximum length of a rule's text, in characters.
+const MAX_SUMMARY: usize = 400;
+
+/// Summarizes messages.
+#[derive(Debug)]
+pub struct Summarizer<'p> {
+    catalog: &'p Catalog,
+    /// Compiled rules.
+    programs: PlanMap<'p, Program<'p>>,
+    collected: Collected,
+    payloads: PayloadSummarizer<'p>,
+    errors: String,
+    text: String,
+    notes: String,
+    /// Errors and text of recent messages.
+    repeated: RepeatedMessages<(String, String)>,
+}
+
+/// The summary of a message. All texts can be empty and are safe to print.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Summary<'s> {
+    /// Errors reported by the broker: `orders[1]: NOT_LEADER_OR_FOLLOWER`.
+    pub errors: &'s str,
+    /// What the message asks for or returns.
+    pub text: &'s str,
+    /// Problems with the message's bytes or their interpretation: `fault at 0x3fa2: length 412 of 12 left`.
+    pub notes: &'s str,
+    /// Whether it has faults that aren't due to missing bytes.
+    pub is_faulty: bool,
+}
+
+impl<'p> Summarizer<'p> {
+    /// Creates a summarizer with the embedded rules.
+    pub fn new(catalog: &'p Catalog) -> Self {
+        Self {
+            catalog,
+            programs: PlanMap::default(),
+            collected: Collected::default(),
+            payloads: PayloadSummarizer::default(),
+            errors: String::new(),
+            text: String::new(),
+            notes: String::new(),
+            repeated: RepeatedMessages::new(),
+        }
+    }
+
+    /// Summarizes a message.
+    pub fn summarize(&mut self, message: &Message<'_, 'p>) -> Summary<'_> {
+        self.errors.clear();
+        self.text.clear();
+        self.notes.clear();
+        self.collected.clear();
+        let key = self.repeated.key(message);
+        if let Some((errors, text)) = self.repeated.get(key) {
+            self.errors.push_str(errors);
+            self.text.push_str(text);
+        } else {
+            match message.layout.body {
+                Some(plan) => self.summarize_body(message, plan),
+                None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
+            }
+            truncate(&mut self.text, MAX_SUMMARY);
+            if let Some(key) = key.filter(|_| self.collected.anomalies.is_empty())
+                && self.repeated.is_repetition(key)
+            {
+                let length = self.errors.len() + self.text.len();
+                self.repeated.insert(key, (self.errors.clone(), self.text.clone()), length);
+            }
+        }
+        let anomalies = &self.collected.anomalies;
+        notes(&mut self.notes, message, anomalies);
+        Summary { errors: &self.errors, text: &self.text, notes: &self.notes, is_faulty: anomalies.faults > 0 }
+    }
+
+    fn summarize_body(&mut self, message: &Message<'_, 'p>, plan: &'p Plan) {
+        let Self { catalog, programs, collected, payloads, .. } = self;
+        let program = programs.get_or_insert_with(plan, || Program::new(plan, &rule_of(&RULES, plan)));
+        let has_token = !message.layout.context.mechanism.is_empty();
+        // Tokens are described below.
+        let payloads = if has_token { PayloadStyle::Hidden } else { PayloadStyle::Summary(payloads) };
+        let Message { frame, topics, .. } = *message;
+        let collector = Collector { program, catalog, frame, topics, payloads, collected };
+        let mut selector = Selector::new(&program.selection, frame, collector);
+        selector.size = message.size();
+        dissect(&message.layout, message.frame, &mut selector);
+        selector.consumer.write(&mut self.text);
+        if let Some(topics) = message.session_topics() {
+            let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
+            self.text.extend([", topics: ", &shown.join(", ")]);
+            if topics.len() > shown.len() {
+                let _ = write!(self.text, ", +{}", topics.len() - shown.len());
+            }
+        }
+        if has_token {
+            token::write_token(&mut self.text, catalog, &message.layout, message.frame);
+        }
+        write_outcome(program, collected, catalog, Some(message.side()), &mut self.errors, &mut self.text);
+    }
+}
+
+/// Writes what is added to every summary: errors, throttling or, if a response has nothing else, success.
+fn write_outcome(
+    program: &Program<'_>,
+    collected: &Collected,
+    catalog: &Catalog,
+    side: Option<Side>,
+    errors: &mut String,
+    text: &mut String,
+) {
+    if !collected.errors.is_empty() {
+        collected.errors.write(errors, catalog.enumerations().by_name("ErrorCode"));
+    }
+    if collected.throttle > 0 {
+        text.push_str(if text.is_empty() { "throttled " } else { ", throttled " });
+        units::milliseconds(text, collected.throttle);
+    }
+    let is_ok = program.has_errors() && collected.errors.is_empty() && !collected.anomalies.is_incomplete;
+    if text.is_empty() && is_ok && side == Some(Side::Response) {
+        text.push_str("ok");
+    }
+}
+
+/// Message names and rules.
+fn rules() -> impl Iterator<Item = (&'static str, &'static str)> {
+    SUMMARIES.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'))
+}
+
+/// The rule for a version of a message, or else for all versions. A test checks that the embedded rules are valid.
+fn rule_of(rules: &HashMap<&str, &str>, plan: &Plan) -> Rule {
+    let of_version = rules.get(format!("{}:{}", plan.name, plan.version).as_str());
+    let text = of_version.or_else(|| rules.get(&*plan.name)).copied().unwrap_or_default();
+    Rule::parse(text).unwrap_or_default()
+}
+
+impl Visitor<'_> for Anomalies {
+    fn part(&mut self, part: Part<'_>, span: Span) {
+        self.add_part(part, span);
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.add_fault(fault);
+    }
+}
+
+/// Writes what is wrong or uncertain about a message, most important first.
+fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
+    let mut note = |text: std::fmt::Arguments<'_>| {
+        if !out.is_empty() {
+            out.push_str(", ");
+        }
+        // Writing into a string can't fail.
+        let _ = out.write_fmt(text);
+    };
+    if anomalies.faults > 0 {
+        note(format_args!("{}", anomalies.fault));
+    }
+    if anomalies.faults > 1 {
+        note(format_args!("{} faults in all", anomalies.faults));
+    }
+    let size = |bytes: u64| {
+        let mut text = String::new();
+        units::bytes(&mut text, bytes);
+        text
+    };
+    if message.missing > 0 {
+        note(format_args!("{} missing", size(message.missing)));
+    }
+    let is_unmatched = message.side() == Side::Response && message.request.is_none();
+    if is_unmatched {
+        match message.expected_correlation {
+            Some(expected) => note(format_args!("request not seen (expected {expected})")),
+            None => note(format_args!("request not seen")),
+        }
+    }
+    if message.request.is_some_and(|request| request.is_out_of_order) {
+        note(format_args!("out of order"));
+    }
+    match (message.inferred, is_unmatched, message.key()) {
+        (true, true, Some(_)) => note(format_args!("API guessed")),
+        (true, _, _) => note(format_args!("beginning guessed")),
+        (false, ..) => {}
+    }
+    if let Some(version) = message.assumed_version {
+        note(format_args!("read as v{version}"));
+    } else if message.layout.body.is_none() && message.key().is_some() {
+        note(format_args!("unknown API or version"));
+    }
+    if anomalies.undecoded > 0 && anomalies.faults == 0 && message.missing == 0 {
+        note(format_args!("{} undecoded", size(anomalies.undecoded)));
+    }
+    if anomalies.trailing > 0 {
+        note(format_args!("{} too many", size(anomalies.trailing)));
+    }
+}
+
+/// Describes a fault in a few words.
+#[cold]
+fn describe(out: &mut String, fault: &Fault) {
+    let _ = match fault.span.buffer {
+        0 => write!(out, "fault at 0x{:04x}: ", fault.span.start),
+        // As in trees.
+        buffer => write!(out, "fault at #{buffer}:0x{:04x}: ", fault.span.start),
+    };
+    // Writing into a string can't fail.
+    let _ = match fault.kind {
+        FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available }) => {
+            write!(out, "{} needed, {available} left", byte_count(needed))
+        }
+        FaultKind::Wire(WireErrorKind::VarintTooLong { .. }) => write!(out, "varint too long"),
+        FaultKind::Wire(WireErrorKind::LengthTooLarge { length, available }) => {
+            write!(out, "length {length} of {available} left")
+        }
+        FaultKind::Wire(WireErrorKind::LengthNegative { length }) => write!(out, "length {length}"),
+        FaultKind::Null => write!(out, "unexpected null"),
+        FaultKind::TooManyElements { count, available, .. } => write!(out, "{count} elements in {available} bytes"),
+        FaultKind::TooManyTags { count, available } => write!(out, "{count} tagged fields in {available} bytes"),
+        FaultKind::TagSize { size, used } => write!(out, "tagged field of {used} bytes in {size}"),
+        FaultKind::FrameSize { size, available } => write!(out, "size {size}, but {available} bytes follow"),
+        _ => write!(out, "{} expected, {} found", fault.expected(), fault.found()),
+    };
+}
+
+/// Truncates a text to `limit` characters.
+fn truncate(text: &mut String, limit: usize) {
+    if text.len() > limit
+        && let Some((at, _)) = text.char_indices().nth(limit - 1)
+        && text.chars().nth(limit).is_some()
+    {
+        text.truncate(at);
+        text.push('…');
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,66 @@
+//! Summaries of payloads: partition assignments, requests in envelopes.
+
+use kafkascope_protocol::dissect::{DecodeContext, MessageLayout, TopicNames, dissect, dissect_payload};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
+use kafkascope_protocol::select::{PlanMap, Selector};
+
+use super::collector::{Collected, Collector, PayloadStyle};
+use super::program::Program;
+use super::{RULES, rule_of, write_outcome};
+
+/// Summarizes payloads whose schema has a rule.
+#[derive(Debug, Default)]
+pub(super) struct PayloadSummarizer<'p> {
+    /// Compiled rules.
+    programs: PlanMap<'p, Option<Program<'p>>>,
+    collected: Collected,
+}
+
+impl<'p> PayloadSummarizer<'p> {
+    /// Returns `None` if there is no rule.
+    pub(super) fn summarize(
+        &mut self,
+        catalog: &'p Catalog,
+        topics: &TopicNames,
+        plan: &'p Plan,
+        payload: &[u8],
+    ) -> Option<String> {
+        let compile = || RULES.contains_key(&*plan.name).then(|| Program::new(plan, &rule_of(&RULES, plan)));
+        let program = self.programs.get_or_insert_with(plan, compile).as_ref()?;
+        self.collected.clear();
+        let collected = &mut self.collected;
+        // Payloads in payloads aren't summarized, so the work is linear.
+        let payloads = PayloadStyle::Size;
+        let collector = Collector { program, catalog, frame: payload, topics, payloads, collected };
+        let mut selector = Selector::new(&program.selection, payload, collector);
+        selector.size = payload.len() as u64;
+        let side = side_of(plan);
+        match side {
+            Some(side) => {
+                let context = DecodeContext { may_hold_secrets: true, ..DecodeContext::default() };
+                let layout = MessageLayout { has_size: false, context, ..MessageLayout::new(catalog, plan, side) };
+                dissect(&layout, payload, &mut selector);
+            }
+            None => {
+                dissect_payload(plan, payload, &mut selector);
+            }
+        }
+        let (mut errors, mut text) = (String::new(), String::new());
+        selector.consumer.write(&mut text);
+        write_outcome(program, collected, catalog, side, &mut errors, &mut text);
+        // An enclosed message starts with its API and version.
+        let api = plan.api_key.filter(|_| side.is_some()).and_then(|key| catalog.api(ApiKey(key)));
+        let head = api.map(|api| format!("{} v{}", api.name, plan.version)).unwrap_or_default();
+        let details = [errors, text].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ");
+        Some([head, details].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": "))
+    }
+}
+
+/// The direction of an enclosed message; `None` for other payloads.
+pub(super) fn side_of(plan: &Plan) -> Option<Side> {
+    match plan.kind {
+        SchemaKind::Request => Some(Side::Request),
+        SchemaKind::Response => Some(Side::Response),
+        _ => None,
+    }
+}

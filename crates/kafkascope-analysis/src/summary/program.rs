@@ -1,0 +1,200 @@
+//! A summary rule compiled for one version of a message.
+
+use kafkascope_protocol::dissect::Interest;
+use kafkascope_protocol::protocol::{Field, Plan, TopicField, Type};
+use kafkascope_protocol::select::{ScopeId, Selection};
+
+use super::errors::Role;
+use super::rule::{Condition, Format, Part, Rule};
+use super::slot::SlotPlan;
+
+/// What to read from a message, and what to write about it.
+#[derive(Debug)]
+pub(super) struct Program<'p> {
+    pub(super) selection: Selection<'p, Action>,
+    /// The message's own frame is the first; the others belong to blocks.
+    pub(super) frames: Vec<FramePlan>,
+    /// Properties of the selected structs, by [`ScopeId`].
+    pub(super) scopes: Vec<ScopePlan>,
+}
+
+/// The text about a message, or about one element of a block.
+#[derive(Debug, Default)]
+pub(super) struct FramePlan {
+    pub(super) slots: Vec<SlotPlan>,
+    /// Pieces, each with its alternatives.
+    pub(super) pieces: Vec<Vec<Vec<Op>>>,
+}
+
+/// A part of a text.
+#[derive(Debug)]
+// A separate tag is faster to match on.
+#[repr(u8)]
+pub(super) enum Op {
+    Literal(Box<str>),
+    Optional(Vec<Op>),
+    /// The first of these slots of the frame that has a text.
+    Slot(Vec<u16>),
+}
+
+/// What a field is read for.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Action {
+    Fill(Target),
+    /// Identifies or describes an error.
+    Error(Role),
+    Throttle,
+}
+
+/// A slot of an open frame.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Target {
+    /// Number of enclosing frames.
+    pub(super) level: u16,
+    pub(super) slot: u16,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct ScopePlan {
+    /// The frame that each struct of a block opens, and the slot that receives its text.
+    pub(super) block: Option<(u16, Target)>,
+    /// Whether the struct contains error codes.
+    pub(super) has_errors: bool,
+}
+
+impl<'p> Program<'p> {
+    /// Compiles a rule. Alternatives with fields that this version doesn't have are dropped.
+    pub(super) fn new(plan: &'p Plan, rule: &Rule) -> Self {
+        let mut program = Self { selection: Selection::new(plan), frames: Vec::new(), scopes: Vec::new() };
+        program.frame(rule, ScopeId::TOP, 0);
+        program.select_errors(ScopeId::TOP);
+        let throttle = program.selection.members(ScopeId::TOP).find(|field| field.key() == "throttleTimeMs");
+        if let Some(field) = throttle {
+            program.selection.select_field(ScopeId::TOP, field, Action::Throttle, Interest::All);
+        }
+        program
+    }
+
+    pub(super) fn scope(&self, scope: ScopeId) -> ScopePlan {
+        self.scopes.get(scope.index()).copied().unwrap_or_default()
+    }
+
+    /// Whether the message has error codes, so that silence means success.
+    pub(super) fn has_errors(&self) -> bool {
+        self.scope(ScopeId::TOP).has_errors
+    }
+
+    fn scope_mut(&mut self, scope: ScopeId) -> Option<&mut ScopePlan> {
+        if self.scopes.len() <= scope.index() {
+            self.scopes.resize_with(scope.index() + 1, ScopePlan::default);
+        }
+        self.scopes.get_mut(scope.index())
+    }
+
+    /// Adds the frame for a rule about a struct.
+    fn frame(&mut self, rule: &Rule, scope: ScopeId, level: u16) -> u16 {
+        let frame = self.frames.len() as u16;
+        self.frames.push(FramePlan::default());
+        for piece in &rule.pieces {
+            let alternatives = piece.iter().filter_map(|parts| self.parts(parts, scope, frame, level));
+            let alternatives: Vec<Vec<Op>> = alternatives.collect();
+            if let Some(plan) = self.frames.get_mut(usize::from(frame)).filter(|_| !alternatives.is_empty()) {
+                plan.pieces.push(alternatives);
+            }
+        }
+        frame
+    }
+
+    /// Returns `None` if a field does not exist in this version.
+    fn parts(&mut self, parts: &[Part], scope: ScopeId, frame: u16, level: u16) -> Option<Vec<Op>> {
+        let mut ops = Vec::with_capacity(parts.len());
+        for part in parts {
+            match part {
+                Part::Literal(text) => ops.push(Op::Literal(text.clone())),
+                Part::Optional(inner) => ops.extend(self.parts(inner, scope, frame, level).map(Op::Optional)),
+                Part::Value { paths, format, condition } => {
+                    let mut slots = Vec::new();
+                    for path in paths {
+                        let target = self.next_slot(frame, level);
+                        let Some(field) = self.selection.select(scope, path, Action::Fill(target)) else { continue };
+                        let plan = SlotPlan {
+                            format: format.clone(),
+                            condition: *condition,
+                            enumeration: field.enumeration,
+                            many: path.many,
+                            topic: field.topic == Some(TopicField::Id),
+                        };
+                        slots.push(self.add_slot(frame, plan));
+                    }
+                    if slots.is_empty() {
+                        return None;
+                    }
+                    ops.push(Op::Slot(slots));
+                }
+                Part::Each(path, rule) => {
+                    let inner = self.selection.select_structs(scope, path)?;
+                    let target = self.next_slot(frame, level);
+                    let (format, condition) = (Format::Plain, Condition::Any);
+                    let plan = SlotPlan { format, condition, enumeration: None, many: true, topic: false };
+                    ops.push(Op::Slot(vec![self.add_slot(frame, plan)]));
+                    let block = self.frame(rule, inner, level + 1);
+                    if let Some(scope) = self.scope_mut(inner) {
+                        scope.block = Some((block, target));
+                    }
+                }
+            }
+        }
+        Some(ops)
+    }
+
+    fn next_slot(&self, frame: u16, level: u16) -> Target {
+        let slots = self.frames.get(usize::from(frame)).map_or(0, |frame| frame.slots.len());
+        Target { level, slot: slots as u16 }
+    }
+
+    fn add_slot(&mut self, frame: u16, plan: SlotPlan) -> u16 {
+        let Some(frame) = self.frames.get_mut(usize::from(frame)) else { return 0 };
+        frame.slots.push(plan);
+        (frame.slots.len() - 1) as u16
+    }
+
+    /// Selects the error codes of a struct and of those in it, and the fields that say where an error is.
+    fn select_errors(&mut self, scope: ScopeId) {
+        let members: Vec<&'p Field> = self.selection.members(scope).collect();
+        let mut has_errors = false;
+        for &field in &members {
+            has_errors |= field.is_error_code;
+            if let Some(inner) = self.selection.inner_with_errors(scope, field) {
+                self.select_errors(inner);
+                has_errors = true;
+            }
+        }
+        if has_errors {
+            for (field, role) in error_fields(&members, scope == ScopeId::TOP) {
+                self.selection.select_field(scope, field, Action::Error(role), Interest::Errors);
+            }
+            if let Some(scope) = self.scope_mut(scope) {
+                scope.has_errors = true;
+            }
+        }
+    }
+}
+
+/// The fields that say what an error is and where: the codes, the first message, what names the struct (its first
+/// string or uuid, not its type), and what numbers it.
+fn error_fields<'p>(members: &[&'p Field], is_top: bool) -> Vec<(&'p Field, Role)> {
+    let is_text = |field: &Field| matches!(field.ty, Type::String | Type::CompactString | Type::Uuid);
+    let is_message = |field: &Field| is_text(field) && field.name.ends_with("ErrorMessage");
+    let is_number = |field: &Field| {
+        field.ty == Type::Int32 && matches!(field.key(), "index" | "partition" | "partitionIndex" | "partitionId")
+    };
+    let first = |matches: &dyn Fn(&Field) -> bool| members.iter().copied().find(|field| matches(field));
+    let name = first(&|field| is_text(field) && !is_message(field) && !is_top);
+    let name_role = |field: &Field| if field.topic == Some(TopicField::Id) { Role::TopicId } else { Role::Name };
+    let codes = members.iter().copied().filter(|field| field.is_error_code).map(|field| (field, Role::Code));
+    codes
+        .chain(name.map(|field| (field, name_role(field))))
+        .chain(first(&is_message).map(|field| (field, Role::Message)))
+        .chain(first(&is_number).map(|field| (field, Role::Number)))
+        .collect()
+}

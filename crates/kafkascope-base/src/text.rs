@@ -1,0 +1,101 @@
+//! Formatting of untrusted data for terminals: control characters never pass through.
+
+use std::fmt::{self, Write};
+
+/// Formats text in quotes. Control characters, bidirectional formatting and invalid UTF-8 are escaped.
+pub fn display_text(bytes: &[u8]) -> String {
+    let mut text = String::with_capacity(bytes.len() + 2);
+    text.push('"');
+    // Writing to a string can't fail.
+    let _ = escape(&mut text, bytes);
+    text.push('"');
+    text
+}
+
+/// Formats up to 16 bytes as hexadecimal digits, followed by `…` if there are more.
+pub fn display_bytes(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for byte in bytes.iter().take(16) {
+        let _ = write!(text, "{byte:02x}");
+    }
+    if bytes.len() > 16 {
+        text.push('…');
+    }
+    text
+}
+
+fn escape(out: &mut String, bytes: &[u8]) -> fmt::Result {
+    for chunk in bytes.utf8_chunks() {
+        let mut rest = chunk.valid();
+        // Copy runs of safe characters.
+        while let Some(position) = rest.find(|character| matches!(character, '"' | '\\') || is_unsafe(character)) {
+            let (run, remaining) = rest.split_at(position);
+            out.push_str(run);
+            let mut characters = remaining.chars();
+            let Some(character) = characters.next() else { break };
+            rest = characters.as_str();
+            match character {
+                '"' | '\\' => write!(out, "\\{character}")?,
+                '\n' => out.push_str("\\n"),
+                '\r' => out.push_str("\\r"),
+                '\t' => out.push_str("\\t"),
+                _ if character.is_ascii() => write!(out, "\\x{:02x}", u32::from(character))?,
+                _ => write!(out, "\\u{{{:x}}}", u32::from(character))?,
+            }
+        }
+        out.push_str(rest);
+        for byte in chunk.invalid() {
+            write!(out, "\\x{byte:02x}")?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a character may control the terminal or hide or reorder text: control characters (C0, DEL, C1), line and
+/// paragraph separators, invisible and bidirectional formatting, tags.
+#[inline]
+pub fn is_unsafe(character: char) -> bool {
+    if character.is_ascii() {
+        return character.is_ascii_control();
+    }
+    character.is_control()
+        || matches!(character,
+            '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+            | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+}
+
+/// Replaces characters that a terminal may act on with spaces.
+pub fn sanitize(text: &str) -> String {
+    // Fast path: most texts are plain ASCII, and every node of a tree has one.
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
+    text.chars().map(|character| if is_unsafe(character) { ' ' } else { character }).collect()
+}
+
+/// Escapes text from a capture for display.
+pub fn escaped(text: &str) -> String {
+    let quoted = display_text(text.as_bytes());
+    quoted.get(1..quoted.len() - 1).unwrap_or_default().to_owned()
+}
+
+/// Joins the lines of a comment.
+pub fn one_line(comment: &str) -> String {
+    sanitize(&comment.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_untrusted_text() {
+        assert_eq!(display_text(b"orders"), "\"orders\"");
+        assert_eq!(display_text("größe 中 😀".as_bytes()), "\"größe 中 😀\"");
+        assert_eq!(display_text(b"a\"b\\c\n\r\t\0\x1b[2J\x7f"), r#""a\"b\\c\n\r\t\x00\x1b[2J\x7f""#);
+        assert_eq!(display_text("\u{202e}\u{200b}\u{9b}\u{e0041}".as_bytes()), r#""\u{202e}\u{200b}\u{9b}\u{e0041}""#);
+        assert_eq!(display_text(b"ok\xff\xc3"), r#""ok\xff\xc3""#);
+        assert_eq!(display_bytes(&[0, 0xab]), "00ab");
+        assert_eq!(display_bytes(&[0x11; 17]), format!("{}…", "11".repeat(16)));
+    }
+}

@@ -1,0 +1,189 @@
+//! Formats numbers, times and quantities for people.
+
+use std::fmt::Write;
+
+use arrayvec::ArrayString;
+use itoa::Buffer;
+
+use crate::time::Time;
+
+// Writing into a string cannot fail, so the results of `write!` are dropped here.
+
+/// Returns a number and the matching form of a noun.
+pub fn counted(count: u64, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}
+
+/// Returns an exact number of bytes: `1 byte`, `2048 bytes`.
+pub fn byte_count(bytes: impl Into<u64>) -> String {
+    counted(bytes.into(), "byte", "bytes")
+}
+
+/// Writes an integer.
+#[inline]
+pub fn integer(out: &mut String, number: impl itoa::Integer + TryInto<u8>) {
+    match number.try_into() {
+        Ok(digit @ 0..10) => out.push(char::from(b'0' + digit)),
+        _ => out.push_str(Buffer::new().format(number)),
+    }
+}
+
+/// Writes a number with thousands separators: `1,024`.
+pub fn grouped(out: &mut String, number: u64) {
+    let mut buffer = Buffer::new();
+    let digits = buffer.format(number);
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            out.push(',');
+        }
+        out.push(digit);
+    }
+}
+
+/// Writes a size: `189 B`, `12.3 KiB`.
+pub fn bytes(out: &mut String, bytes: u64) {
+    if bytes < 1024 {
+        out.push_str(Buffer::new().format(bytes));
+        out.push_str(" B");
+        return;
+    }
+    let (number, unit) = scaled(bytes);
+    let _ = write!(out, "{number} {unit}iB");
+}
+
+/// Writes a size in at most 7 characters, like `ls -h`: `99999`, `97.7K`, `1.0M`.
+#[inline]
+pub fn short_bytes(out: &mut String, bytes: u64) {
+    if bytes < 100_000 {
+        out.push_str(Buffer::new().format(bytes));
+        return;
+    }
+    let (number, unit) = scaled(bytes);
+    out.push_str(&number);
+    out.push(unit);
+}
+
+fn scaled(bytes: u64) -> (String, char) {
+    let mut tenths = u128::from(bytes) * 10;
+    let mut unit = ' ';
+    for next in ['K', 'M', 'G', 'T', 'P', 'E'] {
+        // What would round to 1024 is 1.0 of the next unit.
+        if tenths < 10_235 {
+            break;
+        }
+        tenths = (tenths + 512) / 1024;
+        unit = next;
+    }
+    (format!("{}.{}", tenths / 10, tenths % 10), unit)
+}
+
+/// Writes a duration in at most two units: `500 ms`, `1.5 s`, `5 min`, `23 h 59 min`.
+pub fn milliseconds(out: &mut String, number: i64) {
+    const UNITS: [(u64, &str); 4] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s")];
+    if number < 0 {
+        out.push('-');
+    }
+    let total = number.unsigned_abs();
+    if total < 1000 {
+        let _ = write!(out, "{total} ms");
+        return;
+    }
+    if total < 60_000 {
+        let (seconds, tenths) = (total / 1000, total % 1000 / 100);
+        let _ = if tenths == 0 { write!(out, "{seconds} s") } else { write!(out, "{seconds}.{tenths} s") };
+        return;
+    }
+    let mut rest = total;
+    let units = UNITS.iter().skip_while(|(size, _)| total < *size);
+    for (separator, (size, unit)) in ["", " "].iter().zip(units) {
+        if rest >= *size {
+            let _ = write!(out, "{separator}{} {unit}", rest / size);
+        }
+        rest %= size;
+    }
+}
+
+/// How often something happened within this many nanoseconds: `5 times in 1.2 s`.
+pub fn times(count: u64, nanoseconds: i64) -> String {
+    let mut text = counted(count, "time", "times");
+    if count > 1 {
+        text.push_str(" in ");
+        text.push_str(&duration(nanoseconds));
+    }
+    text
+}
+
+/// Like [`times`] after a space, but nothing for a single time.
+pub fn repeatedly(count: u64, nanoseconds: i64) -> String {
+    if count == 1 { String::new() } else { format!(" {}", times(count, nanoseconds)) }
+}
+
+/// A duration in nanoseconds as text: `1.5 s`.
+pub fn duration(nanoseconds: i64) -> String {
+    let mut text = String::new();
+    milliseconds(&mut text, nanoseconds / Time::MILLISECOND);
+    text
+}
+
+/// Writes milliseconds since 1970 as a UTC timestamp: `2026-11-29T10:00:00.123Z`.
+pub fn time(out: &mut String, milliseconds: i64) {
+    let time = Time::saturating_from(i128::from(milliseconds) * i128::from(Time::MILLISECOND));
+    let mut buffer = [0; Time::TEXT_LENGTH];
+    out.push_str(time.write_rfc3339(&mut buffer).get(..23).unwrap_or_default());
+    out.push('Z');
+}
+
+/// Writes nanoseconds as a latency in one unit with one decimal: `0.7 ms`, `12.3 s`, `4.1 min`; below 0.1 ms as
+/// `45 µs`.
+pub fn latency(out: &mut String, nanoseconds: i64) {
+    if nanoseconds.unsigned_abs() < 100_000 {
+        let microseconds = (nanoseconds.unsigned_abs() + 500) / 1000;
+        out.push_str(if nanoseconds < 0 && microseconds > 0 { "-" } else { "" });
+        out.push_str(Buffer::new().format(microseconds));
+        out.push_str(" µs");
+        return;
+    }
+    let tenths = |unit: u64| (nanoseconds.unsigned_abs() + unit / 20) / (unit / 10);
+    let milliseconds = tenths(1_000_000);
+    let seconds = tenths(1_000_000_000);
+    let minutes = tenths(60_000_000_000);
+    let (number, unit) = match () {
+        () if milliseconds < 10_000 => (milliseconds, " ms"),
+        () if seconds < 6000 => (seconds, " s"),
+        () => (minutes, " min"),
+    };
+    if nanoseconds < 0 && number > 0 {
+        out.push('-');
+    }
+    integer(out, number / 10);
+    out.push('.');
+    out.push(char::from(b'0' + (number % 10) as u8));
+    out.push_str(unit);
+}
+
+/// Returns nanoseconds as seconds with six decimals.
+#[inline]
+pub fn seconds(nanoseconds: i64) -> ArrayString<24> {
+    with_decimals::<6>(nanoseconds / 1000)
+}
+
+/// Returns nanoseconds as milliseconds with three decimals.
+pub fn exact_milliseconds(nanoseconds: i64) -> ArrayString<24> {
+    with_decimals::<3>(nanoseconds / 1000)
+}
+
+/// Formats a number with a decimal point before its last digits.
+#[inline]
+fn with_decimals<const DECIMALS: usize>(number: i64) -> ArrayString<24> {
+    let divisor = 10_u64.pow(DECIMALS as u32);
+    let digits = number.unsigned_abs();
+    let mut text = ArrayString::new();
+    if number < 0 {
+        text.push('-');
+    }
+    text.push_str(Buffer::new().format(digits / divisor));
+    text.push('.');
+    // The leading 1 keeps the zeros after it.
+    text.push_str(Buffer::new().format(digits % divisor + divisor).get(1..=DECIMALS).unwrap_or_default());
+    text
+}

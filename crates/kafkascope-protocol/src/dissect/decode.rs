@@ -1,0 +1,100 @@
+//! Entry points of the decoder.
+
+use super::context::DecodeContext;
+use super::primitive::integer;
+use super::state::SecretPolicy;
+use super::walk::{DecodeOutcome, MessageLayout, Walker};
+use super::{Interest, Member, Part, Scope, Visitor};
+use crate::protocol::Plan;
+use crate::wire::Bytes;
+
+/// Decodes a frame.
+pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
+    layout: &MessageLayout<'p>,
+    frame: &[u8],
+    visitor: &mut V,
+) -> DecodeOutcome {
+    let secret_policy = SecretPolicy::for_frame(visitor.options(), layout, frame);
+    let mut walker = Walker::new(visitor, layout.truncated, layout.context);
+    walker.secret_policy = secret_policy;
+    walker.frame(layout, frame);
+    walker.outcome
+}
+
+/// Decodes a payload from a field, record or file, including its prefix: a version or record type as int16 or, in the
+/// metadata log, frame version, record type and version as varints (KIP-631).
+pub fn dissect_payload<'p, V: Visitor<'p> + ?Sized>(plan: &'p Plan, payload: &[u8], visitor: &mut V) -> DecodeOutcome {
+    let secret_policy = SecretPolicy::for_payload(visitor.options(), plan, payload);
+    let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    walker.secret_policy = secret_policy;
+    walker.standalone_payload(plan, payload);
+    walker.outcome
+}
+
+/// Decodes consecutive record batches or legacy messages, as in a log segment. The last one may be incomplete. The
+/// visitor must return [`Visitor::options`].
+pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mut V) -> DecodeOutcome {
+    let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    let mut input = Bytes::new(records);
+    walker.visitor.enter(Scope::Message, 0);
+    if let Some(options) = walker.visitor.options() {
+        walker.batches(&mut input, options);
+    }
+    walker.emit_rest(&mut input, Part::Undecoded);
+    walker.visitor.leave(Scope::Message, input.offset());
+    walker.outcome
+}
+
+/// Reads integer fields at the top level of a message, without decoding what follows them. `names`
+/// must be in wire order.
+pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], names: [&str; N]) -> [Option<i64>; N] {
+    let mut visitor = Skipping;
+    let mut walker = Walker::<dyn Visitor>::new(&mut visitor, layout.truncated, DecodeContext::default());
+    let (_, mut input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });
+    let has_header = layout.header.is_some_and(|header| walker.header(&mut input, layout.side, header).is_ok());
+    let Some(plan) = layout.body.filter(|_| has_header) else { return [None; N] };
+    let values = plan.untagged(plan.top()).iter().map_while(|field| {
+        if let Some((rest, number)) = integer(field.ty, input) {
+            input = rest;
+            return Some((field, Some(number)));
+        }
+        walker.value(&mut input, plan, Member::Field(field), field.nullable).ok().map(|()| (field, None))
+    });
+    let mut values = values.fuse();
+    names.map(|name| values.find(|(field, _)| *field.name == *name)?.1)
+}
+
+/// Passes over values.
+struct Skipping;
+
+impl Visitor<'_> for Skipping {
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    fn interest(&self) -> Interest {
+        Interest::None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::{Catalog, Side};
+
+    #[test]
+    fn reads_leading_ints() {
+        let catalog = Catalog::builtin();
+        let layout = MessageLayout::new(&catalog, catalog.plan("ProduceRequest", 9).unwrap(), Side::Request);
+        let read = |tags: &[u8], body: &[u8]| {
+            let request = [&[0, 0, 0, 9, 0, 0, 0, 1, 0, 1, b'c'], tags, body].concat();
+            let frame = [&(request.len() as u32).to_be_bytes(), &*request].concat();
+            leading_ints(&layout, &frame, ["Acks", "TimeoutMs"])
+        };
+        let body = [2, b't', 0xff, 0xff, 0, 0, 1, 0, 1, 0];
+        assert_eq!(read(&[0], &body), [Some(-1), Some(256)]);
+        assert_eq!(read(&[1, 5, 2, 9, 9], &body), [Some(-1), Some(256)]);
+        assert_eq!(read(&[0], &body[..7]), [Some(-1), None]);
+        assert_eq!(read(&[1, 5, 99], &body), [None, None]);
+    }
+}

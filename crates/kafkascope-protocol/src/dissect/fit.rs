@@ -1,0 +1,292 @@
+//! Layout selection: header versions, API versions newer than the schemas, responses without a request.
+
+use std::sync::OnceLock;
+
+use nom::Err;
+
+use super::decode::dissect;
+use super::{DecodeOutcome, Member, MessageLayout, Part, Span, Value, Visitor};
+use crate::protocol::{ApiKey, Catalog, Plan, Side};
+use crate::wire::{self, Bytes, WireError};
+
+/// `UNSUPPORTED_VERSION`: brokers respond with this error, encoded as version 0, to ApiVersions requests of an
+/// unsupported version (KIP-511).
+const UNSUPPORTED_VERSION: i16 = 35;
+
+/// The fields that all versions of the request header start with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RequestHead<'b> {
+    /// API key.
+    pub key: ApiKey,
+    /// API version.
+    pub version: i16,
+    /// Correlation id, repeated by the response.
+    pub correlation: i32,
+    /// Client id; missing in header v0.
+    pub client_id: Option<&'b [u8]>,
+}
+
+impl<'b> RequestHead<'b> {
+    /// Reads a request header after the frame size. `None` if the bytes end before the client id does.
+    pub fn read(request: &'b [u8]) -> Option<Self> {
+        let read = |input| -> Result<Self, Err<WireError>> {
+            let (rest, key) = wire::int16(input)?;
+            let (rest, version) = wire::int16(rest)?;
+            let (rest, correlation) = wire::int32(rest)?;
+            let key = ApiKey(key);
+            let client_id = if key == ApiKey::CONTROLLED_SHUTDOWN && version == 0 {
+                None
+            } else {
+                wire::sized(rest, wire::length16)?.1
+            };
+            Ok(Self { key, version, correlation, client_id })
+        };
+        read(Bytes::new(request)).ok()
+    }
+
+    /// Whether the client id is printable text. Nearly all are.
+    pub fn has_text_client_id(&self) -> bool {
+        let is_text = |id| str::from_utf8(id).is_ok_and(|id| !id.contains(char::is_control));
+        self.client_id.is_none_or(is_text)
+    }
+}
+
+/// The layout of a message whose API and version are known.
+#[derive(Debug, Clone, Copy)]
+pub struct LayoutMatch<'p> {
+    /// Header and body layout.
+    pub layout: MessageLayout<'p>,
+    /// Version of the layout if the message's own version is newer than any known one.
+    pub assumed_version: Option<i16>,
+}
+
+/// Chooses the layout of a request.
+#[inline]
+pub fn fit_request<'p>(
+    catalog: &'p Catalog,
+    key: ApiKey,
+    version: i16,
+    frame: &[u8],
+    sized: bool,
+    missing: u32,
+) -> LayoutMatch<'p> {
+    fit(catalog, unknown_layout(Side::Request, sized, missing), key, version, frame, &mut DecodeBudget::unlimited())
+}
+
+/// Chooses the layout of a response to a request of this API and version.
+#[inline]
+pub fn fit_response<'p>(
+    catalog: &'p Catalog,
+    key: ApiKey,
+    version: i16,
+    frame: &[u8],
+    sized: bool,
+    missing: u32,
+) -> LayoutMatch<'p> {
+    fit(catalog, unknown_layout(Side::Response, sized, missing), key, version, frame, &mut DecodeBudget::unlimited())
+}
+
+fn unknown_layout<'p>(side: Side, has_size: bool, truncated: u32) -> MessageLayout<'p> {
+    MessageLayout { has_size, truncated, ..MessageLayout::unknown(side) }
+}
+
+#[allow(clippy::inline_always, reason = "layouts are large, and would be copied several times")]
+#[inline(always)]
+fn fit<'p>(
+    catalog: &'p Catalog,
+    frame: MessageLayout<'p>,
+    key: ApiKey,
+    version: i16,
+    bytes: &[u8],
+    budget: &mut DecodeBudget,
+) -> LayoutMatch<'p> {
+    let side = frame.side;
+    let is_fallback = side == Side::Response && key == ApiKey::API_VERSIONS && {
+        let body = if frame.has_size { 8 } else { 4 };
+        bytes.get(body..).is_some_and(|body| body.starts_with(&UNSUPPORTED_VERSION.to_be_bytes()))
+    };
+    let version = if is_fallback { 0 } else { version };
+    let with = |plan| MessageLayout { header: catalog.header_for(plan, side), body: Some(plan), ..frame };
+    if let Some(plan) = catalog.api_plan(key, side, version) {
+        return LayoutMatch { layout: with(plan), assumed_version: None };
+    }
+    let known = catalog.api_versions(key, side);
+    if version > known.last {
+        for older in (known.first..=known.last).rev() {
+            let Some(plan) = catalog.api_plan(key, side, older) else { continue };
+            if budget.check(&with(plan), bytes).is_some_and(DecodeOutcome::is_exact) {
+                return LayoutMatch { layout: with(plan), assumed_version: Some(older) };
+            }
+        }
+    }
+    // For an unknown API or version, only the common prefix of all header versions can be decoded.
+    let header = catalog.header(side, i16::from(side == Side::Request));
+    LayoutMatch { layout: MessageLayout { header, ..frame }, assumed_version: None }
+}
+
+/// Decodes a frame as a message of this API and version. Returns `None` if there is no layout or the budget is
+/// exhausted.
+pub fn check_frame(
+    catalog: &Catalog,
+    (side, key, version): (Side, ApiKey, i16),
+    frame: &[u8],
+    missing: u32,
+    budget: &mut DecodeBudget,
+) -> Option<DecodeOutcome> {
+    let fit = fit(catalog, unknown_layout(side, true, missing), key, version, frame, budget);
+    fit.layout.body.and_then(|_| budget.check(&fit.layout, frame))
+}
+
+/// Layouts of all known responses, to identify responses without a request. Built on first use.
+#[derive(Debug)]
+pub struct ResponseLayouts<'p> {
+    catalog: &'p Catalog,
+    /// Sorted by API key and version.
+    all: OnceLock<Vec<ResponseLayout<'p>>>,
+}
+
+#[derive(Debug)]
+struct ResponseLayout<'p> {
+    header: Option<&'p Plan>,
+    body: &'p Plan,
+    /// Accepts exactly the same bytes as the previous version.
+    is_unchanged: bool,
+}
+
+impl<'p> ResponseLayouts<'p> {
+    /// Creates the layouts of a catalog.
+    pub fn new(catalog: &'p Catalog) -> Self {
+        Self { catalog, all: OnceLock::new() }
+    }
+
+    /// The catalog that the layouts are from.
+    pub fn catalog(&self) -> &'p Catalog {
+        self.catalog
+    }
+
+    fn all(&self) -> &[ResponseLayout<'p>] {
+        self.all.get_or_init(|| {
+            let mut all: Vec<ResponseLayout<'_>> = Vec::new();
+            for api in self.catalog.apis() {
+                let versions = self.catalog.api_versions(api.key, Side::Response);
+                for version in versions.first..=versions.last {
+                    let Some(body) = self.catalog.api_plan(api.key, Side::Response, version) else { continue };
+                    let header = self.catalog.header_for(body, Side::Response);
+                    let is_unchanged = all.last().is_some_and(|last| {
+                        last.header.map(|header| header.version) == header.map(|header| header.version)
+                            && last.body.api_key == body.api_key
+                            && last.body.decodes_like(body)
+                    });
+                    all.push(ResponseLayout { header, body, is_unchanged });
+                }
+            }
+            all
+        })
+    }
+
+    /// Returns header and body of all responses. Of consecutive versions with the same layout, only the newest.
+    pub(crate) fn distinct(&self) -> impl Iterator<Item = (Option<&'p Plan>, &'p Plan)> {
+        let all = self.all();
+        let next_is_same = all.iter().skip(1).map(|next| next.is_unchanged).chain([false]);
+        let distinct = all.iter().zip(next_is_same).filter(|(_, is_same)| !is_same);
+        distinct.map(|(layout, _)| (layout.header, layout.body))
+    }
+
+    /// Returns the responses that match the complete frame, by API key and version.
+    pub fn fitting(&self, frame: &[u8], sized: bool, budget: &mut DecodeBudget) -> impl Iterator<Item = &'p Plan> {
+        let body_size = frame.len().saturating_sub(if sized { 8 } else { 4 });
+        let mut fits = false;
+        let fitting = self.all().iter().filter(move |layout| {
+            let ResponseLayout { header, body, is_unchanged } = **layout;
+            if !is_unchanged {
+                let layout = MessageLayout { header, body: Some(body), ..unknown_layout(Side::Response, sized, 0) };
+                fits = body.top().min_size as usize <= body_size
+                    && budget.check(&layout, frame).is_some_and(DecodeOutcome::is_exact);
+            }
+            fits
+        });
+        fitting.map(|layout| layout.body)
+    }
+}
+
+/// Whether a frame was decoded with the right layout: no faults and nothing left over, except for the few bytes that
+/// old librdkafka clients send after ApiVersions v0.
+pub fn is_convincing(key: ApiKey, outcome: DecodeOutcome) -> bool {
+    let spare = if key == ApiKey::API_VERSIONS { 4 } else { 0 };
+    outcome.faults == 0 && outcome.undecoded == 0 && outcome.trailing <= spare
+}
+
+/// Number of values that may be decoded to identify messages. Detection tries many layouts at many offsets; this keeps
+/// the total work linear in the input.
+#[derive(Debug, Clone, Copy)]
+pub struct DecodeBudget(u64);
+
+/// Budget per received byte. Captures that contain only responses need about half of it.
+pub const VALUES_PER_BYTE: u64 = 64;
+/// Initial budget of a stream, so that its first few bytes can be identified.
+const FIRST_VALUES: u64 = 4096;
+
+#[cfg(debug_assertions)]
+thread_local! {
+    /// Total cost, including what exceeded the budget. Tests of detection read it.
+    pub static WORK: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
+impl Default for DecodeBudget {
+    fn default() -> Self {
+        Self(FIRST_VALUES)
+    }
+}
+
+impl DecodeBudget {
+    pub(crate) fn unlimited() -> Self {
+        Self(u64::MAX)
+    }
+
+    /// Adds the budget for received bytes.
+    pub fn earn(&mut self, bytes: usize) {
+        self.0 = self.0.saturating_add(bytes as u64 * VALUES_PER_BYTE);
+    }
+
+    /// Charges for decoding a number of values, or for similar work.
+    #[inline]
+    pub fn spend(&mut self, values: u64) {
+        self.0 = self.0.saturating_sub(values);
+        #[cfg(debug_assertions)]
+        WORK.set(WORK.get().saturating_add(values));
+    }
+
+    /// Decodes a frame up to its first fault. Returns `None` if the budget is exhausted.
+    pub fn check(&mut self, layout: &MessageLayout<'_>, frame: &[u8]) -> Option<DecodeOutcome> {
+        /// Fixed cost per frame.
+        const START: u64 = 4;
+        if self.0 <= START {
+            return None;
+        }
+        self.spend(START);
+        let outcome = dissect(layout, frame, self);
+        (self.0 > 0).then_some(outcome)
+    }
+}
+
+impl Visitor<'_> for DecodeBudget {
+    #[inline]
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    #[inline]
+    fn value(&mut self, _: Member<'_>, _: Value<'_>, _: Span) {
+        self.spend(1);
+    }
+
+    #[inline]
+    fn part(&mut self, _: Part<'_>, _: Span) {
+        self.spend(1);
+    }
+
+    #[inline]
+    fn is_full(&self) -> bool {
+        self.0 == 0
+    }
+}

@@ -1,0 +1,172 @@
+//! Header information of record batches and legacy messages.
+
+use super::Compression;
+use super::framing::{ATTRIBUTES_OFFSET, LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
+use crate::dissect::Codec;
+use crate::protocol::Side;
+use crate::wire::Bytes;
+
+/// Header information of a record batch or a legacy message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BatchInfo {
+    /// Record format: 0, 1 or 2.
+    pub magic: u8,
+    /// The checksum is correct.
+    pub crc_valid: bool,
+    /// Codec and flags.
+    pub attributes: i16,
+    /// Base offset for the records' offset deltas. For a legacy message, its offset.
+    pub base_offset: i64,
+    /// Base timestamp for the records' timestamp deltas. For a legacy message, its timestamp, or -1 in format 0.
+    pub base_timestamp: i64,
+    /// Latest timestamp of the records, or the time when the broker appended the batch.
+    pub max_timestamp: i64,
+}
+
+impl BatchInfo {
+    /// Reads the header of a complete batch or message and verifies the checksum. Returns `None` if the header is
+    /// incomplete or its format unknown.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        let info = Self::peek(bytes)?;
+        let stored = read_array(bytes, checksum_offset(info.magic)).map(u32::from_be_bytes)?;
+        Some(Self { crc_valid: stored == checksum(bytes, info.magic), ..info })
+    }
+
+    /// Reads the header without verifying the checksum; `crc_valid` is false.
+    pub fn peek(bytes: &[u8]) -> Option<Self> {
+        let magic = *bytes.get(MAGIC_OFFSET)?;
+        let int64 = |at| read_array(bytes, at).map(i64::from_be_bytes);
+        let base_offset = int64(0)?;
+        if magic == 2 {
+            return Some(Self {
+                magic,
+                crc_valid: false,
+                attributes: read_array(bytes, ATTRIBUTES_OFFSET).map(i16::from_be_bytes)?,
+                base_offset,
+                base_timestamp: int64(27)?,
+                max_timestamp: int64(35)?,
+            });
+        }
+        let timestamp = if magic == 1 { int64(18)? } else { -1 };
+        Some(Self {
+            magic,
+            crc_valid: false,
+            attributes: (*bytes.get(MAGIC_OFFSET + 1)?).into(),
+            base_offset,
+            base_timestamp: timestamp,
+            max_timestamp: timestamp,
+        })
+    }
+
+    /// Size of a batch or legacy message, as stated in its header.
+    pub fn total_size(bytes: &[u8]) -> Option<u32> {
+        let length = read_array(bytes, LENGTH_OFFSET).map(u32::from_be_bytes)?;
+        length.checked_add(LOG_OVERHEAD as u32)
+    }
+
+    /// Writes the correct checksum into a batch or legacy message.
+    pub fn repair_checksum(batch: &mut [u8]) {
+        let Some(magic) = batch.get(MAGIC_OFFSET).copied() else { return };
+        let (start, correct) = (checksum_offset(magic), checksum(batch, magic));
+        if let Some(stored) = batch.get_mut(start..).and_then(<[u8]>::first_chunk_mut) {
+            *stored = correct.to_be_bytes();
+        }
+    }
+
+    /// Iterates over the headers and bytes of the complete batches in a records field, up to the first invalid one.
+    pub fn batches(records: &[u8]) -> impl Iterator<Item = (Self, &[u8])> {
+        let mut rest = records;
+        std::iter::from_fn(move || {
+            let NextBatch::Complete { total, .. } = next_batch(rest) else { return None };
+            let (batch, after) = rest.split_at_checked(total)?;
+            rest = after;
+            Some((Self::peek(batch)?, batch))
+        })
+    }
+
+    /// Verifies the batches of a records field without decompressing them. Returns the number of wrong checksums, and
+    /// whether they end at an invalid header. Only responses may end with a partial batch.
+    pub fn verify(mut records: &[u8], side: Side) -> (u32, bool) {
+        let mut wrong = 0;
+        loop {
+            match next_batch(records) {
+                NextBatch::Complete { total, .. } => {
+                    let (batch, rest) = records.split_at(total);
+                    wrong += u32::from(Self::read(batch).is_none_or(|info| !info.crc_valid));
+                    records = rest;
+                }
+                NextBatch::Partial => return (wrong, side == Side::Request && !records.is_empty()),
+                NextBatch::UnknownMagic(_) | NextBatch::InvalidLength { .. } => return (wrong, true),
+            }
+        }
+    }
+
+    /// Whether the bytes start with a complete batch that has a valid checksum.
+    pub(super) fn starts_whole(self, bytes: Bytes<'_>) -> bool {
+        let NextBatch::Complete { total, .. } = next_batch(bytes.as_slice()) else { return false };
+        let whole = bytes.as_slice().get(..total).and_then(Self::read);
+        whole.is_some_and(|info| info.magic == self.magic && info.crc_valid)
+    }
+
+    /// Codec and flags as text.
+    pub fn flags(self) -> String {
+        let time = if self.is_log_append_time() { "LogAppendTime" } else { "CreateTime" };
+        let flags = [
+            (true, self.codec().name()),
+            (self.magic > 0, time),
+            (self.is_transactional(), "transactional"),
+            (self.is_control(), "control"),
+            (self.delete_horizon().is_some(), "delete horizon"),
+        ];
+        let words: Vec<&str> = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word).collect();
+        words.join(", ")
+    }
+
+    /// Compression codec.
+    pub fn codec(self) -> Codec {
+        Codec::from_attributes(self.attributes)
+    }
+
+    pub(super) fn compression(self) -> Compression {
+        Compression { codec: self.codec(), magic: self.magic }
+    }
+
+    /// Converts the deltas of a record to its offset and timestamp.
+    pub(super) fn absolute(self, offset_delta: i32, timestamp_delta: i64) -> (i64, i64) {
+        let created = self.base_timestamp.wrapping_add(timestamp_delta);
+        let timestamp = if self.is_log_append_time() { self.max_timestamp } else { created };
+        (self.base_offset.wrapping_add(offset_delta.into()), timestamp)
+    }
+
+    /// Whether timestamps were assigned by the broker.
+    pub fn is_log_append_time(self) -> bool {
+        self.attributes & 0x8 != 0
+    }
+
+    /// Time in milliseconds from which the batch's tombstones may be removed, if the broker has set one (KIP-534).
+    pub fn delete_horizon(self) -> Option<i64> {
+        (self.magic >= 2 && self.attributes & 0x40 != 0).then_some(self.base_timestamp)
+    }
+
+    /// Whether the batch belongs to a transaction.
+    pub fn is_transactional(self) -> bool {
+        self.magic >= 2 && self.attributes & 0x10 != 0
+    }
+
+    /// Whether the records are transaction markers or other control records.
+    pub fn is_control(self) -> bool {
+        self.magic >= 2 && self.attributes & 0x20 != 0
+    }
+}
+
+fn checksum_offset(magic: u8) -> usize {
+    if magic >= 2 { MAGIC_OFFSET + 1 } else { LOG_OVERHEAD }
+}
+
+/// Computes the checksum of a batch (CRC-32C, from the attributes on) or legacy message (CRC-32, from the magic on).
+pub(super) fn checksum(bytes: &[u8], magic: u8) -> u32 {
+    if magic >= 2 {
+        return crc32c::crc32c(bytes.get(ATTRIBUTES_OFFSET..).unwrap_or_default());
+    }
+    crc32fast::hash(bytes.get(MAGIC_OFFSET..).unwrap_or_default())
+}

@@ -1,0 +1,445 @@
+//! Identifies pasted bytes, with or without a hint from the user.
+//!
+//! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
+//! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
+
+mod payload_hint;
+mod readings;
+mod remarks;
+mod score;
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use self::payload_hint::hinted_plan;
+use self::readings::{
+    Form, Framing, Reading, framings, older_payloads, payloads, payloads_as, requests, responses, responses_of,
+};
+pub use self::remarks::Candidate;
+use self::score::{Score, score};
+use crate::dissect::{LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version};
+use crate::other_protocols::{self, OtherProtocol};
+use crate::paste::{frame_length, is_chain};
+use crate::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
+
+/// The user's hint about the bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Hint {
+    /// No hint.
+    None,
+    /// A request.
+    Request,
+    /// A response of an API, optionally with its version.
+    ResponseOf(ApiKey, Option<i16>),
+    /// A payload: the name of its schema, optionally with its version.
+    Payload(String, Option<i16>),
+}
+
+/// What a message was identified as.
+#[derive(Debug, Clone, Copy)]
+pub enum Finding<'p> {
+    /// A request or response.
+    Message {
+        /// API key.
+        key: ApiKey,
+        /// API version on the wire.
+        version: i16,
+        /// Layout used for decoding.
+        fit: LayoutMatch<'p>,
+    },
+    /// A payload with a schema.
+    Payload(&'p Plan),
+    /// Consecutive record batches or legacy messages.
+    Records,
+    /// A response that matches many APIs, so only its header is decoded.
+    Response(MessageLayout<'p>),
+    /// Unknown data.
+    Unknown,
+}
+
+/// One message of the input.
+#[derive(Debug)]
+pub struct Explained<'p> {
+    /// Offset of the first byte.
+    pub start: usize,
+    /// Offset after the last byte.
+    pub end: usize,
+    /// What the message is.
+    pub finding: Finding<'p>,
+    /// The bytes may be something else.
+    pub guessed: bool,
+    /// If guessed: the most likely readings, at most five, the best one first.
+    pub candidates: Vec<Candidate>,
+    /// Further remarks, each a complete sentence.
+    pub remarks: Vec<String>,
+}
+
+impl<'p> Explained<'p> {
+    fn whole(bytes: &[u8], finding: Finding<'p>, remarks: Vec<String>) -> Self {
+        Self { start: 0, end: bytes.len(), finding, guessed: false, candidates: Vec::new(), remarks }
+    }
+
+    fn is_unknown(&self) -> bool {
+        matches!(self.finding, Finding::Unknown)
+    }
+}
+
+/// Reasons why a hint can't be applied.
+#[derive(Debug, thiserror::Error, PartialEq, Eq)]
+pub enum HintError {
+    /// Unknown schema.
+    #[error("unknown schema {0:?}; see `kafkascope schema list`")]
+    UnknownSchema(String),
+    /// Unknown record type.
+    #[error("unknown record type {record_type} for {kind}")]
+    UnknownRecordType {
+        /// Name of the payload kind, as in `kraft-record`.
+        kind: String,
+        /// Record type at the start of the payload.
+        record_type: i64,
+    },
+    /// Unknown version.
+    #[error("{name} has no version {version}; known versions: {known}")]
+    UnknownVersion {
+        /// Schema name.
+        name: String,
+        /// The version given by the user or stated in the payload.
+        version: i64,
+        /// Known versions.
+        known: String,
+    },
+    /// The data is not a token of this mechanism.
+    #[error("not a {0} token")]
+    InvalidToken(&'static str),
+    /// A version was given for data that states its own.
+    #[error("{0} takes no version: it is read from the data")]
+    UnexpectedVersion(&'static str),
+    /// The payload ends before its version does.
+    #[error("the payload ends before its version")]
+    MissingVersion,
+}
+
+/// Each guess compares the bytes with several hundred layouts.
+const MAX_SEARCHES: u32 = 1000;
+
+/// Name for record batches.
+const RECORD_BATCH: &str = "record-batch";
+
+/// Identifies the messages in the input. Each one is processed when the iterator reaches it.
+pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
+    let responses = ResponseLayouts::new(catalog);
+    let mut messages =
+        Messages { responses, bytes, hint, at: 0, is_chain: is_chain(bytes), payload: None, searches: MAX_SEARCHES };
+    if let Hint::Payload(name, version) = hint {
+        messages.payload = Some(match (name.as_str(), version) {
+            (RECORD_BATCH, Some(_)) => return Err(HintError::UnexpectedVersion(RECORD_BATCH)),
+            (RECORD_BATCH, None) => Explained::whole(bytes, Finding::Records, Vec::new()),
+            _ => match hinted_plan(catalog, bytes, name, *version)? {
+                token if token.kind == SchemaKind::Token => {
+                    Explained::whole(bytes, Finding::Payload(token), Vec::new())
+                }
+                plan => conclude(catalog, bytes, hint, &rank(catalog, bytes, payloads_as(catalog, bytes, plan))),
+            },
+        });
+        messages.at = bytes.len();
+    }
+    Ok(messages)
+}
+
+/// Iterator over the messages of the input.
+#[derive(Debug)]
+pub struct Messages<'p, 'b> {
+    responses: ResponseLayouts<'p>,
+    bytes: &'b [u8],
+    hint: &'b Hint,
+    /// Offset of the next message.
+    at: usize,
+    /// The input consists of complete frames.
+    is_chain: bool,
+    /// The complete input, if the hint identifies it as a payload.
+    payload: Option<Explained<'p>>,
+    /// Number of further messages that may be compared with all schemas.
+    searches: u32,
+}
+
+impl<'p> Iterator for Messages<'p, '_> {
+    type Item = Explained<'p>;
+
+    fn next(&mut self) -> Option<Explained<'p>> {
+        if self.payload.is_some() {
+            return self.payload.take();
+        }
+        let start = self.at;
+        let rest = self.bytes.get(start..).filter(|rest| !rest.is_empty())?;
+        if self.searches == 0 {
+            self.at = self.bytes.len();
+            let remark = format!("stopped after {MAX_SEARCHES} messages that had to be guessed; use --response-of");
+            return Some(Explained { start, end: self.at, ..Explained::whole(rest, Finding::Unknown, vec![remark]) });
+        }
+        // Split off a frame only if others follow. Otherwise, the rest is a single message.
+        let length = self.leading_frame(rest).unwrap_or(rest.len());
+        let mut explained = identify(&self.responses, rest.get(..length).unwrap_or_default(), self.hint);
+        self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
+        explained.start += start;
+        explained.end += start;
+        self.at = explained.end;
+        Some(explained)
+    }
+}
+
+impl Messages<'_, '_> {
+    /// Returns the length of the first frame if only complete frames follow it, or if it is one of two requests.
+    fn leading_frame(&self, rest: &[u8]) -> Option<usize> {
+        let first = frame_length(rest).filter(|length| *length < rest.len())?;
+        let head = |at: usize| {
+            RequestHead::read(rest.get(at + 4..)?).filter(|head| self.responses.catalog().api(head.key).is_some())
+        };
+        let client = |at| head(at)?.client_id.filter(|id| !id.is_empty());
+        let is_frame = if self.is_chain {
+            head(0).is_some() || first > 8
+        } else {
+            client(0).is_some() && client(0) == client(first)
+        };
+        is_frame.then_some(first)
+    }
+}
+
+/// A reading with its score.
+type Ranked<'p> = (Reading<'p>, Score);
+
+/// At most this many readings are listed.
+const MAX_CANDIDATES: usize = 5;
+/// Readings whose evidence differs by less than this many bits are equally plausible.
+const CLOSE: i32 = 12;
+/// Another version with about as much evidence makes the version in the header or hint doubtful.
+const CONTEST: i32 = 4;
+/// Evidence that is never accidental, such as several names and matching counts.
+const CONVINCING: i32 = 40;
+/// Less evidence than this is accidental.
+const MIN_EVIDENCE: i32 = 14;
+/// This many known codes are as good as a name. An ApiVersions response has nothing else.
+const MIN_CODES: u32 = 6;
+
+/// Scores all readings and sorts them, the best one first. Of readings with the same values, only the first is kept.
+fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item = Reading<'p>>) -> Vec<Ranked<'p>> {
+    let scored = readings.into_iter().map(|reading| (reading, score(catalog, &reading, bytes)));
+    let mut ranked: Vec<_> = scored.collect();
+    ranked.sort_by_key(|(_, score)| Reverse(score.bits));
+    let mut seen = HashSet::new();
+    ranked.retain(|(_, score)| seen.insert(score.fields));
+    ranked
+}
+
+fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Explained<'p> {
+    let catalog = layouts.catalog();
+    let framings = framings(bytes);
+    let known: Vec<Reading<'_>> = match hint {
+        Hint::ResponseOf(key, version) => {
+            framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()
+        }
+        _ => framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect(),
+    };
+    let mut ranked = rank(catalog, bytes, known.iter().copied());
+    // Assume a wrong header version only if the body fits exactly.
+    ranked.retain(|(reading, score)| score.is_exact || !reading.has_wrong_header(catalog));
+    if *hint == Hint::None && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
+        if let Some(explained) = other_data(layouts, bytes) {
+            return explained;
+        }
+        ranked = search(layouts, bytes, &framings, known);
+    }
+    conclude(catalog, bytes, hint, &ranked)
+}
+
+/// Compares the bytes with all schemas, and ranks the readings that there is evidence for.
+fn search<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    framings: &[Framing],
+    requests: Vec<Reading<'p>>,
+) -> Vec<Ranked<'p>> {
+    let catalog = layouts.catalog();
+    let responses: Vec<_> = framings.iter().flat_map(|framing| responses(layouts, bytes, *framing)).collect();
+    let payloads = payloads(catalog, bytes);
+    let mut ranked = rank(catalog, bytes, requests.into_iter().chain(responses.iter().chain(&payloads).copied()));
+    let is_whole = |(reading, score): &Ranked<'_>| score.is_exact && reading.form == Form::Complete;
+    if !ranked.iter().any(is_whole) {
+        // Common mistakes of senders count only if they explain every byte.
+        let complete = responses.iter().filter(|reading| reading.form == Form::Complete);
+        let headers = complete.map(|reading| reading.with_other_header(catalog));
+        let cut = ranked.iter().filter(|(_, score)| !score.is_exact && score.names > 0);
+        let mistakes = rank(catalog, bytes, headers.chain(cut.flat_map(|(cut, _)| older_payloads(catalog, cut))));
+        ranked.extend(mistakes.into_iter().filter(|(_, score)| score.is_exact && !score.is_odd));
+        ranked.sort_by_key(|(_, score)| Reverse(score.bits));
+    }
+    ranked.retain(|best| has_evidence(bytes, best));
+    if ranked.iter().any(is_whole) {
+        // The size and the end of a message match, so nothing is missing.
+        ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
+    } else if ranked.iter().any(is_cut_request) {
+        // A part of the bytes fits many schemas, but only a request says what it is.
+        ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
+    }
+    ranked
+}
+
+/// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
+fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
+    let has_size = matches!(reading.form, Form::Complete | Form::DoubledSize | Form::Misread(_));
+    let has_names = (score.names > 0 || score.codes >= MIN_CODES) && (score.is_exact || !score.is_odd);
+    let is_evident = match reading.finding {
+        _ if is_cut_request(best) => return true,
+        _ if reading.is_request() => score.is_exact || score.names > 0 || reading.form == Form::Complete,
+        Finding::Payload(plan) => {
+            let has_version = plan.kind != SchemaKind::CoordinatorKey
+                && matches!(payload_version(plan, bytes), PayloadVersion::Version(_));
+            // Payloads have no size, so nearly anything could be a truncated one.
+            let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
+            is_cut || score.is_exact && (has_names || has_version && !score.is_odd)
+        }
+        _ if score.is_exact && has_size => true,
+        // Neither sizes nor correlation ids are negative.
+        _ if bytes.first().is_some_and(|byte| *byte >= 0x80) => false,
+        _ => has_names && (score.is_exact || score.is_sound && reading.form != Form::WrongSize),
+    };
+    is_evident && score.bits >= MIN_EVIDENCE
+}
+
+/// Whether the bytes are the start of a request: a size, a known API and version, and nothing that contradicts them.
+fn is_cut_request(best @ (reading, score): &Ranked<'_>) -> bool {
+    let (Finding::Message { fit, .. }, Form::Truncated(missing)) = (reading.finding, reading.form) else {
+        return false;
+    };
+    let is_known = reading.is_request() && reading.has_schema() && fit.assumed_version.is_none();
+    // Many payloads start with a version, which may look like a large size.
+    let has_size = missing < 1 << 12 || score.names > 0;
+    is_known && has_size && score.is_sound && !score.is_exact && !is_doubtful_produce(best)
+}
+
+/// Whether a reading is a Produce request with too few names. A response with a small correlation id starts like one,
+/// with its topic in place of the client id.
+fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
+    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
+    let is_whole = score.is_exact || reading.form == Form::Complete;
+    is_produce && score.names < if is_whole { 1 } else { 2 }
+}
+
+/// Whether a request identifies itself: its header is valid and its body matches all bytes.
+fn is_certain(catalog: &Catalog, (reading, score): &Ranked<'_>) -> bool {
+    let Finding::Message { key, version, fit } = reading.finding else { return false };
+    let is_known = catalog.api_plan(key, Side::Request, version).is_some();
+    let is_newer = !is_known && fit.assumed_version.is_some() && reading.form == Form::Complete;
+    // The correlation id of a response reads as API key 0 and a version.
+    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0);
+    score.is_exact
+        && !may_be_response
+        && fit.layout.body.is_some()
+        && (is_newer || is_known && fit.assumed_version.is_none())
+}
+
+/// Recognizes data that isn't a Kafka message by itself: other protocols and captured packets.
+fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explained<'p>> {
+    match other_protocols::identify_protocol(bytes)? {
+        OtherProtocol::Packet(start) => {
+            let is_packet = |bytes| matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::Packet(_)));
+            // Packets in packets could exhaust the stack.
+            let payload = bytes.get(start..).filter(|payload| !payload.is_empty() && !is_packet(payload))?;
+            let mut explained = identify(layouts, payload, &Hint::None);
+            explained.remarks.insert(0, format!("skipped {start} bytes of packet headers, as printed by tcpdump -X"));
+            explained.start += start;
+            explained.end += start;
+            Some(explained)
+        }
+        OtherProtocol::ExtraBytes { .. }
+        | OtherProtocol::MissingBytes { .. }
+        | OtherProtocol::LittleEndianSize(_)
+        | OtherProtocol::MissingSize { .. } => None,
+        protocol => Some(Explained::whole(bytes, Finding::Unknown, vec![format!("this looks like {protocol}")])),
+    }
+}
+
+/// Whether a reading is as the message or the user says: the bytes match, or only their end is missing.
+fn is_supported(catalog: &Catalog, hint: &Hint, best @ (reading, score): &Ranked<'_>) -> bool {
+    let is_expected = match reading.finding {
+        Finding::Message { fit, .. } => fit.layout.body.is_none_or(|body| {
+            let version = |header: Option<&Plan>| header.map(|header| header.version);
+            let expected = catalog.header_for(body, fit.layout.side);
+            fit.assumed_version.is_none() && version(fit.layout.header) == version(expected)
+        }),
+        _ => true,
+    };
+    let is_identified = *hint != Hint::None || reading.form == Form::Complete || is_cut_request(best);
+    let is_truncated = score.is_sound && is_identified && remarks::other_version(hint, reading).is_none();
+    is_expected && (is_truncated || score.is_exact)
+}
+
+/// Chooses the best reading and decides whether it is a guess.
+fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranked<'p>]) -> Explained<'p> {
+    let Some(best @ (reading, score)) = ranked.first() else {
+        return Explained::whole(bytes, Finding::Unknown, remarks::unknown(bytes).into_iter().collect());
+    };
+    let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
+    // Only requests state what they are.
+    let is_inferred = *hint == Hint::None && !reading.is_request();
+    // Without the end, nothing proves whether the first four bytes are a size.
+    let is_size_unclear = !score.is_exact
+        && ranked.iter().filter(|(_, others)| others.is_sound).any(|(other, others)| {
+            match (reading.form, other.form) {
+                (Form::Unsized, Form::Truncated(_)) => true,
+                (Form::Truncated(_), Form::Unsized) => {
+                    !reading.is_request()
+                        && remarks::other_version(hint, other).is_none()
+                        && others.bits - other.prior + CONTEST > score.bits - reading.prior
+                }
+                _ => false,
+            }
+        });
+    let is_doubtful = is_size_unclear || *hint == Hint::None && is_doubtful_produce(best);
+    // Without the header or hint, another version would be preferred.
+    let is_contested = ranked.iter().any(|(other, others)| {
+        others.is_exact
+            && other.form == reading.form
+            && others.bits - other.prior + CONTEST > score.bits - reading.prior
+            && others.fields != score.fields
+    });
+    let guessed = is_inferred || is_doubtful || close > 1 || is_contested || !is_supported(catalog, hint, best);
+    let mut finding = reading.finding;
+    if let Finding::Message { fit, .. } = &mut finding
+        && guessed
+    {
+        // Any of the candidates may be the right one.
+        fit.layout.context.may_hold_secrets |= ranked.iter().any(|(reading, _)| reading.may_hold_secrets());
+        if is_inferred && close > MAX_CANDIDATES {
+            let header = catalog.header(Side::Response, 0);
+            finding = Finding::Response(MessageLayout { header, body: None, ..fit.layout });
+        }
+    }
+    let likely = ranked.get(..close).filter(|_| guessed).unwrap_or_default();
+    let mut candidates: Vec<Candidate> = Vec::new();
+    for (reading, _) in likely {
+        let candidate = Candidate::new(catalog, reading);
+        if candidates.len() < MAX_CANDIDATES && !candidates.contains(&candidate) {
+            candidates.push(candidate);
+        }
+    }
+    let mut remarks = remarks::remarks(catalog, bytes, hint, best);
+    if is_size_unclear && *hint != Hint::None {
+        remarks.push("without the end, it is uncertain whether the first four bytes are a size".to_owned());
+    }
+    // If the user identified the message, the other remarks explain what doesn't match.
+    if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
+        // Many messages start with a name.
+        let is_probable = !is_inferred || score.is_exact || score.names > 1;
+        remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_)), is_probable));
+    }
+    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks }
+}
+
+/// Parses `API` or `API:VERSION`.
+pub fn api_and_version<'c>(catalog: &'c Catalog, text: &str) -> Option<(&'c Api, Option<i16>)> {
+    let (name, version) = match text.split_once(':') {
+        Some((name, version)) => (name, Some(version.trim_start_matches('v').parse().ok()?)),
+        None => (text, None),
+    };
+    catalog.api_by_name(name).map(|api| (api, version))
+}

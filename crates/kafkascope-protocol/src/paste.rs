@@ -1,0 +1,163 @@
+//! Parser for pasted bytes: hex, dumps, arrays and strings from source code, base64.
+//!
+//! The format is detected automatically. The first of these rules that applies wins:
+//!
+//! 1. **Raw bytes**: the input isn't text, because much of it is invalid or it has control characters other than tabs
+//!    and line ends. UTF-16 and terminal colors still count as text.
+//! 2. **Dump**: a line starts with an offset, possibly after a margin (`> `, `|`) or a log prefix.
+//!    - An offset has a colon, is 0 or a multiple of 16, or has seven digits as in `od` and `hexdump`. It may be
+//!      hexadecimal, octal or decimal; it must match the number of bytes in the lines before.
+//!    - The ASCII column is recognized by comparing it with the bytes, by the next offset, or by its position in other
+//!      lines.
+//!    - Groups of four or more digits are little-endian words if the offset has no colon (`hexdump`, `od -x`),
+//!      otherwise bytes in order (`xxd`).
+//! 3. **Array**: numbers in brackets: `{…}`, `[…]`, `(…)`, `<…>`. Numbers with `0x` are hex, and other numbers next to
+//!    them decimal. Without any `0x`, all numbers have the same base:
+//!    - hex if one contains a letter, or in `<…>` without commas (Node.js buffers);
+//!    - decimal if one has a minus sign or three digits;
+//!    - hex if all have two digits and one starts with 0 (`[00 00 10]`);
+//!    - otherwise decimal (`[0, 0, 0, 15]`).
+//! 4. **String with escapes**: quoted text with a backslash, or a backslash outside quotes. `\0` to `\377` are octal,
+//!    as in C, Go, Java and Python, but `\0` is a single zero if the string looks like one from Rust; `\u00XX` is a
+//!    single byte. Quoted text without a backslash is parsed as base64 or
+//!    hex; if it is neither, `b'…'` stands for its own characters.
+//! 5. **Decimal numbers** without brackets: one has three digits, a minus sign or a cast, or some have a single digit
+//!    and none starts with 0 (`0 0 0 15`).
+//! 6. **Base64**: text without spaces in mixed case or with `=` at the end, and with characters that hex doesn't have.
+//! 7. **Plain hex**: everything else. Separators are spaces, commas, colons, dashes, dots and underscores; comments
+//!    start with `#`, `//`, `;`, `--` or ` = `. A byte may continue on the next line.
+//!
+//! [`parse_traffic`] reads dumps of packets and streams, which say more than their bytes.
+
+mod array;
+mod base64;
+mod dump;
+mod escapes;
+mod follow;
+mod hex;
+mod log;
+mod row;
+mod strace;
+mod text;
+mod traffic;
+mod work;
+
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+pub use log::{PastedLog, parse_log};
+pub use log::{frame_length, is_chain};
+pub use text::decode;
+pub use traffic::{Stream, Streams, Traffic, Transfer, parse_traffic};
+
+/// Parsed bytes and the format they were in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PastedBytes {
+    /// The decoded bytes; never empty.
+    pub bytes: Vec<u8>,
+    /// The detected format.
+    pub format: PasteFormat,
+    /// Number of bytes that were not printed, as in `<Buffer 00 01 ... 50 more bytes>`. `None` if it is unknown.
+    pub missing: Option<usize>,
+}
+
+/// A text format for bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PasteFormat {
+    /// Binary data.
+    Raw,
+    /// Hex digits, with or without separators.
+    Hex,
+    /// String with escapes, as in source code.
+    Escapes,
+    /// List of hexadecimal numbers.
+    HexArray,
+    /// List of decimal numbers, signed or unsigned.
+    DecimalArray,
+    /// Dump of bytes with offsets: xxd, hexdump -C, tcpdump -X, Wireshark, GDB, …
+    Dump,
+    /// Dump of little-endian words with offsets: hexdump, od.
+    WordDump,
+    /// Base64, standard or URL-safe.
+    Base64,
+}
+
+impl fmt::Display for PasteFormat {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Raw => "raw bytes",
+            Self::Hex => "hex",
+            Self::Escapes => "a string with escapes",
+            Self::HexArray => "an array of hex numbers",
+            Self::DecimalArray => "an array of decimal numbers",
+            Self::Dump => "a hex dump",
+            Self::WordDump => "a dump of little-endian words",
+            Self::Base64 => "base64",
+        })
+    }
+}
+
+/// Input that can't be parsed as bytes.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum PasteError {
+    /// The input is empty, or consists only of space, comments and prose.
+    #[error("nothing to decode: found no hex, dump, array of numbers, string with escapes, base64 or known error")]
+    Empty,
+    /// Unexpected text.
+    #[error("bad {what} at character {at} (line {line}, column {column}): found {found}, expected {expected}")]
+    Syntax {
+        /// The detected format: `hex`, `dump`, …
+        what: &'static str,
+        /// Position in the input in characters, starting at 1.
+        at: usize,
+        /// Line, starting at 1.
+        line: usize,
+        /// Position in the line in characters, starting at 1.
+        column: usize,
+        /// The unexpected text.
+        found: String,
+        /// Description of what is valid here.
+        expected: String,
+    },
+}
+
+/// Maximum size of a dump after expansion of repeated lines (`*`).
+const MAX_EXPANDED: usize = 64 << 20;
+
+/// Detects the format of the input and parses it.
+pub fn parse(input: &[u8]) -> Result<PastedBytes, PasteError> {
+    let pasted = match text::decode(input) {
+        Some(text) => parse_text(&text)?,
+        None => PastedBytes { bytes: input.to_vec(), format: PasteFormat::Raw, missing: Some(0) },
+    };
+    if pasted.bytes.is_empty() { Err(PasteError::Empty) } else { Ok(pasted) }
+}
+
+fn parse_text(text: &str) -> Result<PastedBytes, PasteError> {
+    if let Some(dump) = dump::parse(text) {
+        return dump;
+    }
+    if let Some(array) = array::parse(text) {
+        return array;
+    }
+    let quoted = match escapes::find(text) {
+        Some(string) if string.has_escapes => return escapes::parse(text, &string),
+        Some(string) if string.quoted => Some(string),
+        _ => None,
+    };
+    let range = quoted.as_ref().map_or(0..text.len(), |string| string.range.clone());
+    if quoted.is_none()
+        && let Some(list) = array::parse_bare(text)
+    {
+        return list;
+    }
+    if base64::looks_like(text, range.clone()) {
+        return base64::parse(text, range);
+    }
+    match (hex::parse(text, range), quoted) {
+        (Err(_), Some(string)) if string.is_bytes => escapes::parse(text, &string),
+        (result, _) => result,
+    }
+}

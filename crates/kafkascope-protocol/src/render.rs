@@ -1,0 +1,9 @@
+//! Formats decoded messages as JSON and as annotated trees.
+
+pub mod encoding;
+pub mod json;
+pub mod regions;
+pub mod schema_text;
+pub mod token_text;
+pub mod tree_formatter;
+pub mod tree_text;

@@ -1,0 +1,49 @@
+//! Reads capture files and extracts TCP segments.
+//!
+//! [`CaptureReader`] reads pcap, pcapng and snoop as a stream, without copying or allocating for each packet.
+//! [`Captures`] merges several captures by time and decompresses them. [`Segments`] strips link layer, tunnels, IP
+//! and TCP headers, and reassembles IP fragments. This module doesn't depend on Kafka.
+//!
+//! References: draft-ietf-opsawg-pcap (pcap), draft-ietf-opsawg-pcapng (pcapng), the link-layer header types of
+//! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
+
+mod banner;
+mod bytes;
+mod captures;
+mod clocks;
+mod container;
+mod diagnosis;
+mod error;
+mod fingerprint;
+mod fragments;
+mod ip;
+mod layers;
+mod links;
+mod names;
+mod packet;
+mod pcap;
+mod pcapng;
+mod preview;
+mod reader;
+mod recover;
+mod segment;
+mod segments;
+mod source;
+mod window;
+#[cfg(test)]
+mod work;
+
+pub use bytes::ByteOrder;
+pub use captures::{Captures, Damage, OpenError, Reread};
+pub use clocks::Overlap;
+pub use error::{Alteration, CaptureError};
+pub(crate) use fingerprint::{Fingerprint, Viewpoint};
+pub use names::{Interface, InterfaceId, Names};
+pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
+pub use reader::CaptureReader;
+pub use segment::{PacketCounters, Segment, SkipReason};
+pub use segments::{Segments, segment};
+pub use source::{Source, Spool};
+
+#[cfg(test)]
+mod tests;

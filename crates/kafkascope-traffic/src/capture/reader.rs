@@ -1,0 +1,263 @@
+//! Reads capture files of all supported formats.
+#![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+
+use std::io::Read;
+
+use kafkascope_base::time::Time;
+
+use super::packet::PacketRange;
+use super::pcap::Pcap;
+use super::pcapng::PcapNg;
+use super::window::Window;
+use super::{Alteration, CaptureError, Comments, Location, Names, Packet, banner, diagnosis, recover};
+
+/// Reads the packets of a pcap, pcapng or snoop file. The format is detected from the first bytes.
+///
+/// The input is read as a stream, so pipes are supported, and memory use is bounded. The reader has a large buffer;
+/// there is no need for a `BufReader`.
+///
+/// After damage, reading continues with the next valid record or block: see [`CaptureReader::next`].
+pub struct CaptureReader<R> {
+    window: Window<R>,
+    format: Format,
+    packets: u64,
+    /// Length of the packet returned last, which is still in the window.
+    done: usize,
+    /// The next packet, if it has been located but not returned yet.
+    next: Option<PacketRange>,
+    /// Key logs before the next packet, or before the one returned last.
+    secrets: Vec<u8>,
+    is_finished: bool,
+    damage: DamageCounters,
+}
+
+/// Damaged regions that are reported one by one.
+const MAX_REPORTS: u64 = 20;
+
+#[derive(Default)]
+struct DamageCounters {
+    reported: u64,
+    /// Regions beyond [`MAX_REPORTS`], and their total length.
+    others: u64,
+    other_bytes: u64,
+}
+
+enum Format {
+    Pcap(Pcap),
+    PcapNg(PcapNg),
+}
+
+impl<R: Read> CaptureReader<R> {
+    /// Reads the file header.
+    ///
+    /// # Errors
+    /// If the input isn't a capture, is truncated within its header, or can't be read.
+    pub fn new(reader: R) -> Result<Self, CaptureError> {
+        let mut window = Window::new(reader);
+        let io = |source| CaptureError::Io { offset: 0, source };
+        banner::skip_before_header(&mut window).map_err(io)?;
+        let format = if let Some(pcap) = Pcap::open(&mut window)? {
+            Format::Pcap(pcap)
+        } else if let Some(pcapng) = PcapNg::open(&mut window).map_err(|error| {
+            // Its magic number survives conversion to UTF-8.
+            diagnosis::altered_header(window.around(diagnosis::PREFIX)).map_or(error, CaptureError::Altered)
+        })? {
+            Format::PcapNg(pcapng)
+        } else {
+            return Err(diagnosis::not_a_capture(window.fill(diagnosis::PREFIX).map_err(io)?));
+        };
+        Ok(Self {
+            window,
+            format,
+            packets: 0,
+            done: 0,
+            next: None,
+            secrets: Vec::new(),
+            is_finished: false,
+            damage: DamageCounters::default(),
+        })
+    }
+
+    /// Stores host and interface names of the file in `names`. `capture` is the name of the file itself.
+    #[must_use]
+    pub fn with_names(mut self, names: Names, capture: &str) -> Self {
+        names.add_capture();
+        if let Format::PcapNg(pcapng) = &mut self.format {
+            pcapng.use_names(names, capture);
+        }
+        self
+    }
+
+    pub(super) fn input(&mut self) -> &mut R {
+        self.window.input()
+    }
+
+    /// Returns the next packet, or None at the end.
+    ///
+    /// # Errors
+    /// Once for each damaged region, with its position and length; regions after the first twenty are summed up in one
+    /// error at the end. Unless the input itself can't be read, more packets may follow: call again.
+    ///
+    /// Reading continues with the next pcapng block of a known type whose two lengths agree. In pcap, it takes two
+    /// plausible records in a row, or one that ends exactly at the end of the file.
+    #[allow(clippy::should_implement_trait, reason = "a packet borrows from the reader, which Iterator can't express")]
+    #[inline(always)]
+    pub fn next(&mut self) -> Result<Option<Packet<'_>>, CaptureError> {
+        let next = if self.next.is_some() { self.next.take() } else { self.locate()? };
+        let Some(range) = next else { return Ok(None) };
+        self.packets += 1;
+        self.done = range.total;
+        let options_offset = self.window.offset() + range.options.start as u64;
+        let place = Location::new(0, self.window.offset() + range.data.start as u64).from_interface(range.interface_id);
+        let bytes = self.window.bytes();
+        let data = bytes.get(range.data).unwrap_or_default();
+        Ok(Some(Packet {
+            number: self.packets,
+            time: range.time,
+            interface: range.interface,
+            link: range.link,
+            data,
+            place,
+            original_length: range.original_length.max(data.len() as u32),
+            secrets: &self.secrets,
+            comments: Comments::new(bytes.get(range.options).unwrap_or_default(), range.order, options_offset),
+        }))
+    }
+
+    /// Returns the time of the next packet, or None at the end: to read several captures in order of time.
+    ///
+    /// # Errors
+    /// As [`CaptureReader::next`].
+    pub fn peek_time(&mut self) -> Result<Option<Time>, CaptureError> {
+        if self.next.is_none() {
+            self.next = self.locate()?;
+        }
+        Ok(self.next.as_ref().map(|next| next.time))
+    }
+
+    /// Finds the next packet.
+    #[inline(always)]
+    fn locate(&mut self) -> Result<Option<PacketRange>, CaptureError> {
+        if self.done > 0 {
+            self.window.consume(std::mem::take(&mut self.done));
+            // Not after damage: key logs before it belong to the packet after it.
+            self.secrets.clear();
+            if let Format::Pcap(pcap) = &mut self.format
+                && let Some(next) = pcap.next_buffered(self.window.bytes())
+            {
+                return Ok(Some(next));
+            }
+        }
+        self.read_next()
+    }
+
+    /// Reads the input up to the end of the next packet.
+    #[inline(never)]
+    fn read_next(&mut self) -> Result<Option<PacketRange>, CaptureError> {
+        while !self.is_finished {
+            let number = self.packets + 1;
+            let next = match &mut self.format {
+                Format::Pcap(pcap) => pcap.next(&mut self.window, number),
+                Format::PcapNg(pcapng) => pcapng.next(&mut self.window, number, &mut self.secrets),
+            };
+            match next {
+                Ok(Some(next)) => return Ok(Some(next)),
+                Ok(None) => self.is_finished = true,
+                Err(error) => self.recover(error)?,
+            }
+        }
+        if self.damage.others > 0 {
+            let DamageCounters { others, other_bytes, .. } = std::mem::take(&mut self.damage);
+            return Err(CaptureError::More { regions: others, bytes: other_bytes });
+        }
+        Ok(None)
+    }
+
+    /// Skips damage at the start of the window. Returns it as an error unless enough were reported.
+    #[cold]
+    fn recover(&mut self, error: CaptureError) -> Result<(), CaptureError> {
+        self.is_finished = true;
+        if !error.is_recoverable() {
+            return Err(error);
+        }
+        let start = self.window.offset();
+        let io = |source| CaptureError::Io { offset: start, source };
+        if banner::skip_message(&mut self.window).map_err(io)? {
+            self.is_finished = false;
+            return Ok(());
+        }
+        let cause = if self.damage.reported == 0 { self.cause_of_damage().map_err(io)? } else { None };
+        let found = match &mut self.format {
+            Format::Pcap(pcap) => recover::find_next(&mut self.window, |bytes| pcap.is_start(bytes)),
+            Format::PcapNg(pcapng) => {
+                pcapng.skip_damage();
+                recover::find_next(&mut self.window, |bytes| pcapng.is_start(bytes))
+            }
+        };
+        let bytes = self.window.offset() - start;
+        let is_found = found.map_err(|source| CaptureError::Io { offset: start + bytes, source })?;
+        self.is_finished = !is_found;
+        let error = match error {
+            // Nothing follows, so the file is truncated. Otherwise, the length is wrong.
+            CaptureError::Truncated { .. } if !is_found && cause.is_none() => return Err(error),
+            CaptureError::Truncated { block: Some(block), needed, .. } => {
+                CaptureError::BlockLength { offset: start, block, length: needed as u32 }
+            }
+            CaptureError::Truncated { packet, .. } => CaptureError::Record { offset: start, packet },
+            error => error,
+        };
+        if self.damage.reported >= MAX_REPORTS {
+            self.damage.others += 1;
+            self.damage.other_bytes += bytes;
+            return Ok(());
+        }
+        self.damage.reported += 1;
+        let skipped = CaptureError::Skipped { damage: Box::new(error), bytes };
+        let Some(cause) = cause else { return Err(skipped) };
+        // More positions would only bury the remedy.
+        self.damage.reported = MAX_REPORTS;
+        Err(CaptureError::Explained { damage: Box::new(skipped), cause })
+    }
+
+    fn cause_of_damage(&mut self) -> std::io::Result<Option<Alteration>> {
+        let bytes = self.window.fill(recover::LOOK_AHEAD)?;
+        if self.packets == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
+            return Ok(Some(Alteration::RecordHeaders));
+        }
+        Ok(diagnosis::cause_of_damage(self.window.around(recover::LOOK_AHEAD)))
+    }
+
+    /// Whether the next packet, or the end, can be returned without reading more input.
+    pub fn is_ready(&self) -> bool {
+        let bytes = self.window.bytes().get(self.done..).unwrap_or_default();
+        let length = match &self.format {
+            Format::Pcap(pcap) => pcap.record_length(bytes),
+            Format::PcapNg(pcapng) => pcapng.packet_length(bytes),
+        };
+        self.is_finished || self.next.is_some() || length.is_some_and(|length| length <= bytes.len())
+    }
+
+    /// Key logs after the last packet; empty until the end is reached.
+    pub fn last_secrets(&self) -> &[u8] {
+        if self.is_finished && self.next.is_none() && self.done == 0 { &self.secrets } else { &[] }
+    }
+
+    /// Whether the format can contain key logs.
+    pub fn may_have_secrets(&self) -> bool {
+        matches!(self.format, Format::PcapNg(_))
+    }
+
+    /// Packets dropped during the capture by the interface or the system, as far as the file has been read. pcap files
+    /// don't contain this.
+    pub fn drops(&self) -> u64 {
+        match &self.format {
+            Format::Pcap(pcap) => pcap.drops(),
+            Format::PcapNg(pcapng) => pcapng.drops(),
+        }
+    }
+
+    /// Number of bytes processed, for a progress bar.
+    pub fn offset(&self) -> u64 {
+        self.window.offset() + self.done as u64
+    }
+}

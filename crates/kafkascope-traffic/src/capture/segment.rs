@@ -1,0 +1,114 @@
+//! TCP segments, and why a packet has none.
+
+use std::net::SocketAddr;
+
+use kafkascope_base::time::Time;
+
+use super::{LinkType, Location, Overlap};
+
+/// A TCP segment, with the fields needed for reassembly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Segment<'a> {
+    /// Number of the packet.
+    pub packet: u64,
+    /// Capture time of the packet.
+    pub time: Time,
+    /// Sender.
+    pub source: SocketAddr,
+    /// Receiver.
+    pub destination: SocketAddr,
+    /// Sequence number.
+    pub sequence: u32,
+    /// Acknowledgment number; None without the ACK flag.
+    pub acknowledgment: Option<u32>,
+    /// SYN flag.
+    pub syn: bool,
+    /// FIN flag.
+    pub fin: bool,
+    /// RST flag.
+    pub rst: bool,
+    /// Captured payload.
+    pub payload: &'a [u8],
+    /// Position of the payload.
+    pub place: Location,
+    /// Number of payload bytes that weren't captured (snap length).
+    pub truncated: u32,
+}
+
+impl Segment<'_> {
+    /// Whether there is payload, captured or not.
+    pub(crate) fn has_data(&self) -> bool {
+        !self.payload.is_empty() || self.truncated > 0
+    }
+}
+
+/// Why a packet has no TCP segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SkipReason {
+    /// Another protocol, such as ARP, UDP or ICMP.
+    #[error("not TCP")]
+    NotTcp,
+    /// An encrypted or unknown tunnel, or too many nested ones.
+    #[error("unsupported tunnel")]
+    Tunnel,
+    /// A fragment of an incomplete IP datagram, or a copy of one.
+    #[error("IP fragment")]
+    Fragment,
+    /// Invalid or truncated headers.
+    #[error("invalid headers")]
+    InvalidHeaders,
+    /// A wrong IPv4 or TCP checksum, if checksums are verified.
+    #[error("wrong checksum")]
+    Checksum,
+    /// An unsupported link type.
+    #[error("unsupported link type {0}")]
+    LinkType(u16),
+}
+
+/// Number of packets by outcome.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PacketCounters {
+    /// All packets.
+    pub packets: u64,
+    /// Packets with a TCP segment.
+    pub segments: u64,
+    /// See [`SkipReason::NotTcp`].
+    pub not_tcp: u64,
+    /// See [`SkipReason::Tunnel`].
+    pub tunnels: u64,
+    /// See [`SkipReason::Fragment`].
+    pub fragments: u64,
+    /// Fragments whose datagram was never complete.
+    pub lost_fragments: u64,
+    /// See [`SkipReason::InvalidHeaders`].
+    pub invalid_headers: u64,
+    /// See [`SkipReason::Checksum`].
+    pub wrong_checksums: u64,
+    /// See [`SkipReason::LinkType`].
+    pub unknown_link: u64,
+    /// Link type of the first of them.
+    pub first_unknown_link: Option<LinkType>,
+    /// Segments truncated by the snap length.
+    pub truncated: u64,
+    /// Set if several captures have packets in common.
+    pub overlap: Option<Overlap>,
+}
+
+impl PacketCounters {
+    /// Counts a packet.
+    pub fn count(&mut self, outcome: &Result<Segment<'_>, SkipReason>) {
+        self.packets += 1;
+        match outcome {
+            Ok(segment) => {
+                self.segments += 1;
+                self.truncated += u64::from(segment.truncated > 0);
+            }
+            Err(SkipReason::NotTcp) => self.not_tcp += 1,
+            Err(SkipReason::Tunnel) => self.tunnels += 1,
+            Err(SkipReason::Fragment) => self.fragments += 1,
+            Err(SkipReason::InvalidHeaders) => self.invalid_headers += 1,
+            Err(SkipReason::Checksum) => self.wrong_checksums += 1,
+            Err(SkipReason::LinkType(_)) => self.unknown_link += 1,
+        }
+    }
+}

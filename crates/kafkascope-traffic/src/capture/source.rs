@@ -1,0 +1,292 @@
+//! Inputs that can be read again at any position.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use super::Location;
+
+/// An input that several threads can read at any position.
+#[derive(Clone, Debug)]
+pub struct Source {
+    name: Arc<str>,
+    /// None for inputs that can be read only once.
+    file: Option<Arc<File>>,
+    /// Set for files that others may modify.
+    watch: Option<Arc<Watch>>,
+}
+
+/// Detects modifications of a file.
+#[derive(Debug)]
+struct Watch {
+    last: Mutex<(u64, SystemTime)>,
+    has_changed: AtomicBool,
+    is_reported: AtomicBool,
+}
+
+impl Watch {
+    /// Checks the file again. Growth isn't a modification.
+    fn check(&self, file: &File) {
+        if self.has_changed.load(Ordering::Relaxed) {
+            return;
+        }
+        // Lock before reading the state, or an older one may be compared with a newer one.
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        // Reading will fail as well, and report it.
+        let Ok(now) = state(file) else { return };
+        if now.0 > last.0 {
+            *last = now;
+        } else if now != *last {
+            self.has_changed.store(true, Ordering::Relaxed);
+        }
+    }
+}
+
+/// Size and modification time.
+fn state(file: &File) -> io::Result<(u64, SystemTime)> {
+    let about = file.metadata()?;
+    Ok((about.len(), about.modified()?))
+}
+
+impl Source {
+    pub(super) fn new(name: &str, file: Option<Arc<File>>) -> Self {
+        Self { name: name.into(), file, watch: None }
+    }
+
+    /// Watches the file for modifications, see [`Source::take_modified`].
+    pub(super) fn watched(self) -> Self {
+        let state = self.file.as_ref().and_then(|file| state(file).ok());
+        let watch = |state| Watch { last: Mutex::new(state), has_changed: false.into(), is_reported: false.into() };
+        Self { watch: state.map(watch).map(Arc::new), ..self }
+    }
+
+    /// Returns true once if the file was found to be modified, other than by appending, since it was opened.
+    pub fn take_modified(&self) -> bool {
+        let watch = self.watch.as_ref().filter(|watch| watch.has_changed.load(Ordering::Relaxed));
+        watch.is_some_and(|watch| !watch.is_reported.swap(true, Ordering::Relaxed))
+    }
+
+    /// The name for messages. It may contain any characters.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Fills the buffer with the bytes at `offset`.
+    ///
+    /// # Errors
+    /// When reading fails; [`io::ErrorKind::UnexpectedEof`] if the input is too short.
+    pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        let file = self.file.as_ref().ok_or(io::ErrorKind::NotSeekable)?;
+        if let Some(watch) = &self.watch {
+            watch.check(file);
+        }
+        let (mut rest, mut offset) = (buffer, offset);
+        while !rest.is_empty() {
+            match read_some_at(file, rest, offset) {
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                Ok(count) => {
+                    rest = rest.get_mut(count..).unwrap_or_default();
+                    offset += count as u64;
+                }
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reads a file from the start without moving the shared file cursor.
+#[derive(Debug)]
+pub(super) struct FileReader {
+    file: Arc<File>,
+    offset: u64,
+    /// If set, waits at the end of the file for more until this is true.
+    stop_following: Option<Arc<AtomicBool>>,
+}
+
+/// Time between checks whether a file has grown.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+impl FileReader {
+    pub(super) fn new(file: Arc<File>, stop_following: Option<Arc<AtomicBool>>) -> Self {
+        Self { file, offset: 0, stop_following }
+    }
+}
+
+impl Read for FileReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            // Check first, so that everything written before the request to stop is read.
+            let may_grow = self.stop_following.as_ref().is_some_and(|stop| !stop.load(Ordering::Relaxed));
+            let count = read_some_at(&self.file, buffer, self.offset)?;
+            self.offset += count as u64;
+            if count > 0 || buffer.is_empty() || !may_grow {
+                return Ok(count);
+            }
+            self.check()?;
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
+impl FileReader {
+    /// Fails when no more data can be expected.
+    fn check(&self) -> io::Result<()> {
+        let metadata = self.file.metadata()?;
+        let text = match () {
+            () if metadata.len() < self.offset => "it has become shorter; newer data isn't read",
+            #[cfg(unix)]
+            () if std::os::unix::fs::MetadataExt::nlink(&metadata) == 0 => {
+                "it was removed, or another file has its name"
+            }
+            () => return Ok(()),
+        };
+        Err(io::Error::other(text))
+    }
+}
+
+/// A temporary file for data that exists in no other file: piped, decompressed, decrypted or reassembled.
+///
+/// It has no name, so the system removes it when the process ends. It never uses more than half of the space for
+/// temporary files: an endless pipe or a small file that decompresses to terabytes must not fill a disk.
+#[derive(Debug)]
+pub struct Spool {
+    file: Arc<File>,
+    length: u64,
+    /// Length from which to check the free space again.
+    next_check: u64,
+    free_space: fn(&File) -> u64,
+}
+
+/// Bytes between checks of the free space.
+const CHECK_EVERY: u64 = 16 << 20;
+
+impl Spool {
+    /// Creates an empty spool in the folder for temporary files.
+    ///
+    /// # Errors
+    /// When the file can't be created.
+    pub fn new() -> io::Result<Self> {
+        Ok(Self { file: Arc::new(tempfile::tempfile()?), length: 0, next_check: CHECK_EVERY, free_space })
+    }
+
+    /// Appends bytes and returns their offset.
+    ///
+    /// # Errors
+    /// When writing fails or takes too much space. The next bytes then get the same offset.
+    pub fn append(&mut self, bytes: &[u8]) -> io::Result<u64> {
+        if self.length >= self.next_check {
+            if (self.free_space)(&self.file) < self.length {
+                return Err(no_temporary_space());
+            }
+            self.next_check = self.length + CHECK_EVERY;
+        }
+        let (start, mut rest) = (self.length, bytes);
+        while !rest.is_empty() {
+            let written = write_some_at(&self.file, rest, start + (bytes.len() - rest.len()) as u64);
+            match written {
+                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Ok(count) => rest = rest.get(count..).unwrap_or_default(),
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(no_temporary_space()),
+                Err(error) => return Err(error),
+            }
+        }
+        self.length += bytes.len() as u64;
+        Ok(start)
+    }
+
+    /// Appends bytes to a spool, if there is one, and returns their location. The number is that of its source.
+    pub fn store(spool: &mut Option<(Self, u16)>, bytes: &[u8]) -> Location {
+        let place = spool.as_mut().and_then(|(spool, source)| Some(Location::new(*source, spool.append(bytes).ok()?)));
+        place.unwrap_or(Location::UNKNOWN)
+    }
+
+    /// Returns the spool as a source.
+    pub fn source(&self, name: &str) -> Source {
+        Source::new(name, Some(self.file.clone()))
+    }
+}
+
+/// Copies everything that is read to a spool.
+#[derive(Debug)]
+pub(super) struct Spooled<R> {
+    reader: R,
+    spool: Spool,
+}
+
+impl<R> Spooled<R> {
+    pub(super) fn new(reader: R, spool: Spool) -> Self {
+        Self { reader, spool }
+    }
+}
+
+impl<R: Read> Read for Spooled<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(buffer)?;
+        self.spool.append(buffer.get(..count).unwrap_or_default())?;
+        Ok(count)
+    }
+}
+
+fn no_temporary_space() -> io::Error {
+    let folder = std::env::temp_dir();
+    let text = format!("not enough space in {}; set TMPDIR to a folder on a larger disk", folder.display());
+    io::Error::new(io::ErrorKind::StorageFull, text)
+}
+
+/// Bytes that are free on the disk of a file.
+#[cfg(unix)]
+fn free_space(file: &File) -> u64 {
+    // Block counts have other types on other systems.
+    #[allow(clippy::useless_conversion, clippy::allow_attributes, reason = "their types differ between systems")]
+    let free = |about: nix::sys::statvfs::Statvfs| {
+        u64::from(about.blocks_available()).saturating_mul(u64::from(about.fragment_size()))
+    };
+    nix::sys::statvfs::fstatvfs(file).map_or(u64::MAX, free)
+}
+
+#[cfg(not(unix))]
+fn free_space(_: &File) -> u64 {
+    u64::MAX
+}
+
+#[cfg(unix)]
+fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    std::os::unix::fs::FileExt::read_at(file, buffer, offset)
+}
+
+#[cfg(unix)]
+fn write_some_at(file: &File, buffer: &[u8], offset: u64) -> io::Result<usize> {
+    std::os::unix::fs::FileExt::write_at(file, buffer, offset)
+}
+
+#[cfg(windows)]
+fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    std::os::windows::fs::FileExt::seek_read(file, buffer, offset)
+}
+
+#[cfg(windows)]
+fn write_some_at(file: &File, buffer: &[u8], offset: u64) -> io::Result<usize> {
+    std::os::windows::fs::FileExt::seek_write(file, buffer, offset)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spool_leaves_half_of_the_space_free() {
+        let mut spool = Spool { free_space: |_| 40 << 20, ..Spool::new().unwrap() };
+        let chunk = vec![0; 1 << 20];
+        let error = (0..100).find_map(|_| spool.append(&chunk).err()).unwrap();
+        assert!(error.to_string().contains("set TMPDIR"), "{error}");
+        // The space is checked every 16 MiB.
+        assert_eq!(spool.length, 48 << 20);
+        assert!(free_space(&spool.file) > 0);
+    }
+}

@@ -1,0 +1,59 @@
+//! Kafka messages in TCP streams: finds them, decodes their headers, and pairs requests with responses.
+//!
+//! [`MessageAssembler`] receives the two streams of every connection, identifies those that are Kafka, splits them into
+//! frames, and passes each request and response to a [`MessageSink`].
+//!
+//! - **Detection** is by content, not by port: a connection is Kafka once its initiator sends a frame that decodes
+//!   completely as a request. If the start of the connection was not captured, the first segment of either side that
+//!   does counts. A request with a valid header but a damaged body needs a matching response, or a known broker. The
+//!   user's choice ([`Options::decode_as`]) overrides all that.
+//! - **Responses** arrive in the order of their requests, except through some proxies, so skipped requests are
+//!   remembered for a few more responses. A response that arrives before its request, as in captures of several queues,
+//!   waits for 320 data segments of its connection or 3 s; after that the request counts as not captured. If the start
+//!   of the connection is missing and the response is older than the first captured request, it only waits until later
+//!   data arrives.
+//! - **Unanswered requests** are reported when their connection ends, or soon after a later request was answered.
+//!   Whether the response may have been in a gap is known from the bytes between the neighboring responses.
+//! - **Gaps**: a frame with missing bytes is decoded up to the gap, once its end is reached. If its size shows where
+//!   the next frame starts, decoding goes on there; otherwise the next detected frame is used and marked as inferred.
+//! - **Cost**: all detection work is paid for by received bytes, so it is linear in the input (see `detect`).
+//! - **Topic ids** are learned from messages that have both id and name, and from fetched records of the metadata log
+//!   ([`TopicNames`](kafkascope_protocol::dissect::TopicNames)).
+//! - **Opaque bytes** are decoded with facts from earlier messages on the connection
+//!   ([`DecodeContext`](kafkascope_protocol::dissect::DecodeContext)): the SASL mechanism, the request in an envelope, a group's
+//!   protocol type. After a gap among the requests this is forgotten.
+//! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request.
+
+mod assembler;
+mod client_id;
+mod connection;
+mod connection_event;
+mod context;
+mod detect;
+mod endpoint;
+mod fetch_sessions;
+mod in_flight;
+mod message;
+mod pool;
+mod proxy;
+mod session;
+mod shared;
+mod stream;
+mod topics;
+mod undecided;
+mod waited;
+
+pub use assembler::MessageAssembler;
+pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, TLS};
+pub use context::request_context;
+pub use endpoint::{Endpoint, EndpointError};
+pub use message::chunks_before;
+pub use message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered, Wait};
+pub use proxy::ProxyCounters;
+pub use session::MessageReader;
+pub use shared::{Counters, MessageSink, Options};
+pub use stream::Chunk;
+pub use waited::waited;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,712 @@
+//! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
+
+mod responses;
+
+use std::collections::VecDeque;
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, MessageLayout, RequestHead, fit_request};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+
+use self::responses::EarlyResponse;
+use super::client_id::{ClientId, ClientIds};
+use super::context::{ConnectionContext, leading_int};
+use super::detect::{Detection, frame_size};
+use super::in_flight::{Call, InFlightRequest, InFlightRequests, correlation_id};
+use super::message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered, Wait};
+use super::shared::{MessageSink, Shared};
+use super::stream::{BufferedStream, Chunk};
+use super::topics::names_metadata_log;
+use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
+
+/// A connection that was identified as Kafka.
+#[derive(Debug)]
+pub(super) struct KafkaConnection {
+    connection: Connection,
+    pub(super) client: Direction,
+    requests: FrameStream,
+    responses: FrameStream,
+    in_flight: InFlightRequests,
+    /// Responses whose request was not seen yet, in order.
+    early: VecDeque<EarlyResponse>,
+    /// Whether bare SASL tokens may follow.
+    expects_tokens: bool,
+    context: ConnectionContext,
+    client_ids: ClientIds,
+    /// Whether the streams are complete from their first byte.
+    has_start: bool,
+    /// When the first bytes of a request were captured.
+    first_request: Option<Time>,
+    /// The correlation id of the first request.
+    first_correlation: Option<i32>,
+    /// Requests before this message number may be missing from the capture.
+    complete_from: u64,
+    /// The latest request that was answered.
+    last_answered: u64,
+    /// When the last fetch was answered, if it timed out without records.
+    empty_poll: Option<Time>,
+    /// Data segments so far, of both directions.
+    segments: u64,
+    /// Whether it was counted as a connection that exceeded the buffer limit.
+    pub(super) over_limit: bool,
+}
+
+/// A stream that is split into frames.
+#[derive(Debug, Default)]
+struct FrameStream {
+    buffered: BufferedStream,
+    position: Position,
+    /// How many bytes must be buffered before the next frame can be processed.
+    needed: usize,
+    /// The start of the next frame was inferred.
+    resynced: bool,
+    /// The next frame may start earlier than expected, so it must be detected first.
+    unproven: bool,
+    /// The incomplete frame that is being skipped, emitted when its end is reached.
+    truncated: Option<Box<TruncatedFrame>>,
+}
+
+/// Position of the next byte relative to the frames of its stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+enum Position {
+    #[default]
+    FrameStart,
+    /// In a frame whose remaining bytes, this many, aren't needed.
+    InFrame(u64),
+    Unknown,
+}
+
+/// A frame with missing bytes.
+#[derive(Debug)]
+struct TruncatedFrame {
+    /// The bytes before the first gap.
+    bytes: Vec<u8>,
+    start: u64,
+    length: u64,
+    missing: u64,
+}
+
+/// A frame, ready to be decoded.
+#[derive(Debug, Clone, Copy)]
+struct Frame<'b> {
+    /// The bytes before the first gap.
+    bytes: &'b [u8],
+    length: u64,
+    /// Number of bytes missing from the capture.
+    gap: u64,
+    stream_offset: u64,
+    time: Time,
+    resynced: bool,
+}
+
+impl Frame<'_> {
+    /// Bytes after the first gap, whether captured or not.
+    fn missing(&self) -> u32 {
+        u32::try_from(self.length.saturating_sub(self.bytes.len() as u64)).unwrap_or(u32::MAX)
+    }
+}
+
+/// What a frame was identified as.
+struct Identity<'a, 'p> {
+    kind: MessageKind,
+    fit: &'a LayoutMatch<'p>,
+    client_id: Option<&'a [u8]>,
+}
+
+/// Bytes buffered while searching for the next frame.
+const MAX_SEARCHED: usize = 1 << 20;
+/// After a longer pause between two fetches, records may have piled up.
+const MAX_POLL_PAUSE: i64 = 100 * Time::MILLISECOND;
+
+impl KafkaConnection {
+    pub(super) fn open<S: ?Sized>(
+        shared: &mut Shared<'_, S>,
+        connection: Connection,
+        client: Direction,
+        has_start: bool,
+    ) -> Self {
+        shared.add_broker(connection.sender(client.opposite()));
+        shared.counters.connections += 1;
+        let position = if has_start { Position::FrameStart } else { Position::Unknown };
+        let stream = || FrameStream { position, ..FrameStream::default() };
+        let mut context = ConnectionContext::default();
+        if !has_start {
+            context.miss_requests();
+        }
+        Self {
+            connection,
+            client,
+            requests: stream(),
+            responses: stream(),
+            in_flight: InFlightRequests::default(),
+            early: VecDeque::new(),
+            expects_tokens: false,
+            context,
+            client_ids: ClientIds::default(),
+            has_start,
+            first_request: None,
+            first_correlation: None,
+            complete_from: 0,
+            last_answered: 0,
+            empty_poll: None,
+            segments: 0,
+            over_limit: false,
+        }
+    }
+
+    fn stream(&mut self, side: Side) -> &mut FrameStream {
+        match side {
+            Side::Request => &mut self.requests,
+            Side::Response => &mut self.responses,
+        }
+    }
+
+    /// Sets when the first bytes of a request were captured, where that was before the data that follows.
+    pub(super) fn first_request_at(&mut self, time: Option<Time>) {
+        self.first_request = time;
+    }
+
+    /// Notes that the client's next byte starts a request that was searched for.
+    pub(super) fn start_at_request(&mut self) {
+        (self.requests.position, self.requests.resynced) = (Position::FrameStart, true);
+    }
+
+    pub(super) fn data<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        direction: Direction,
+        bytes: &[u8],
+        origin: Origin,
+    ) {
+        let side = if direction == self.client { Side::Request } else { Side::Response };
+        if side == Side::Request {
+            self.first_request.get_or_insert(origin.time);
+        }
+        self.segments += 1;
+        let buffered = &mut self.stream(side).buffered;
+        if buffered.chunks.capacity() == 0 {
+            buffered.chunks = shared.spare.chunks.take();
+        }
+        buffered.receive(Chunk::new(origin, bytes.len()));
+        self.split(shared, side, bytes, origin.offset);
+        self.release_early(shared, Some(origin.time));
+    }
+
+    /// Processes all complete frames in the buffer and the bytes that follow it. Frames within one segment are not
+    /// copied.
+    fn split<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        side: Side,
+        bytes: &[u8],
+        start: u64,
+    ) {
+        let stream = self.stream(side);
+        if stream.buffered.bytes.is_empty() {
+            let used = self.frames(shared, side, bytes, start);
+            let stream = self.stream(side);
+            let rest = bytes.get(used..).unwrap_or_default();
+            if !rest.is_empty() {
+                stream.buffered.bytes = shared.spare.buffers.take();
+                stream.buffered.bytes.extend_from_slice(rest);
+            }
+            stream.advance(start + used as u64, shared);
+            return;
+        }
+        let needed = stream.needed;
+        stream.buffered.append(bytes, needed);
+        if stream.buffered.bytes.len() < needed {
+            return;
+        }
+        let mut buffer = std::mem::take(&mut stream.buffered.bytes);
+        let start = stream.buffered.start;
+        let used = self.frames(shared, side, &buffer, start);
+        buffer.drain(..used);
+        let stream = self.stream(side);
+        if buffer.is_empty() {
+            shared.spare.buffers.give(buffer);
+        } else {
+            stream.buffered.bytes = buffer;
+        }
+        stream.advance(start + used as u64, shared);
+    }
+
+    /// Processes all complete frames and returns how many bytes are done with.
+    fn frames<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        side: Side,
+        bytes: &[u8],
+        start: u64,
+    ) -> usize {
+        let mut at = 0;
+        loop {
+            let rest = bytes.get(at..).unwrap_or_default();
+            let offset = start + at as u64;
+            let stream = self.stream(side);
+            stream.needed = 0;
+            if rest.is_empty() {
+                return at;
+            }
+            match stream.position {
+                Position::InFrame(left) => {
+                    let step = left.min(rest.len() as u64);
+                    at += step as usize;
+                    if step < left {
+                        stream.position = Position::InFrame(left - step);
+                    } else {
+                        stream.position = Position::FrameStart;
+                        self.emit_truncated(shared, side);
+                    }
+                }
+                Position::FrameStart if stream.unproven => match self.detect(shared, side, rest, false) {
+                    Detection::NeedMore(needed) => {
+                        self.stream(side).needed = needed;
+                        return at;
+                    }
+                    Detection::Message => {
+                        let stream = self.stream(side);
+                        (stream.unproven, stream.resynced) = (false, true);
+                        shared.counters.inferred += 1;
+                    }
+                    Detection::HeaderOnly | Detection::No => {
+                        let stream = self.stream(side);
+                        (stream.unproven, stream.position) = (false, Position::Unknown);
+                    }
+                },
+                Position::FrameStart => match self.next_length(shared, side, rest) {
+                    Ok(length) => {
+                        let Some(frame) = rest.get(..length) else {
+                            self.stream(side).needed = length;
+                            return at;
+                        };
+                        self.emit(shared, side, frame, offset, (length as u64, 0));
+                        at += length;
+                    }
+                    Err(Detection::NeedMore(needed)) => {
+                        self.stream(side).needed = needed;
+                        return at;
+                    }
+                    Err(_) => {
+                        self.stream(side).position = Position::Unknown;
+                        shared.counters.invalid_lengths += 1;
+                    }
+                },
+                Position::Unknown => match self.search(shared, side, rest, offset) {
+                    Ok(skipped) => {
+                        at += skipped;
+                        let stream = self.stream(side);
+                        (stream.position, stream.resynced) = (Position::FrameStart, true);
+                        shared.counters.inferred += 1;
+                    }
+                    Err(useless) => {
+                        // Searching the same bytes again must be paid for by new ones.
+                        let kept = rest.len() - useless;
+                        self.stream(side).needed = kept + kept / 4;
+                        return at + useless;
+                    }
+                },
+            }
+        }
+    }
+
+    /// The length of the frame that starts here. Sizes above the limit are accepted if the rest of the header is right
+    /// too, as brokers may have a raised `socket.request.max.bytes`.
+    fn next_length<S: ?Sized>(&mut self, shared: &Shared<'_, S>, side: Side, bytes: &[u8]) -> Result<usize, Detection> {
+        let Some(length) = frame_size(bytes) else { return Err(Detection::NeedMore(4)) };
+        let min = if self.expects_tokens { 0 } else { 4 };
+        if (min..=shared.options.max_frame).contains(&length) {
+            return Ok(length as usize + 4);
+        }
+        if length < min || i32::try_from(length).is_err() {
+            return Err(Detection::No);
+        }
+        match (side, correlation_id(bytes)) {
+            (Side::Request, _) => shared.detector.request_header(bytes, length).map(|(_, whole)| whole),
+            (Side::Response, None) => Err(Detection::NeedMore(8)),
+            (Side::Response, Some(id)) => self.in_flight.find(id).map(|_| length as usize + 4).ok_or(Detection::No),
+        }
+    }
+
+    /// Checks whether a frame starts here: a request, or a response to a request in flight or, at the start of a
+    /// segment, to one that was missed.
+    fn detect<S: ?Sized>(
+        &mut self,
+        shared: &Shared<'_, S>,
+        side: Side,
+        bytes: &[u8],
+        is_segment_start: bool,
+    ) -> Detection {
+        match side {
+            Side::Request => shared.detector.request(bytes, false, &mut self.requests.buffered.budget),
+            Side::Response => {
+                let budget = &mut self.responses.buffered.budget;
+                shared.detector.response(bytes, &mut self.in_flight, !is_segment_start, budget)
+            }
+        }
+    }
+
+    /// Finds the next frame when frame boundaries are unknown. If there is none, returns the number of bytes that are
+    /// no longer needed.
+    fn search<S: ?Sized>(
+        &mut self,
+        shared: &Shared<'_, S>,
+        side: Side,
+        bytes: &[u8],
+        start: u64,
+    ) -> Result<usize, usize> {
+        let mut segment = self.stream(side).buffered.chunks.partition_point(|chunk| chunk.start < start);
+        let mut incomplete = None;
+        for at in 0..bytes.len() {
+            let chunks = &self.stream(side).buffered.chunks;
+            let is_segment_start = chunks.get(segment).is_some_and(|chunk| chunk.start == start + at as u64);
+            segment += usize::from(is_segment_start);
+            match self.detect(shared, side, bytes.get(at..).unwrap_or_default(), is_segment_start) {
+                Detection::Message => return Ok(at),
+                Detection::NeedMore(_) => incomplete = incomplete.or(Some(at)),
+                Detection::HeaderOnly | Detection::No => {}
+            }
+        }
+        let useless = match side {
+            Side::Request => incomplete.unwrap_or(bytes.len()),
+            // Their requests may come late.
+            Side::Response => 0,
+        };
+        Err(useless.max(bytes.len().saturating_sub(MAX_SEARCHED)))
+    }
+
+    pub(super) fn gap<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        direction: Direction,
+        gap: Gap,
+    ) {
+        let side = if direction == self.client { Side::Request } else { Side::Response };
+        if side == Side::Request {
+            self.context.requests_lost();
+        }
+        self.search_rest(shared, side);
+        let bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
+        let length = self.next_length(shared, side, &bytes).ok();
+        let stream = self.stream(side);
+        let start = stream.buffered.start;
+        let is_known = gap.extent != Extent::Unknown;
+        // Bytes of the current frame from the gap on.
+        let left = match stream.position {
+            Position::InFrame(left) => Some(left),
+            Position::FrameStart => length.map(|length| {
+                let left = (length - bytes.len()) as u64;
+                stream.truncated = Some(Box::new(TruncatedFrame { bytes, start, length: length as u64, missing: 0 }));
+                left
+            }),
+            Position::Unknown => None,
+        };
+        if let (Some(left), Some(truncated)) = (left, &mut stream.truncated) {
+            // After a gap of unknown extent the end of the frame can't be found.
+            truncated.missing += if is_known { left.min(gap.missing) } else { left };
+        }
+        stream.position = match left.filter(|_| is_known).and_then(|left| left.checked_sub(gap.missing)) {
+            Some(0) => Position::FrameStart,
+            Some(left) => Position::InFrame(left),
+            None => Position::Unknown,
+        };
+        stream.unproven |= gap.extent == Extent::AtMost;
+        stream.unproven &= stream.position != Position::Unknown;
+        stream.needed = 0;
+        if !matches!(stream.position, Position::InFrame(_)) {
+            self.emit_truncated(shared, side);
+        }
+        if side == Side::Request && self.requests.position == Position::Unknown {
+            self.context.miss_requests();
+        }
+        self.stream(side).advance(gap.offset + gap.missing, shared);
+    }
+
+    /// Searches the buffered bytes for a frame one last time, since no more data follows.
+    fn search_rest<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
+        let stream = self.stream(side);
+        if stream.unproven && stream.position == Position::FrameStart {
+            (stream.unproven, stream.position) = (false, Position::Unknown);
+        }
+        if stream.position == Position::Unknown && !stream.buffered.bytes.is_empty() {
+            stream.needed = 0;
+            self.split(shared, side, &[], 0);
+        }
+    }
+
+    pub(super) fn close<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, end: End) {
+        shared.counters.one_way += u64::from(end.is_one_way);
+        if self.has_start && self.responses.buffered.start == 0 {
+            shared.check_server(&self.connection, self.client, &self.responses.buffered.bytes);
+        }
+        self.flush_partial(shared, Side::Request);
+        self.flush_partial(shared, Side::Response);
+        self.release_early(shared, None);
+        shared.fetch_sessions.close(self.connection.id);
+        let reason = match end.how {
+            _ if end.is_one_way => Unanswered::NotCaptured,
+            _ if self.responses.resynced || self.responses.position == Position::Unknown => Unanswered::NotCaptured,
+            Close::Finished | Close::Reset => Unanswered::Closed,
+            Close::EndOfCapture => Unanswered::EndOfCapture,
+            // The connection went on, or its end wasn't captured.
+            Close::Evicted | Close::Reused => Unanswered::NotCaptured,
+        };
+        while let Some((request, reason, time)) = self.in_flight.give_up(reason, shared.now) {
+            shared.sink.unanswered(request, reason, time);
+        }
+    }
+
+    /// Frees the memory of one side.
+    pub(super) fn free_memory<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
+        self.flush_partial(shared, side);
+        if side == Side::Request {
+            self.in_flight.shrink(shared.now);
+            self.report_unanswered(shared);
+        }
+    }
+
+    /// Emits the buffered part of an incomplete frame and skips the rest of it.
+    fn flush_partial<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
+        self.search_rest(shared, side);
+        let bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
+        let length = self.next_length(shared, side, &bytes).ok();
+        let stream = self.stream(side);
+        let (start, end) = (stream.buffered.start, stream.buffered.start + bytes.len() as u64);
+        match (stream.position, length) {
+            (Position::FrameStart, Some(length)) if correlation_id(&bytes).is_some() => {
+                let left = (length - bytes.len()) as u64;
+                stream.position = Position::InFrame(left);
+                self.emit(shared, side, &bytes, start, (length as u64, left));
+            }
+            (Position::FrameStart, _) => {
+                // Not worthwhile for a few bytes.
+                stream.buffered.bytes = bytes;
+                return;
+            }
+            (Position::InFrame(left), _) => {
+                if let Some(truncated) = &mut stream.truncated {
+                    truncated.missing += left;
+                }
+                self.emit_truncated(shared, side);
+            }
+            (Position::Unknown, _) => {}
+        }
+        let stream = self.stream(side);
+        stream.needed = 0;
+        stream.advance(end, shared);
+        if side == Side::Response {
+            self.release_early(shared, None);
+        }
+    }
+
+    /// Memory used for incomplete frames, early responses and, beyond what clients usually have, requests in flight.
+    pub(super) fn memory(&self, side: Side) -> usize {
+        let (stream, other) = match side {
+            Side::Request => (&self.requests, self.in_flight.memory()),
+            Side::Response => (&self.responses, self.early_bytes()),
+        };
+        let truncated = stream.truncated.as_ref().map_or(0, |frame| frame.bytes.capacity());
+        stream.buffered.memory() + truncated + other
+    }
+
+    fn emit_truncated<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
+        if let Some(frame) = self.stream(side).truncated.take() {
+            self.emit(shared, side, &frame.bytes, frame.start, (frame.length, frame.missing));
+        }
+    }
+
+    /// Decodes a frame, which may be incomplete.
+    fn emit<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        side: Side,
+        bytes: &[u8],
+        stream_offset: u64,
+        (length, gap): (u64, u64),
+    ) {
+        let stream = self.stream(side);
+        let resynced = std::mem::take(&mut stream.resynced);
+        let time = stream.buffered.origins(stream_offset, stream_offset + length, &mut shared.origins);
+        shared.counters.truncated += u64::from(gap > 0);
+        let frame = Frame { bytes, length, gap, stream_offset, time, resynced };
+        match side {
+            Side::Request => self.request(shared, frame),
+            Side::Response => self.response(shared, frame),
+        }
+    }
+
+    fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
+        let (catalog, missing) = (shared.catalog, frame.missing());
+        if self.expects_tokens {
+            let budget = &mut self.requests.buffered.budget;
+            self.expects_tokens = shared.detector.request(frame.bytes, frame.gap > 0, budget) != Detection::Message;
+            if self.expects_tokens {
+                self.token_request(shared, frame);
+                return;
+            }
+        }
+        let Some(head) = RequestHead::read(frame.bytes.get(4..).unwrap_or_default()) else {
+            // The header is truncated or invalid: decoding it shows where.
+            let kind = MessageKind::Api { key: None, version: None, correlation: None };
+            let mut fit = header_only(catalog, Side::Request, missing);
+            fit.layout.flag_possible_secrets(catalog, None);
+            self.complete_from = self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
+            return;
+        };
+        let RequestHead { key, version, correlation, client_id } = head;
+        let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
+        let (known, wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
+        fit.layout.context = known;
+        let reads_metadata_log = match key {
+            ApiKey::FETCH => {
+                let Shared { fetch_sessions, topics, .. } = shared;
+                let fetched = fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes);
+                fit.layout.context.session_topics = fetched.list;
+                frame.gap > 0 || fetched.has_metadata_log
+            }
+            ApiKey::FETCH_SNAPSHOT => frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes),
+            _ => false,
+        };
+        let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
+        let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
+        let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
+        fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
+        let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
+        let index = self.message(shared, frame, &Identity { kind, fit: &fit, client_id }, None);
+        if frame.resynced {
+            self.complete_from = index;
+        }
+        // With acks=0 there is no response.
+        let acks = (key == ApiKey::PRODUCE).then(|| leading_int(&fit.layout, frame.bytes, "Acks"));
+        if acks == Some(Some(0)) {
+            return;
+        }
+        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
+        self.first_correlation.get_or_insert(correlation);
+        let (call, client_id) = (Call::Api { key, version, correlation }, self.client_ids.store(client_id));
+        let tag = shared.sink.request_tag();
+        let request = InFlightRequest {
+            index,
+            time: frame.time,
+            capture: shared.origins.capture(),
+            call,
+            client_id,
+            known,
+            tag,
+            wait,
+            reads_metadata_log,
+            is_answer_optional: acks == Some(None),
+            is_skipped: false,
+        };
+        self.in_flight.push(request, &mut shared.spare.in_flight);
+        if self.in_flight.has_skipped() {
+            self.report_unanswered(shared);
+        }
+        self.release_early(shared, Some(frame.time));
+    }
+
+    fn token_request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
+        let known = self.context.token();
+        let request = InFlightRequest {
+            index: self.token(shared, frame, Side::Request, known, None),
+            time: frame.time,
+            capture: shared.origins.capture(),
+            call: Call::SaslToken,
+            client_id: ClientId::Null,
+            known,
+            tag: shared.sink.request_tag(),
+            wait: None,
+            reads_metadata_log: false,
+            // Brokers don't answer the last token of GSSAPI.
+            is_answer_optional: &*known.mechanism == "GSSAPI",
+            is_skipped: false,
+        };
+        self.in_flight.push(request, &mut shared.spare.in_flight);
+    }
+
+    /// Passes a bare SASL token to the sink and returns its number.
+    fn token<'p, S: MessageSink<'p> + ?Sized>(
+        &self,
+        shared: &mut Shared<'p, S>,
+        frame: Frame<'_>,
+        side: Side,
+        context: DecodeContext,
+        request: Option<&InFlightRequest>,
+    ) -> u64 {
+        let body = shared.catalog.plan("SaslToken", 0);
+        let layout = MessageLayout { body, truncated: frame.missing(), context, ..MessageLayout::unknown(side) };
+        let fit = &LayoutMatch { layout, assumed_version: None };
+        self.message(shared, frame, &Identity { kind: MessageKind::SaslToken, fit, client_id: None }, request)
+    }
+
+    /// Passes a message to the sink and returns its number.
+    fn message<'p, S: MessageSink<'p> + ?Sized>(
+        &self,
+        shared: &mut Shared<'p, S>,
+        frame: Frame<'_>,
+        identity: &Identity<'_, 'p>,
+        request: Option<&InFlightRequest>,
+    ) -> u64 {
+        let Identity { kind, fit, client_id } = *identity;
+        shared.counters.messages += 1;
+        // Topic names are learned only from complete messages whose API is certain.
+        if frame.gap == 0 && (fit.layout.side == Side::Request || request.is_some()) {
+            let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
+            shared.topic_learner.learn(&mut shared.topics, shared.catalog, &fit.layout, frame.bytes, may_be_log);
+        }
+        let exchange = request.map(|request| AnsweredRequest {
+            request: request.index,
+            latency: frame.time.since(request.time),
+            wait: request.wait,
+            is_out_of_order: request.is_skipped,
+            tag: request.tag,
+        });
+        let is_unmatched = request.is_none() && fit.layout.side == Side::Response;
+        shared.counters.negative_latencies += u64::from(exchange.is_some_and(|exchange| exchange.latency < 0));
+        if request.is_some_and(|request| request.capture != shared.origins.capture()) {
+            shared.counters.mixed_latencies += 1;
+        }
+        let message = Message {
+            envelope: Envelope {
+                index: shared.counters.messages,
+                time: frame.time,
+                connection: self.connection.id,
+                client: self.connection.sender(self.client),
+                broker: self.connection.sender(self.client.opposite()),
+                kind,
+                layout: fit.layout,
+                assumed_version: fit.assumed_version,
+                inferred: frame.resynced,
+                missing: frame.gap,
+                tls: self.connection.tls,
+                stream_offset: frame.stream_offset,
+                request: exchange,
+                expected_correlation: is_unmatched.then(|| self.expected_correlation(&frame)).flatten(),
+            },
+            client_id,
+            frame: frame.bytes,
+            packets: &shared.origins.packets,
+            chunks: &shared.origins.chunks,
+            topics: &shared.topics,
+            names: &shared.names,
+        };
+        shared.sink.message(&message);
+        message.index
+    }
+}
+
+impl FrameStream {
+    /// Moves the start of the buffer, and drops the origins of bytes that no frame needs any more.
+    fn advance<S: ?Sized>(&mut self, start: u64, shared: &mut Shared<'_, S>) {
+        self.buffered.start = start;
+        let needed = self.truncated.as_ref().map_or(start, |frame| frame.start.min(start));
+        self.buffered.drop_before(needed, &mut shared.spare.chunks);
+    }
+}
+
+/// The layout of a frame of an unknown API.
+fn header_only(catalog: &Catalog, side: Side, missing: u32) -> LayoutMatch<'_> {
+    let header = catalog.header(side, i16::from(side == Side::Request));
+    let layout = MessageLayout { header, truncated: missing, ..MessageLayout::unknown(side) };
+    LayoutMatch { layout, assumed_version: None }
+}

@@ -1,0 +1,252 @@
+//! Requests that have no response yet, and those that may never have one.
+
+use std::collections::VecDeque;
+
+use foldhash::{HashMap, HashMapExt};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::DecodeContext;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::client_id::ClientId;
+use super::message::{Unanswered, Wait};
+use super::pool::Pool;
+
+/// Maximum number of requests to remember per connection. Kafka clients have about 5 in flight.
+const MAX_IN_FLIGHT: usize = 4096;
+/// Number of requests to keep when memory is short.
+const FEW: usize = 64;
+/// Maximum number of skipped requests to remember, and for how many further responses.
+const MAX_SKIPPED: usize = 64;
+const MAX_LATER_RESPONSES: u64 = 16;
+
+/// The requests of one connection that were not answered yet, oldest first.
+#[derive(Debug, Default)]
+pub(super) struct InFlightRequests {
+    requests: VecDeque<InFlightRequest>,
+    /// How many requests were removed.
+    removed: u64,
+    /// Requests by correlation id, counted from the first of the connection. Brokers answer in order, so it is only
+    /// filled when a response doesn't match the oldest request.
+    by_correlation: HashMap<i32, u64>,
+    /// How many requests were entered into it.
+    indexed: u64,
+    /// Requests older than the last answered one, oldest first. Kept for a while, as some proxies answer out of order.
+    skipped: VecDeque<SkippedRequest>,
+    /// How many requests were answered.
+    answered: u64,
+    /// There may have been responses that weren't captured since the last request was answered.
+    may_have_missed: bool,
+}
+
+/// A request that had no response yet when a later one was answered.
+#[derive(Debug)]
+struct SkippedRequest {
+    request: InFlightRequest,
+    reason: Unanswered,
+    /// When that happened: capture time, and number of requests answered before.
+    since: Time,
+    answered: u64,
+}
+
+/// A request that won't be answered: message number, reason, and when that became apparent.
+pub(super) type UnansweredRequest = (u64, Unanswered, Time);
+
+/// A request that waits for its response.
+#[derive(Debug, Clone)]
+pub(super) struct InFlightRequest {
+    /// Message number.
+    pub(super) index: u64,
+    pub(super) time: Time,
+    /// Index of the capture that the time is from.
+    pub(super) capture: u16,
+    pub(super) call: Call,
+    pub(super) client_id: ClientId,
+    /// Facts from earlier messages that determine how the response is decoded.
+    pub(super) known: DecodeContext,
+    /// The sink's note for the response.
+    pub(super) tag: u64,
+    /// How long the broker may wait before it answers.
+    pub(super) wait: Option<Wait>,
+    /// The response may contain records of the metadata log.
+    pub(super) reads_metadata_log: bool,
+    /// The broker may not answer at all.
+    pub(super) is_answer_optional: bool,
+    /// A later request was answered first.
+    pub(super) is_skipped: bool,
+}
+
+/// What determines the layout of a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Call {
+    Api { key: ApiKey, version: i16, correlation: i32 },
+    SaslToken,
+}
+
+impl InFlightRequest {
+    fn correlation(&self) -> Option<i32> {
+        match self.call {
+            Call::Api { correlation, .. } => Some(correlation),
+            Call::SaslToken => None,
+        }
+    }
+}
+
+impl InFlightRequests {
+    #[inline]
+    pub(super) fn push(&mut self, request: InFlightRequest, spare: &mut Pool<VecDeque<InFlightRequest>>) {
+        if self.requests.capacity() == 0 {
+            self.requests = spare.take();
+        }
+        if self.requests.len() >= MAX_IN_FLIGHT {
+            // Clients have far fewer requests in flight, so the capture is probably missing responses.
+            self.may_have_missed = true;
+            self.skip(1, request.time);
+        }
+        self.requests.push_back(request);
+    }
+
+    /// Removes and returns the request that a response answers: the one with its correlation id, or else the oldest one
+    /// if that is a SASL token. Brokers answer in order, so older requests are skipped.
+    #[inline]
+    pub(super) fn take(
+        &mut self,
+        response: &[u8],
+        time: Time,
+        spare: &mut Pool<VecDeque<InFlightRequest>>,
+    ) -> Option<InFlightRequest> {
+        let correlation = correlation_id(response);
+        let position = match correlation.and_then(|correlation| self.position(correlation)) {
+            Some(position) => position,
+            None if self.requests.front().is_some_and(|request| request.call == Call::SaslToken) => 0,
+            None => return self.take_skipped(correlation?),
+        };
+        if position > 0 {
+            self.skip(position, time);
+        }
+        let request = self.remove_first();
+        self.answered += 1;
+        self.may_have_missed = false;
+        if self.requests.is_empty() {
+            spare.give(std::mem::take(&mut self.requests));
+            if self.by_correlation.capacity() > 0 {
+                self.by_correlation = HashMap::new();
+            }
+        }
+        request
+    }
+
+    #[cold]
+    fn take_skipped(&mut self, correlation: i32) -> Option<InFlightRequest> {
+        let position = self.skipped.iter().position(|skipped| skipped.request.correlation() == Some(correlation))?;
+        self.skipped.remove(position).map(|skipped| skipped.request)
+    }
+
+    /// The oldest request, which the next response should answer.
+    pub(super) fn oldest(&self) -> Option<&InFlightRequest> {
+        self.requests.front()
+    }
+
+    /// Notes that responses since the last one may not have been captured.
+    pub(super) fn miss_responses(&mut self) {
+        self.may_have_missed = true;
+        for skipped in &mut self.skipped {
+            skipped.reason = Unanswered::NotCaptured;
+        }
+    }
+
+    /// Whether [`InFlightRequests::next_unanswered`] may return something.
+    pub(super) fn has_skipped(&self) -> bool {
+        !self.skipped.is_empty()
+    }
+
+    /// Forgets the next skipped request whose response is no longer expected.
+    pub(super) fn next_unanswered(&mut self) -> Option<UnansweredRequest> {
+        let is_over = |skipped: &SkippedRequest| self.answered - skipped.answered > MAX_LATER_RESPONSES;
+        if self.skipped.len() <= MAX_SKIPPED && !self.skipped.front().is_some_and(is_over) {
+            self.skipped.shrink_to(2 * MAX_SKIPPED);
+            return None;
+        }
+        self.skipped.pop_front().map(|skipped| (skipped.request.index, skipped.reason, skipped.since))
+    }
+
+    /// Forgets the oldest request, because no more responses follow.
+    pub(super) fn give_up(&mut self, reason: Unanswered, time: Time) -> Option<UnansweredRequest> {
+        if let Some(skipped) = self.skipped.pop_front() {
+            return Some((skipped.request.index, skipped.reason, skipped.since));
+        }
+        while let Some(request) = self.requests.pop_front() {
+            if !request.is_answer_optional {
+                return Some((request.index, reason, time));
+            }
+        }
+        None
+    }
+
+    /// API and version of the request with this correlation id.
+    pub(super) fn find(&mut self, correlation: i32) -> Option<(ApiKey, i16)> {
+        let position = self.position(correlation)?;
+        match self.requests.get(position)?.call {
+            Call::Api { key, version, .. } => Some((key, version)),
+            Call::SaslToken => None,
+        }
+    }
+
+    /// Memory in use, beyond what ordinary clients need.
+    pub(super) fn memory(&self) -> usize {
+        self.requests.capacity().saturating_sub(FEW) * size_of::<InFlightRequest>()
+    }
+
+    /// Skips all but the latest requests to free memory.
+    pub(super) fn shrink(&mut self, time: Time) {
+        self.may_have_missed = true;
+        self.skip(self.requests.len().saturating_sub(FEW), time);
+        self.requests.shrink_to_fit();
+        self.by_correlation.shrink_to_fit();
+    }
+
+    fn position(&mut self, correlation: i32) -> Option<usize> {
+        if self.requests.front()?.correlation() == Some(correlation) {
+            return Some(0);
+        }
+        let indexed = self.indexed.max(self.removed);
+        for (number, request) in (indexed..).zip(self.requests.range((indexed - self.removed) as usize..)) {
+            if let Some(correlation) = request.correlation() {
+                self.by_correlation.entry(correlation).or_insert(number);
+            }
+        }
+        self.indexed = self.removed + self.requests.len() as u64;
+        self.by_correlation.get(&correlation).map(|number| (number - self.removed) as usize)
+    }
+
+    /// Skips the oldest requests.
+    #[cold]
+    fn skip(&mut self, count: usize, since: Time) {
+        let reason = if self.may_have_missed { Unanswered::NotCaptured } else { Unanswered::Skipped };
+        for _ in 0..count {
+            if let Some(request) = self.remove_first()
+                && !request.is_answer_optional
+            {
+                let request = InFlightRequest { is_skipped: true, ..request };
+                self.skipped.push_back(SkippedRequest { request, reason, since, answered: self.answered });
+            }
+        }
+    }
+
+    #[inline]
+    fn remove_first(&mut self) -> Option<InFlightRequest> {
+        let first = self.requests.front()?;
+        if self.removed < self.indexed
+            && let Some(correlation) = first.correlation()
+            && self.by_correlation.get(&correlation) == Some(&self.removed)
+        {
+            self.by_correlation.remove(&correlation);
+        }
+        self.removed += 1;
+        self.requests.pop_front()
+    }
+}
+
+/// The correlation id of a response.
+pub(super) fn correlation_id(frame: &[u8]) -> Option<i32> {
+    frame.get(4..).and_then(<[u8]>::first_chunk).map(|correlation| i32::from_be_bytes(*correlation))
+}

@@ -1,0 +1,209 @@
+//! Decoded messages.
+
+use std::net::SocketAddr;
+use std::ops::Deref;
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::render::tree_formatter::Framed;
+
+use super::Chunk;
+use crate::capture::Names;
+use crate::stream::{ConnectionId, Tls};
+
+/// A request or response, borrowed from the buffers of its connection.
+///
+/// Derefs to its [`Envelope`], so `message.time` and `message.client` work.
+#[derive(Debug, Clone, Copy)]
+pub struct Message<'a, 'p> {
+    /// Properties of the message that are available without decoding its body.
+    pub envelope: Envelope<'p>,
+    /// The client id; for a response, that of its request.
+    pub client_id: Option<&'a [u8]>,
+    /// The frame up to the first missing byte, starting with the four bytes of its size.
+    pub frame: &'a [u8],
+    /// The packets that carried the message, including those after a gap, by number from 1.
+    pub packets: &'a [u64],
+    /// Where its bytes are in the capture, in stream order, including those after a gap.
+    pub chunks: &'a [Chunk],
+    /// Topic names by id, as known up to and including this message.
+    pub topics: &'a TopicNames,
+    /// Names of hosts and interfaces, as stored in the capture.
+    pub names: &'a Names,
+}
+
+/// Properties of a message that are available without decoding its body.
+#[derive(Debug, Clone, Copy)]
+pub struct Envelope<'p> {
+    /// Number of the message, from 1, in the order in which messages were completed.
+    pub index: u64,
+    /// Capture time of the last byte.
+    pub time: Time,
+    /// The connection it was sent on.
+    pub connection: ConnectionId,
+    /// Client address. After a PROXY protocol header, that of the original client.
+    pub client: SocketAddr,
+    /// Broker address.
+    pub broker: SocketAddr,
+    /// API, version and correlation id.
+    pub kind: MessageKind,
+    /// Header and body layout used for decoding.
+    pub layout: MessageLayout<'p>,
+    /// Schema version used because the message's own version is newer than any known one.
+    pub assumed_version: Option<i16>,
+    /// The frame boundary was inferred after a gap.
+    pub inferred: bool,
+    /// Number of bytes missing from the capture.
+    pub missing: u64,
+    /// How the connection was encrypted, if it was decrypted with a key log.
+    pub tls: Option<Tls>,
+    /// Offset of the frame in its stream.
+    pub stream_offset: u64,
+    /// For a response: the request it answers, if that was captured.
+    pub request: Option<AnsweredRequest>,
+    /// For a response that doesn't answer any request: the correlation id that it should have had, if that is certain.
+    pub expected_correlation: Option<i32>,
+}
+
+impl<'p> Deref for Message<'_, 'p> {
+    type Target = Envelope<'p>;
+
+    fn deref(&self) -> &Envelope<'p> {
+        &self.envelope
+    }
+}
+
+/// The chunks before a stream offset.
+pub fn chunks_before(chunks: &[Chunk], end: u64) -> &[Chunk] {
+    let count = chunks.partition_point(|chunk| chunk.start < end);
+    chunks.get(..count).unwrap_or(chunks)
+}
+
+/// What a message was identified as.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MessageKind {
+    /// A message of an API. Key and version are `None` if they are unknown.
+    Api {
+        /// API key.
+        key: Option<ApiKey>,
+        /// API version.
+        version: Option<i16>,
+        /// Correlation id; `None` if it is missing.
+        correlation: Option<i32>,
+    },
+    /// A bare SASL token, without a Kafka header.
+    SaslToken,
+}
+
+/// The request of a response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AnsweredRequest {
+    /// Message number of the request.
+    pub request: u64,
+    /// Time from the request's last byte to the response's, in nanoseconds; negative if the capture is out of order.
+    pub latency: i64,
+    /// Whether the client asked the broker to wait.
+    pub wait: Option<Wait>,
+    /// A later request on the same connection was answered before.
+    pub is_out_of_order: bool,
+    /// What [`MessageSink::request_tag`](super::MessageSink::request_tag) returned for the request.
+    pub tag: u64,
+}
+
+/// How long a broker may wait, by design, before it answers: for data, or for other members of a group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Wait {
+    /// Maximum time in milliseconds; `u32::MAX` if it isn't known.
+    pub max_ms: u32,
+    /// The broker answers as soon as it has this many bytes; 0 if it waits for other members of a group.
+    pub min_bytes: u32,
+    /// The previous fetch has just timed out without records.
+    pub is_caught_up: bool,
+}
+
+impl Wait {
+    /// The wait of a fetch. Without a minimum time or size, the broker answers at once.
+    pub(super) fn for_data(max_ms: Option<i64>, min_bytes: Option<i64>) -> Option<Self> {
+        let positive =
+            |value: Option<i64>| value.and_then(|value| u32::try_from(value).ok()).filter(|value| *value > 0);
+        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_caught_up: false })
+    }
+
+    pub(super) fn for_group(max_ms: u32) -> Self {
+        Self { max_ms, min_bytes: 0, is_caught_up: false }
+    }
+}
+
+/// Why a request has no response in the capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unanswered {
+    /// The broker answered a later request on the same connection.
+    Skipped,
+    /// The connection was closed.
+    Closed,
+    /// The broker may have answered, but part of its data wasn't captured.
+    NotCaptured,
+    /// The capture ended first.
+    EndOfCapture,
+}
+
+impl<'a> Framed<'a> for Message<'a, '_> {
+    fn frame(&self) -> &'a [u8] {
+        self.frame
+    }
+
+    fn topics(&self) -> &'a TopicNames {
+        self.topics
+    }
+
+    fn identity(&self) -> Option<(&MessageLayout<'_>, Option<ApiKey>, Option<i16>)> {
+        (self.kind != MessageKind::SaslToken).then(|| (&self.layout, self.key(), self.version()))
+    }
+}
+
+impl<'a> Message<'a, '_> {
+    /// Origins of the bytes in [`Message::frame`].
+    pub fn frame_chunks(&self) -> &'a [Chunk] {
+        chunks_before(self.chunks, self.stream_offset + self.frame.len() as u64)
+    }
+
+    /// The topics of a Fetch request's session, unless the request names them all.
+    pub fn session_topics(&self) -> Option<TopicList> {
+        self.topics.list(self.layout.context.session_topics?)
+    }
+
+    /// Request or response.
+    pub fn side(&self) -> Side {
+        self.layout.side
+    }
+
+    /// API key, if known.
+    pub fn key(&self) -> Option<ApiKey> {
+        match self.kind {
+            MessageKind::Api { key, .. } => key,
+            MessageKind::SaslToken => None,
+        }
+    }
+
+    /// API version, if known.
+    pub fn version(&self) -> Option<i16> {
+        match self.kind {
+            MessageKind::Api { version, .. } => version,
+            MessageKind::SaslToken => None,
+        }
+    }
+
+    /// Correlation id, if known.
+    pub fn correlation(&self) -> Option<i32> {
+        match self.kind {
+            MessageKind::Api { correlation, .. } => correlation,
+            MessageKind::SaslToken => None,
+        }
+    }
+
+    /// Size of the frame as sent, including the size field.
+    pub fn size(&self) -> u64 {
+        self.frame.len() as u64 + u64::from(self.layout.truncated)
+    }
+}

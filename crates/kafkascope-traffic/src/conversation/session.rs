@@ -1,0 +1,161 @@
+//! The complete path from packets to messages.
+
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::protocol::Catalog;
+
+use super::assembler::MessageAssembler;
+use super::proxy::{ProxyCounters, ProxyHandshakes};
+use super::shared::{Counters, MessageSink, Options};
+use crate::capture::{LinkType, Names, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool};
+use crate::stream::{self, KeyLog, Limits, Reassembler, TlsCounters, TlsDecryptor};
+
+/// Reads packets and passes the Kafka messages in them to a sink.
+pub struct MessageReader<'p, S: ?Sized> {
+    packets: PacketCounters,
+    segments: Segments,
+    reassembler: Reassembler,
+    /// The stages after TCP reassembly, the first one outermost.
+    streams: ProxyHandshakes<TlsDecryptor<MessageAssembler<'p, S>>>,
+}
+
+/// A reader with any sink. All the work is done with this type, so that the compiler translates it only once.
+type DynamicReader<'p, 's> = MessageReader<'p, dyn MessageSink<'p> + 's>;
+
+impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
+    /// Creates a reader.
+    pub fn new(catalog: &'p Catalog, options: Options, sink: S) -> Self
+    where
+        S: Sized,
+    {
+        let mut segments = Segments::default();
+        if options.check_checksums {
+            segments.verify_checksums();
+        }
+        Self {
+            packets: PacketCounters::default(),
+            segments,
+            reassembler: Reassembler::new(Limits::default()),
+            streams: ProxyHandshakes::new(TlsDecryptor::new(MessageAssembler::new(catalog, options, sink))),
+        }
+    }
+
+    fn tls_stage(&mut self) -> &mut TlsDecryptor<MessageAssembler<'p, S>> {
+        self.streams.sink_mut()
+    }
+
+    /// Stores datagrams reassembled from IP fragments, see [`Segments::keep`].
+    pub fn keep_datagrams(&mut self, spool: Spool, source: u16) {
+        self.segments.keep(spool, source);
+    }
+
+    /// Stores decrypted data, see [`TlsDecryptor::keep`].
+    pub fn keep_plaintext(&mut self, spool: Spool, source: u16) {
+        self.tls_stage().keep(spool, source);
+    }
+
+    /// Decrypts TLS connections whose secrets are in the log now or later.
+    pub fn use_keys(&mut self, keys: KeyLog) {
+        self.tls_stage().use_keys(keys);
+    }
+
+    /// Makes TLS connections wait for secrets that may arrive with packets.
+    pub fn expect_keys(&mut self) {
+        self.tls_stage().expect_keys();
+    }
+
+    /// Adds lines of a key log that don't belong to a packet.
+    pub fn learn(&mut self, secrets: &[u8]) {
+        self.tls_stage().learn(secrets);
+    }
+
+    /// Attaches names of hosts and interfaces to messages.
+    pub fn use_names(&mut self, names: Names) {
+        self.tls_stage().sink_mut().use_names(names);
+    }
+
+    /// Prepares for captures with packets in common, see [`Captures::overlap`](crate::capture::Captures::overlap).
+    pub fn use_overlap(&mut self, overlap: Option<Overlap>) {
+        self.packets.overlap = overlap;
+        if overlap.is_some_and(|overlap| overlap.is_translated) {
+            self.reassembler.expect_nat();
+        }
+    }
+
+    /// Processes the next packet.
+    pub fn packet(&mut self, packet: &Packet<'_>)
+    where
+        S: Sized,
+    {
+        let reader: &mut DynamicReader<'p, '_> = self;
+        reader.process(packet);
+    }
+
+    /// Processes the data that is still buffered after the last packet.
+    pub fn finish(&mut self)
+    where
+        S: Sized,
+    {
+        let reader: &mut DynamicReader<'p, '_> = self;
+        reader.process_rest();
+    }
+
+    /// Receiver of the messages.
+    pub fn sink(&mut self) -> &mut S {
+        self.tls_stage().sink_mut().sink()
+    }
+
+    /// Topic names by id, as far as they are known.
+    pub fn topics(&self) -> &TopicNames {
+        self.streams.sink().sink().topics()
+    }
+
+    /// Packet counts.
+    pub fn packets(&self) -> PacketCounters {
+        PacketCounters { lost_fragments: self.segments.lost_fragments(), ..self.packets }
+    }
+
+    /// TCP reassembly counts.
+    pub fn streams(&self) -> &stream::Counters {
+        self.reassembler.counters()
+    }
+
+    /// Connections through proxies.
+    pub fn proxies(&self) -> ProxyCounters {
+        self.streams.counters()
+    }
+
+    /// TLS counts.
+    pub fn tls(&self) -> TlsCounters {
+        self.streams.sink().counters()
+    }
+
+    /// Message counts.
+    pub fn counters(&self) -> Counters {
+        self.streams.sink().sink().counters()
+    }
+}
+
+impl DynamicReader<'_, '_> {
+    fn process(&mut self, packet: &Packet<'_>) {
+        for comment in packet.comments.clone() {
+            self.sink().comment(packet.number, &comment);
+        }
+        if !packet.secrets.is_empty() {
+            self.learn(packet.secrets);
+        }
+        self.tls_stage().sink_mut().set_time(packet.time);
+        let outcome = self.segments.segment(packet);
+        self.packets.count(&outcome);
+        if let Ok(segment) = &outcome {
+            self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
+        } else if let Err(SkipReason::LinkType(link)) = outcome {
+            self.packets.first_unknown_link.get_or_insert(LinkType(link));
+        }
+    }
+
+    fn process_rest(&mut self) {
+        self.segments.finish();
+        self.reassembler.finish(&mut self.streams);
+        self.tls_stage().finish();
+    }
+}

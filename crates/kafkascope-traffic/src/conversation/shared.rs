@@ -1,0 +1,226 @@
+//! What all connections share: options, counters, the receiver of the messages.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+
+use foldhash::{HashSet, HashSetExt};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
+use kafkascope_protocol::protocol::{Catalog, Side};
+
+use super::connection_event::{ConnectionEvent, ConnectionEventKind, TLS};
+use super::detect::Detector;
+use super::endpoint::Endpoint;
+use super::fetch_sessions::FetchSessions;
+use super::in_flight::InFlightRequest;
+use super::message::{Message, Unanswered};
+use super::pool::Pool;
+use super::stream::{Chunk, Origins};
+use super::topics::TopicLearner;
+use crate::capture::Names;
+use crate::stream::{Close, Connection, Direction, End, FirstClose};
+
+/// Receives the messages of a capture.
+pub trait MessageSink<'p> {
+    /// A message is complete, or as complete as it will be.
+    fn message(&mut self, message: &Message<'_, 'p>);
+
+    /// Called after each request. The response has the result as [`AnsweredRequest::tag`](super::AnsweredRequest::tag).
+    fn request_tag(&mut self) -> u64 {
+        0
+    }
+
+    /// A request has no response in the capture, which became apparent at `time`. Not called for requests that brokers
+    /// don't answer by design.
+    fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        let _ = (request, reason, time);
+    }
+
+    /// A packet has a comment. Comments come before the messages that the packet completes.
+    fn comment(&mut self, packet: u64, text: &str) {
+        let _ = (packet, text);
+    }
+
+    /// A connection was closed, after its last message, or a client couldn't connect.
+    fn connection(&mut self, event: &ConnectionEvent) {
+        let _ = event;
+    }
+}
+
+/// How messages are found in streams.
+#[derive(Debug, Clone)]
+pub struct Options {
+    /// Largest frame size accepted without further evidence. Brokers accept 100 MiB by default.
+    pub max_frame: u32,
+    /// Endpoints where everything is (`true`) or nothing is (`false`) Kafka. The last match wins.
+    pub decode_as: Vec<(Endpoint, bool)>,
+    /// Memory for incomplete frames of all connections. When it is exceeded, the largest are emitted incomplete.
+    pub max_buffered: usize,
+    /// Drop packets with invalid checksums, see [`Segments`](crate::capture::Segments).
+    pub check_checksums: bool,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self { max_frame: 100 << 20, decode_as: Vec::new(), max_buffered: 256 << 20, check_checksums: false }
+    }
+}
+
+/// Counts for the closing summary.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Counters {
+    /// Messages found.
+    pub messages: u64,
+    /// Kafka connections.
+    pub connections: u64,
+    /// Ended Kafka connections whose packets are all from the same side.
+    pub one_way: u64,
+    /// Truncated messages.
+    pub truncated: u64,
+    /// Frame boundaries that had to be inferred.
+    pub inferred: u64,
+    /// Invalid frame lengths.
+    pub invalid_lengths: u64,
+    /// Connections that exceeded the buffer limit ([`Options::max_buffered`]).
+    pub over_limit: u64,
+    /// Responses whose request was not captured.
+    pub unmatched: u64,
+    /// Responses with an earlier time than their requests.
+    pub negative_latencies: u64,
+    /// Responses from another capture than their requests.
+    pub mixed_latencies: u64,
+}
+
+/// What all connections share.
+#[derive(Debug)]
+pub(super) struct Shared<'p, S: ?Sized> {
+    pub(super) catalog: &'p Catalog,
+    pub(super) options: Options,
+    pub(super) detector: Detector<'p>,
+    pub(super) counters: Counters,
+    /// Endpoints of known brokers.
+    brokers: HashSet<SocketAddr>,
+    /// Where the current message came from.
+    pub(super) origins: Origins,
+    pub(super) spare: Spare,
+    pub(super) topics: TopicNames,
+    pub(super) names: Names,
+    pub(super) topic_learner: TopicLearner,
+    pub(super) fetch_sessions: FetchSessions,
+    /// Time of the current packet.
+    pub(super) now: Time,
+    pub(super) sink: S,
+}
+
+/// Allocations that connections reuse.
+#[derive(Debug, Default)]
+pub(super) struct Spare {
+    pub(super) buffers: Pool<Vec<u8>>,
+    pub(super) chunks: Pool<Vec<Chunk>>,
+    pub(super) in_flight: Pool<VecDeque<InFlightRequest>>,
+}
+
+/// The port that brokers use by default.
+const KAFKA_PORT: u16 = 9092;
+const MAX_BROKERS: usize = 1 << 16;
+
+impl<'p, S: ?Sized> Shared<'p, S> {
+    pub(super) fn new(catalog: &'p Catalog, options: Options, sink: S) -> Self
+    where
+        S: Sized,
+    {
+        Self {
+            catalog,
+            detector: Detector::new(catalog, options.max_frame),
+            options,
+            sink,
+            counters: Counters::default(),
+            brokers: HashSet::new(),
+            origins: Origins::default(),
+            spare: Spare::default(),
+            topics: TopicNames::default(),
+            names: Names::default(),
+            topic_learner: TopicLearner::default(),
+            fetch_sessions: FetchSessions::default(),
+            now: Time::default(),
+        }
+    }
+
+    /// The number of the next message.
+    pub(super) fn next_index(&self) -> u64 {
+        self.counters.messages + 1
+    }
+
+    /// Whether an endpoint is a known broker, or has the default port.
+    pub(super) fn is_broker(&self, address: SocketAddr) -> bool {
+        address.port() == KAFKA_PORT || self.brokers.contains(&address)
+    }
+
+    pub(super) fn add_broker(&mut self, address: SocketAddr) {
+        if self.brokers.len() < MAX_BROKERS {
+            self.brokers.insert(address);
+        }
+    }
+}
+
+impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
+    /// Reports the end of a Kafka connection, unless it went on.
+    pub(super) fn report_closed(&mut self, connection: &Connection, client: Direction, end: End) {
+        if end.first.is_some() || end.how == Close::Reused {
+            let is_reset = end.first.is_some_and(|first| first.is_reset);
+            let kind = ConnectionEventKind::Closed { by: closed_by(end, client), is_reset };
+            self.report(connection, client, end.first, kind);
+        }
+    }
+
+    /// Reports the end of another connection.
+    pub(super) fn report_other(&mut self, connection: &Connection, name: Option<&'static str>, end: End) {
+        let is_reversed = self.is_broker(connection.initiator) && !self.is_broker(connection.responder);
+        let client = if is_reversed { Direction::Backward } else { Direction::Forward };
+        let kind = ConnectionEventKind::OtherProtocol {
+            name,
+            is_answered: end.is_answered || is_reversed,
+            closed_by: closed_by(end, client),
+        };
+        self.report(connection, client, end.first, kind);
+    }
+
+    /// Reports what a server sent first, if it is another protocol.
+    pub(super) fn check_server(&mut self, connection: &Connection, client: Direction, bytes: &[u8]) {
+        let name = match identify_protocol(bytes) {
+            Some(OtherProtocol::Tls { .. }) => Some(TLS),
+            other => other.and_then(OtherProtocol::protocol),
+        };
+        if let Some(name) = name {
+            self.report(connection, client, None, ConnectionEventKind::OtherServer { name });
+        }
+    }
+
+    /// Reports that a client couldn't connect.
+    pub(super) fn report_failed(&mut self, connection: &Connection, is_refused: bool) {
+        self.report(connection, Direction::Forward, None, ConnectionEventKind::Failed { is_refused });
+    }
+
+    fn report(
+        &mut self,
+        connection: &Connection,
+        client: Direction,
+        first: Option<FirstClose>,
+        kind: ConnectionEventKind,
+    ) {
+        let event = ConnectionEvent {
+            connection: Some(connection.id).filter(|id| id.0 > 0),
+            client: connection.sender(client),
+            broker: connection.sender(client.opposite()),
+            opened: connection.opened,
+            time: first.map_or(self.now, |first| first.time),
+            kind,
+        };
+        self.sink.connection(&event);
+    }
+}
+
+fn closed_by(end: End, client: Direction) -> Option<Side> {
+    end.first.map(|first| if first.by == client { Side::Request } else { Side::Response })
+}

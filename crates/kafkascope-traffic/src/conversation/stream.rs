@@ -1,0 +1,141 @@
+//! One direction of a connection: its buffered bytes, and the packets that they came from.
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::DecodeBudget;
+
+use super::pool::Pool;
+use crate::capture::Location;
+use crate::stream::Origin;
+
+/// Bytes of a stream that were not decoded yet.
+#[derive(Debug, Default)]
+pub(super) struct BufferedStream {
+    pub(super) bytes: Vec<u8>,
+    /// Stream offset of the first buffered byte.
+    pub(super) start: u64,
+    /// Where the buffered bytes, and those being processed, came from.
+    pub(super) chunks: Vec<Chunk>,
+    /// Budget for detection, which grows with the received bytes.
+    pub(super) budget: DecodeBudget,
+}
+
+/// Bytes that came with one packet and are contiguous in the capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Chunk {
+    /// Stream offset of the first byte.
+    pub start: u64,
+    /// Stream offset after the last byte.
+    pub end: u64,
+    /// Packet number.
+    pub packet: u64,
+    /// Packet time.
+    pub time: Time,
+    /// Position of the first byte in the capture.
+    pub place: Location,
+    /// Number of the TLS record that contained them, from 1 in its direction; 0 without TLS.
+    pub tls_record: u32,
+}
+
+impl Chunk {
+    pub(super) fn new(origin: Origin, length: usize) -> Self {
+        let Origin { packet, time, offset, place, record } = origin;
+        Self { start: offset, end: offset + length as u64, packet, time, place, tls_record: record }
+    }
+
+    /// Where its bytes came from.
+    pub(super) fn origin(self) -> Origin {
+        let Self { start, packet, time, place, tls_record, .. } = self;
+        Origin { packet, time, offset: start, place, record: tls_record }
+    }
+
+    /// The part between two stream offsets.
+    fn within(self, start: u64, end: u64) -> Self {
+        let (start, end) = (self.start.max(start), self.end.min(end));
+        Self { start, end, place: self.place.after(start - self.start), ..self }
+    }
+}
+
+/// Where the bytes of a message came from. Reused for each message.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Origins {
+    /// In stream order.
+    pub(super) chunks: Vec<Chunk>,
+    /// Packet numbers, sorted.
+    pub(super) packets: Vec<u64>,
+}
+
+impl Origins {
+    /// Index of the capture with the last byte.
+    pub(super) fn capture(&self) -> u16 {
+        self.chunks.last().map_or(0, |chunk| chunk.place.capture)
+    }
+}
+
+impl BufferedStream {
+    /// Notes the origin of bytes that are processed next.
+    pub(super) fn receive(&mut self, chunk: Chunk) {
+        self.budget.earn((chunk.end - chunk.start) as usize);
+        self.chunks.push(chunk);
+    }
+
+    /// Appends bytes to the buffer, which grows to `needed` bytes at most if they suffice.
+    pub(super) fn append(&mut self, bytes: &[u8], needed: usize) {
+        let length = self.bytes.len() + bytes.len();
+        if length > self.bytes.capacity() {
+            let capacity = (self.bytes.capacity() * 2).min(needed).max(length);
+            self.bytes.reserve_exact(capacity - self.bytes.len());
+        }
+        self.bytes.extend_from_slice(bytes);
+    }
+
+    /// Memory in use.
+    pub(super) fn memory(&self) -> usize {
+        self.bytes.capacity() + self.chunks.capacity() * size_of::<Chunk>()
+    }
+
+    /// The buffered bytes of each packet, starting with the packet at this position.
+    pub(super) fn segments(&self, at: usize) -> impl Iterator<Item = (Origin, &[u8])> {
+        let segment = move |chunk: &Chunk| {
+            let (start, end) = ((chunk.start - self.start) as usize, (chunk.end - self.start) as usize);
+            (start >= at).then(|| (chunk.origin(), self.bytes.get(start..end).unwrap_or_default()))
+        };
+        self.chunks.iter().filter_map(segment)
+    }
+
+    /// Collects the origins of the bytes between two stream offsets, as far as they were captured, and returns the time
+    /// of the latest packet.
+    pub(super) fn origins(&self, start: u64, end: u64, origins: &mut Origins) -> Time {
+        let Origins { chunks, packets } = origins;
+        chunks.clear();
+        packets.clear();
+        if let [chunk] = &*self.chunks
+            && chunk.start < end
+            && start < chunk.end
+        {
+            chunks.push(chunk.within(start, end));
+            packets.push(chunk.packet);
+            return chunk.time;
+        }
+        let first = self.chunks.partition_point(|chunk| chunk.end <= start);
+        let mut time = None;
+        for chunk in self.chunks.iter().skip(first).take_while(|chunk| chunk.start < end) {
+            chunks.push(chunk.within(start, end));
+            packets.push(chunk.packet);
+            time = time.max(Some(chunk.time));
+        }
+        packets.sort_unstable();
+        packets.dedup();
+        time.unwrap_or_default()
+    }
+
+    /// Drops the origins of bytes before a stream offset.
+    pub(super) fn drop_before(&mut self, at: u64, spare: &mut Pool<Vec<Chunk>>) {
+        if self.chunks.last().is_none_or(|last| last.end <= at) {
+            // Most connections are idle most of the time.
+            spare.give(std::mem::take(&mut self.chunks));
+        } else {
+            let done = self.chunks.partition_point(|chunk| chunk.end <= at);
+            self.chunks.drain(..done);
+        }
+    }
+}

@@ -1,0 +1,268 @@
+//! Connections that are not known to be Kafka yet.
+
+use kafkascope_protocol::dissect::RequestHead;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::connection::KafkaConnection;
+use super::detect::{Detection, frame_size};
+use super::shared::{MessageSink, Shared};
+use super::stream::{BufferedStream, Chunk};
+use crate::stream::{Connection, Direction, Gap, Origin};
+
+/// Buffers a connection until its protocol is detected.
+#[derive(Debug)]
+pub(super) struct UndecidedConnection {
+    pub(super) connection: Connection,
+    /// What the initiator's first bytes are. `None` if the first bytes of either side are missing.
+    decoding: Option<Detection>,
+    forward: UndecidedStream,
+    backward: UndecidedStream,
+}
+
+#[derive(Debug, Default)]
+struct UndecidedStream {
+    stream: BufferedStream,
+    /// Segments that may start with a request.
+    requests: Vec<Candidate>,
+    /// Number of buffered bytes when responses were last searched for.
+    searched: usize,
+    /// Whether nothing follows the buffered bytes.
+    is_ended: bool,
+}
+
+/// A position to check once enough bytes follow it.
+#[derive(Debug, Clone, Copy)]
+struct Candidate {
+    at: usize,
+    needed: usize,
+}
+
+/// What a connection turns out to be.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Decision {
+    Wait,
+    OtherProtocol,
+    /// Kafka. `first_request` is the position of the client's first request if it had to be searched for.
+    Kafka {
+        client: Direction,
+        first_request: Option<usize>,
+    },
+}
+
+/// Bytes buffered per direction before giving up.
+const MAX_UNDECIDED: usize = 2 << 20;
+const MAX_CANDIDATES: usize = 256;
+/// A server that has sent this much before its client has sent anything isn't a broker.
+const MAX_UNREQUESTED: usize = 64 << 10;
+
+impl UndecidedConnection {
+    pub(super) fn new(connection: Connection) -> Self {
+        let decoding = connection.handshake.then_some(Detection::NeedMore(4));
+        Self { connection, decoding, forward: UndecidedStream::default(), backward: UndecidedStream::default() }
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        self.forward.stream.memory() + self.backward.stream.memory()
+    }
+
+    /// The first buffered bytes, preferably the initiator's.
+    pub(super) fn first_bytes(&self) -> &[u8] {
+        let (forward, backward) = (&self.forward.stream.bytes, &self.backward.stream.bytes);
+        if forward.is_empty() { backward } else { forward }
+    }
+
+    fn side(&mut self, direction: Direction) -> &mut UndecidedStream {
+        match direction {
+            Direction::Forward => &mut self.forward,
+            Direction::Backward => &mut self.backward,
+        }
+    }
+
+    pub(super) fn data(&mut self, direction: Direction, bytes: &[u8], origin: Origin) {
+        let UndecidedStream { stream, requests, .. } = self.side(direction);
+        if stream.bytes.is_empty() {
+            stream.start = origin.offset;
+            // Many connections have a single segment.
+            stream.chunks.reserve_exact(1);
+            requests.reserve_exact(1);
+        }
+        if requests.len() < MAX_CANDIDATES {
+            requests.push(Candidate { at: stream.bytes.len(), needed: 0 });
+        }
+        stream.receive(Chunk::new(origin, bytes.len()));
+        stream.bytes.extend_from_slice(bytes);
+    }
+
+    /// Decides with the bytes before a gap, or else drops them.
+    pub(super) fn gap<S: ?Sized>(&mut self, shared: &Shared<'_, S>, direction: Direction, gap: Gap) -> Decision {
+        self.side(direction).is_ended = true;
+        let decision = self.decide(shared, true);
+        if matches!(decision, Decision::Wait) {
+            self.decoding = None;
+            let side = self.side(direction);
+            let (start, budget) = (gap.offset + gap.missing, side.stream.budget);
+            let stream = BufferedStream { start, budget, ..BufferedStream::default() };
+            *side = UndecidedStream { stream, ..UndecidedStream::default() };
+        }
+        decision
+    }
+
+    pub(super) fn close<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> Decision {
+        (self.forward.is_ended, self.backward.is_ended) = (true, true);
+        match self.decide(shared, true) {
+            Decision::Wait => Decision::OtherProtocol,
+            decision => decision,
+        }
+    }
+
+    /// `is_urgent` means that bytes are missing or the connection is closed, so that no better evidence may follow.
+    pub(super) fn decide<S: ?Sized>(&mut self, shared: &Shared<'_, S>, is_urgent: bool) -> Decision {
+        match self.decoding {
+            Some(decoding) => self.decide_by_opening(shared, decoding, is_urgent),
+            None => self.decide_by_search(shared, is_urgent),
+        }
+    }
+
+    /// Decides by what the initiator sends first.
+    fn decide_by_opening<S: ?Sized>(
+        &mut self,
+        shared: &Shared<'_, S>,
+        decoding: Detection,
+        is_urgent: bool,
+    ) -> Decision {
+        let UndecidedStream { stream, is_ended, .. } = &mut self.forward;
+        let decoding = match decoding {
+            Detection::NeedMore(needed) if stream.bytes.len() >= needed || *is_ended => {
+                shared.detector.request(&stream.bytes, *is_ended, &mut stream.budget)
+            }
+            known => known,
+        };
+        self.decoding = Some(decoding);
+        let (request, response) = (&self.forward.stream.bytes, &self.backward.stream.bytes);
+        let is_broker = shared.is_broker(self.connection.responder);
+        let is_kafka = match decoding {
+            Detection::Message => true,
+            Detection::NeedMore(_) if !request.is_empty() => return Decision::Wait,
+            Detection::NeedMore(_) => match self.starts_with_response(shared, Direction::Backward, is_urgent) {
+                Some(is_kafka) if is_kafka || !is_urgent => is_kafka,
+                _ => return Decision::Wait,
+            },
+            // A damaged first request is recognized on Kafka's own port, or by its response.
+            Detection::HeaderOnly if is_broker || is_answer(response, request) => true,
+            Detection::HeaderOnly if response.len() < 8 && !is_urgent => return Decision::Wait,
+            Detection::HeaderOnly => false,
+            Detection::No => is_broker && kafkascope_protocol::other_protocols::identify_protocol(request).is_none(),
+        };
+        if is_kafka {
+            Decision::Kafka { client: Direction::Forward, first_request: None }
+        } else {
+            Decision::OtherProtocol
+        }
+    }
+
+    /// Decides by the first segment of either side that starts with a request, or else with a response.
+    fn decide_by_search<S: ?Sized>(&mut self, shared: &Shared<'_, S>, is_urgent: bool) -> Decision {
+        for client in [Direction::Forward, Direction::Backward] {
+            let [sender, receiver] =
+                [client, client.opposite()].map(|side| shared.is_broker(self.connection.sender(side)));
+            // Short responses may look like requests, but brokers send none to their clients.
+            let may_be_client = !sender || receiver;
+            if let Some(at) = may_be_client.then(|| self.side(client).find_request(shared)).flatten() {
+                return Decision::Kafka { client, first_request: Some(at) };
+            }
+        }
+        for broker in [Direction::Forward, Direction::Backward] {
+            if self.starts_with_response(shared, broker, is_urgent) == Some(true) {
+                return Decision::Kafka { client: broker.opposite(), first_request: None };
+            }
+        }
+        let is_hopeless = [&self.forward, &self.backward].iter().any(|side| side.stream.bytes.len() > MAX_UNDECIDED);
+        if is_hopeless { Decision::OtherProtocol } else { Decision::Wait }
+    }
+
+    /// Whether a side sends responses. `None` if it's too early to decide; checked again when twice as much data is
+    /// buffered.
+    fn starts_with_response<S: ?Sized>(
+        &mut self,
+        shared: &Shared<'_, S>,
+        direction: Direction,
+        is_urgent: bool,
+    ) -> Option<bool> {
+        let is_broker = shared.is_broker(self.connection.sender(direction));
+        let UndecidedStream { stream, searched, .. } = self.side(direction);
+        let length = stream.bytes.len();
+        let is_due = length > (*searched * 2).max(MAX_UNREQUESTED) || (is_urgent && length > *searched);
+        is_due.then(|| {
+            *searched = length;
+            shared.detector.starts_with_response(stream, is_broker)
+        })
+    }
+
+    /// Creates the Kafka connection and processes the buffered data in packet order.
+    pub(super) fn replay<'p, S: MessageSink<'p> + ?Sized>(
+        &self,
+        shared: &mut Shared<'p, S>,
+        client: Direction,
+        first_request: Option<usize>,
+    ) -> KafkaConnection {
+        let (requests, responses) = match client {
+            Direction::Forward => (&self.forward.stream, &self.backward.stream),
+            Direction::Backward => (&self.backward.stream, &self.forward.stream),
+        };
+        let mut connection = KafkaConnection::open(shared, self.connection, client, self.decoding.is_some());
+        connection.first_request_at(requests.chunks.iter().map(|chunk| chunk.time).min());
+        if first_request.is_some() {
+            connection.start_at_request();
+            shared.counters.inferred += 1;
+        }
+        let mut requests = requests.segments(first_request.unwrap_or(0)).peekable();
+        let mut responses = responses.segments(0).peekable();
+        loop {
+            let is_response = match (requests.peek(), responses.peek()) {
+                (Some((request, _)), Some((response, _))) => response.packet < request.packet,
+                (request, _) => request.is_none(),
+            };
+            let next = if is_response { responses.next() } else { requests.next() };
+            let Some((origin, bytes)) = next else { return connection };
+            let direction = if is_response { client.opposite() } else { client };
+            connection.data(shared, direction, bytes, origin);
+        }
+    }
+}
+
+impl UndecidedStream {
+    /// The position of the first segment that starts with a request.
+    fn find_request<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> Option<usize> {
+        let Self { stream: BufferedStream { bytes, budget, .. }, requests, is_ended, .. } = self;
+        let mut found = None;
+        requests.retain_mut(|candidate| {
+            let Candidate { at, needed } = *candidate;
+            if found.is_some() || !(*is_ended || bytes.len() >= at + needed) {
+                return true;
+            }
+            let bytes = bytes.get(at..).unwrap_or_default();
+            match shared.detector.request(bytes, *is_ended, budget) {
+                Detection::Message if may_be_response(bytes) => return false,
+                Detection::Message => found = Some(at),
+                Detection::NeedMore(needed) => candidate.needed = needed,
+                Detection::HeaderOnly | Detection::No => return false,
+            }
+            true
+        });
+        found
+    }
+}
+
+/// Whether a frame that decodes as a request may be a response as well: the upper half of a small correlation id reads
+/// as API key 0, and a Produce request without a client id has few bytes with a fixed value.
+fn may_be_response(frame: &[u8]) -> bool {
+    let head = RequestHead::read(frame.get(4..).unwrap_or_default());
+    head.is_some_and(|head| head.key == ApiKey::PRODUCE && head.client_id.is_none_or(<[u8]>::is_empty))
+}
+
+/// Whether bytes start with a response that has the correlation id of the request that the others start with.
+fn is_answer(response: &[u8], request: &[u8]) -> bool {
+    let is_long_enough = frame_size(response).is_some_and(|size| size >= 4);
+    let correlation = response.get(4..8);
+    is_long_enough && correlation.is_some() && correlation == request.get(8..12)
+}

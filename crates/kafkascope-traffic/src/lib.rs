@@ -1,0 +1,11 @@
+//! Finds Kafka's messages in captures: files, TCP, TLS and conversations.
+//!
+//! Renders nothing.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+
+pub mod capture;
+pub mod conversation;
+pub mod dumps;
+pub mod pcapng;
+pub mod stream;

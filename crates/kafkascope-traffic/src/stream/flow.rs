@@ -1,0 +1,461 @@
+//! One TCP connection: SYN, FIN, RST, and two streams.
+#![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
+
+use std::cmp::Reverse;
+use std::net::SocketAddr;
+
+use kafkascope_base::time::Time;
+
+use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
+use super::output::{ConnectionNotifier, Output};
+use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink};
+use crate::capture::Segment;
+
+/// A connection is closed this many packets after a RST.
+const RESET_PACKETS: u64 = 32;
+/// A SYN without an answer has failed after this time: by then it was sent again.
+const SYN_TIMEOUT: i64 = 2 * Time::SECOND;
+
+/// The endpoints of a connection, in an order that doesn't depend on the sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Key {
+    // Plain numbers are much faster to copy, compare and hash than socket addresses.
+    low: u128,
+    high: u128,
+    /// Both ports and the IP version.
+    ports: u64,
+}
+
+/// One of the two endpoints of a [`Key`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Endpoint {
+    Low,
+    High,
+}
+
+impl Endpoint {
+    fn opposite(self) -> Self {
+        match self {
+            Self::Low => Self::High,
+            Self::High => Self::Low,
+        }
+    }
+}
+
+impl Key {
+    /// Returns the key of a segment, and its sender.
+    #[inline(always)]
+    pub(super) fn of(segment: &Segment<'_>) -> (Self, Endpoint) {
+        let number = |endpoint: &SocketAddr| match endpoint {
+            SocketAddr::V4(endpoint) => (endpoint.port(), u128::from(endpoint.ip().to_bits())),
+            SocketAddr::V6(endpoint) => (endpoint.port(), endpoint.ip().to_bits()),
+        };
+        let (source, destination) = (number(&segment.source), number(&segment.destination));
+        let ((low_port, low), (high_port, high), sender) = if source <= destination {
+            (source, destination, Endpoint::Low)
+        } else {
+            (destination, source, Endpoint::High)
+        };
+        let ports = u64::from(segment.source.is_ipv6()) << 32 | u64::from(low_port) << 16 | u64::from(high_port);
+        (Self { low, high, ports }, sender)
+    }
+}
+
+/// One connection.
+#[derive(Debug)]
+pub(super) struct Flow {
+    pub(super) key: Key,
+    notifier: ConnectionNotifier,
+    initiator: Endpoint,
+    halves: Halves,
+    packets: u64,
+    /// SYNs of the initiator, until they are known to have failed.
+    syns: u64,
+    reset: Option<Reset>,
+    is_waiting: bool,
+    is_closed: bool,
+    /// There was a packet since the eviction clock last reset this.
+    pub(super) is_recent: bool,
+}
+
+/// Both directions, by sender.
+#[derive(Debug, Default)]
+struct Halves {
+    low: HalfConnection,
+    high: HalfConnection,
+}
+
+impl Halves {
+    /// Returns the direction of a sender, and the other one.
+    fn of(&mut self, side: Endpoint) -> (&mut HalfConnection, &mut HalfConnection) {
+        match side {
+            Endpoint::Low => (&mut self.low, &mut self.high),
+            Endpoint::High => (&mut self.high, &mut self.low),
+        }
+    }
+
+    /// Whether both streams may still start earlier.
+    fn are_tentative(&self) -> bool {
+        self.low.is_tentative() && self.high.is_tentative()
+    }
+
+    /// Returns the sender of the earliest buffered data that can be delivered.
+    fn next(&self) -> Option<Endpoint> {
+        match (self.low.next_packet(), self.high.next_packet()) {
+            (Some(low), Some(high)) if high < low => Some(Endpoint::High),
+            (Some(_), _) => Some(Endpoint::Low),
+            (None, Some(_)) => Some(Endpoint::High),
+            (None, None) => None,
+        }
+    }
+
+    fn are_waiting(&self) -> bool {
+        self.low.is_waiting() || self.high.is_waiting()
+    }
+
+    fn are_finished(&self) -> bool {
+        self.low.is_finished() && self.high.is_finished()
+    }
+}
+
+/// A RST, with the number of packets before it.
+#[derive(Clone, Copy, Debug)]
+struct Reset {
+    packets: u64,
+    time: Time,
+    sender: Endpoint,
+    sequence: u32,
+}
+
+impl Flow {
+    /// Creates the connection that starts with `segment`.
+    pub(super) fn new(key: Key, side: Endpoint, segment: &Segment<'_>) -> Self {
+        let connection = Connection {
+            id: ConnectionId(0),
+            initiator: segment.source,
+            responder: segment.destination,
+            handshake: false,
+            opened: segment.time,
+            tls: None,
+        };
+        Self {
+            key,
+            notifier: ConnectionNotifier::new(connection),
+            initiator: side,
+            halves: Halves::default(),
+            packets: 0,
+            syns: 0,
+            reset: None,
+            is_waiting: false,
+            is_closed: false,
+            is_recent: true,
+        }
+    }
+
+    /// Whether [`Flow::advance`] must be called later.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.is_waiting
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    /// Whether the connection was closed, or never had data.
+    pub(super) fn is_idle(&self) -> bool {
+        self.is_closed || !(self.notifier.is_open() || self.is_waiting)
+    }
+
+    pub(super) fn id(&self) -> ConnectionId {
+        self.notifier.connection.id
+    }
+
+    /// Of two connections that turn out to be one, that with the greater value is kept.
+    pub(super) fn seniority(&self) -> impl Ord + use<> {
+        (self.notifier.is_open(), self.notifier.is_numbered(), Reverse(self.id()))
+    }
+
+    /// Gives a connection without SYN the endpoints of a segment from `side`, unless the sink knows it already.
+    pub(super) fn rename(&mut self, side: Endpoint, segment: &Segment<'_>) {
+        if !self.notifier.is_open() && self.syns == 0 {
+            let (connection, Segment { source, destination, .. }) = (&mut self.notifier.connection, *segment);
+            (connection.initiator, connection.responder) =
+                if side == self.initiator { (source, destination) } else { (destination, source) };
+        }
+    }
+
+    /// Ends a connection that is a copy of another. Returns its buffered data, which the other one may lack.
+    pub(super) fn surrender<S: StreamSink + ?Sized>(
+        &mut self,
+        out: &mut Output<'_, S>,
+    ) -> Vec<(Endpoint, Undelivered)> {
+        out.counters.translated_late += u64::from(self.notifier.is_open());
+        let mut undelivered = Vec::new();
+        for side in [Endpoint::Low, Endpoint::High] {
+            let half = std::mem::take(self.halves.of(side).0);
+            undelivered.extend(half.into_undelivered(out.buffered_bytes).into_iter().map(|data| (side, data)));
+        }
+        self.syns = 0;
+        self.close(Close::Reused, out);
+        undelivered
+    }
+
+    /// Whether a segment starts another connection on the same ports.
+    #[inline(always)]
+    pub(super) fn is_replaced_by(&self, side: Endpoint, segment: &Segment<'_>) -> bool {
+        let (half, peer) = match side {
+            Endpoint::Low => (&self.halves.low, &self.halves.high),
+            Endpoint::High => (&self.halves.high, &self.halves.low),
+        };
+        if segment.syn {
+            if !half.is_started_by(segment.sequence.wrapping_add(1)) {
+                return true;
+            }
+            return half.is_unknown()
+                && match segment.acknowledgment {
+                    // Answers another SYN.
+                    Some(acknowledgment) => !peer.is_near(acknowledgment),
+                    // A SYN from a side whose own was not captured.
+                    None => self.is_closed || self.notifier.is_open(),
+                };
+        }
+        // The SYN of the next connection may be missing. Its data is far from the end of this one. If a sender
+        // continues after a RST, the RST was forged.
+        let continues = || self.continues_after_reset(side, segment.sequence) && half.is_next(segment.sequence);
+        self.is_closed && segment.has_data() && (!half.is_near(segment.sequence) || continues())
+    }
+
+    /// Whether a sender continues after its own RST.
+    fn continues_after_reset(&self, side: Endpoint, sequence: u32) -> bool {
+        let is_after = |reset: Reset| sequence.wrapping_sub(reset.sequence).cast_signed() >= 0;
+        self.reset.is_some_and(|reset| reset.sender == side && is_after(reset))
+    }
+
+    /// Processes a segment of this connection.
+    #[inline]
+    pub(super) fn push<S: StreamSink + ?Sized>(
+        &mut self,
+        side: Endpoint,
+        segment: &Segment<'_>,
+        out: &mut Output<'_, S>,
+    ) {
+        self.packets += 1;
+        self.is_recent = true;
+        let direction = self.direction(side);
+        let (half, peer) = self.halves.of(side);
+        half.is_sender_seen = true;
+        if let Some(acknowledgment) = segment.acknowledgment {
+            peer.acknowledge(acknowledgment);
+        }
+        let is_plain = !(segment.syn || segment.fin || segment.rst || segment.truncated > 0);
+        if is_plain && !self.is_waiting && !self.is_closed && half.is_next(segment.sequence) {
+            half.deliver_next(
+                segment.payload,
+                segment.place,
+                &mut out.stream(&mut self.notifier, direction, self.packets),
+            );
+        } else {
+            self.push_unusual(side, segment, out);
+        }
+    }
+
+    /// Processes a segment that doesn't just continue its stream.
+    #[inline(never)]
+    fn push_unusual<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+        // A single byte is a keep-alive.
+        if segment.payload.len() > 1 && self.halves.of(side).0.is_before_assumed_start(segment.sequence) {
+            out.counters.before_start += 1;
+        }
+        if self.is_closed {
+            self.count_late(side, segment, out.counters);
+            return;
+        }
+        if segment.has_data() && self.continues_after_reset(side, segment.sequence) {
+            // The RST was forged or ignored.
+            self.reset = None;
+        }
+        let (half, _) = self.halves.of(side);
+        if self.is_waiting && segment.has_data() && !half.may_fill_gap(segment.sequence) {
+            // Buffered data that has timed out comes before this segment.
+            self.advance_halves(out);
+        }
+        self.apply(side, segment, out);
+        self.advance(out);
+    }
+
+    /// Handles timeouts.
+    pub(super) fn advance<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        if self.is_closed {
+            return;
+        }
+        self.advance_halves(out);
+        self.is_waiting = self.halves.are_waiting() || self.reset.is_some();
+        if self.halves.are_finished() {
+            self.close(Close::Finished, out);
+        } else if let Some(reset) = self.reset {
+            let is_due = self.packets.saturating_sub(reset.packets) >= RESET_PACKETS
+                || out.time.since(reset.time) >= GAP_TIMEOUT;
+            if is_due || !self.notifier.is_numbered() && !self.halves.are_waiting() {
+                self.close(Close::Reset, out);
+            }
+        }
+    }
+
+    fn advance_halves<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        if self.halves.are_tentative() {
+            let is_overdue = |half: &HalfConnection| half.is_overdue(self.packets, out.time);
+            if !(is_overdue(&self.halves.low) && is_overdue(&self.halves.high)) {
+                return;
+            }
+            self.start_together(out);
+        }
+        for side in [self.initiator, self.initiator.opposite()] {
+            let direction = self.direction(side);
+            let (half, peer) = self.halves.of(side);
+            half.advance(peer.is_sender_seen, &mut out.stream(&mut self.notifier, direction, self.packets));
+        }
+    }
+
+    /// If neither start is known, starts both streams with their first bytes, and delivers buffered data in packet
+    /// order.
+    fn start_together<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        if !self.halves.are_tentative() {
+            return;
+        }
+        self.halves.low.assume_start();
+        self.halves.high.assume_start();
+        while let Some(side) = self.halves.next() {
+            let direction = self.direction(side);
+            let (half, _) = self.halves.of(side);
+            half.deliver_one(&mut out.stream(&mut self.notifier, direction, self.packets));
+        }
+    }
+
+    /// Gives up all missing bytes to free the buffers.
+    pub(super) fn flush<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        self.start_together(out);
+        for side in [self.initiator, self.initiator.opposite()] {
+            let direction = self.direction(side);
+            let (half, _) = self.halves.of(side);
+            half.flush(GapCause::BufferLimit, &mut out.stream(&mut self.notifier, direction, self.packets));
+        }
+        self.advance(out);
+    }
+
+    /// Delivers all buffered data and closes the connection.
+    pub(super) fn close<S: StreamSink + ?Sized>(&mut self, how: Close, out: &mut Output<'_, S>) {
+        if self.is_closed {
+            return;
+        }
+        self.check_reachable(out);
+        self.start_together(out);
+        let first = self.first_close();
+        for side in [self.initiator, self.initiator.opposite()] {
+            let direction = self.direction(side);
+            let (half, _) = self.halves.of(side);
+            half.end(&mut out.stream(&mut self.notifier, direction, self.packets));
+        }
+        let how = if self.reset.is_some() && how != Close::Finished { Close::Reset } else { how };
+        let (responder, initiator) = self.halves.of(self.initiator.opposite());
+        let is_one_way = responder.is_sender_seen != initiator.is_sender_seen;
+        self.notifier.close(out.sink, End { how, first, is_answered: responder.has_data(), is_one_way });
+        self.is_closed = true;
+        self.is_waiting = false;
+    }
+
+    fn first_close(&self) -> Option<FirstClose> {
+        let fin =
+            |half: &HalfConnection, sender| half.fin_arrival().map(|(packets, time)| (packets, time, sender, false));
+        let reset = self.reset.map(|reset| (reset.packets, reset.time, reset.sender, true));
+        let all = [fin(&self.halves.low, Endpoint::Low), fin(&self.halves.high, Endpoint::High), reset];
+        let (_, time, sender, is_reset) = all.into_iter().flatten().min_by_key(|(packets, ..)| *packets)?;
+        Some(FirstClose { by: self.direction(sender), time, is_reset })
+    }
+
+    /// Reports the connection if nothing but SYNs was sent, and they were refused or not answered in time.
+    pub(super) fn check_reachable<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        if self.syns == 0 || self.notifier.is_open() {
+            return;
+        }
+        let is_refused =
+            self.reset.is_some_and(|reset| reset.sender != self.initiator) && self.packets == self.syns + 1;
+        let connection = &self.notifier.connection;
+        let is_overdue = self.packets == self.syns && out.time.since(connection.opened) >= SYN_TIMEOUT;
+        if is_refused || is_overdue {
+            self.syns = 0;
+            out.sink.unreachable(connection, is_refused);
+        }
+    }
+
+    fn apply<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+        let mut sequence = segment.sequence;
+        if segment.syn {
+            sequence = sequence.wrapping_add(1);
+            self.push_syn(side, segment, out);
+        }
+        let direction = self.direction(side);
+        let packets = self.packets;
+        let (half, _) = self.halves.of(side);
+        if segment.rst {
+            // Any payload is an error message, not a part of the stream (RFC 9293, section 3.5.3). A RST with an old
+            // sequence number was ignored or forged (RFC 5961, section 3.2).
+            if half.is_near(sequence) && !half.is_old(sequence) && self.reset.is_none() {
+                self.reset = Some(Reset { packets, time: segment.time, sender: side, sequence });
+            }
+            return;
+        }
+        if segment.has_data() || segment.fin {
+            let mut stream = out.stream(&mut self.notifier, direction, packets);
+            let payload = Payload { bytes: segment.payload, place: segment.place, truncated: segment.truncated };
+            half.push(sequence, payload, segment.fin, &mut stream);
+        }
+    }
+
+    /// Processes a SYN. It marks the start of its stream and, with ACK, that of the other one, and identifies the
+    /// initiator.
+    fn push_syn<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+        let is_answer = segment.acknowledgment.is_some();
+        if !self.notifier.is_open() && !self.notifier.connection.handshake {
+            let connection = &mut self.notifier.connection;
+            let (initiator, responder) =
+                if is_answer { (segment.destination, segment.source) } else { (segment.source, segment.destination) };
+            connection.initiator = initiator;
+            connection.responder = responder;
+            self.initiator = if is_answer { side.opposite() } else { side };
+        }
+        if !is_answer && side == self.initiator {
+            self.syns += 1;
+            self.check_reachable(out);
+        }
+        let direction = self.direction(side);
+        let sender_is_initiator = direction == Direction::Forward;
+        if sender_is_initiator != is_answer {
+            self.notifier.connection.handshake = true;
+        }
+        let packets = self.packets;
+        let (half, peer) = self.halves.of(side);
+        let notifier = &mut self.notifier;
+        half.start_at(segment.sequence.wrapping_add(1), &mut out.stream(notifier, direction, packets));
+        if let Some(acknowledgment) = segment.acknowledgment {
+            notifier.assign_number(out.counters);
+            if peer.is_unknown() {
+                peer.start_at(acknowledgment, &mut out.stream(notifier, direction.opposite(), packets));
+            }
+        }
+    }
+
+    /// Counts data after the end of the connection.
+    fn count_late(&mut self, side: Endpoint, segment: &Segment<'_>, counters: &mut Counters) {
+        let bytes = segment.payload.len() as u64;
+        let (half, _) = self.halves.of(side);
+        if half.is_old(segment.sequence) {
+            counters.retransmitted_bytes += bytes;
+        } else {
+            counters.dropped_bytes += bytes;
+        }
+    }
+
+    fn direction(&self, side: Endpoint) -> Direction {
+        if side == self.initiator { Direction::Forward } else { Direction::Backward }
+    }
+}

@@ -1,0 +1,135 @@
+//! Delivers streams to the sink.
+#![allow(clippy::inline_always, reason = "the outputs would be copied for each packet")]
+
+use kafkascope_base::time::Time;
+
+use super::{Connection, ConnectionId, Counters, Direction, End, Extent, Gap, GapCause, Limits, Origin, StreamSink};
+
+/// The current packet, and where results go.
+pub(super) struct Output<'a, S: ?Sized> {
+    pub(super) sink: &'a mut S,
+    pub(super) counters: &'a mut Counters,
+    pub(super) limits: &'a Limits,
+    /// Memory used by early segments of all streams.
+    pub(super) buffered_bytes: &'a mut usize,
+    pub(super) packet: u64,
+    pub(super) time: Time,
+}
+
+impl<S: StreamSink + ?Sized> Output<'_, S> {
+    /// Returns the output of one stream. `packets` is the number of packets of the connection so far.
+    pub(super) fn stream<'o>(
+        &'o mut self,
+        notifier: &'o mut ConnectionNotifier,
+        direction: Direction,
+        packets: u64,
+    ) -> StreamOutput<'o, S> {
+        StreamOutput {
+            sink: self.sink,
+            counters: self.counters,
+            limits: self.limits,
+            buffered_bytes: self.buffered_bytes,
+            packet: self.packet,
+            time: self.time,
+            packets,
+            notifier,
+            direction,
+        }
+    }
+}
+
+/// Opens and closes a connection in the sink.
+#[derive(Debug)]
+pub(super) struct ConnectionNotifier {
+    pub(super) connection: Connection,
+    is_numbered: bool,
+    is_open: bool,
+    /// The sink ignores the rest of the connection.
+    is_refused: bool,
+}
+
+impl ConnectionNotifier {
+    pub(super) fn new(connection: Connection) -> Self {
+        Self { connection, is_numbered: false, is_open: false, is_refused: false }
+    }
+
+    /// Whether the sink knows the connection.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    pub(super) fn is_numbered(&self) -> bool {
+        self.is_numbered
+    }
+
+    /// Assigns the next number, unless the connection has one.
+    pub(super) fn assign_number(&mut self, counters: &mut Counters) {
+        if !self.is_numbered {
+            self.is_numbered = true;
+            counters.connections += 1;
+            self.connection.id = ConnectionId(counters.connections);
+        }
+    }
+
+    fn open<S: StreamSink + ?Sized>(&mut self, sink: &mut S, counters: &mut Counters) {
+        if !self.is_open {
+            self.assign_number(counters);
+            self.is_open = true;
+            sink.open(&self.connection);
+        }
+    }
+
+    pub(super) fn close<S: StreamSink + ?Sized>(&self, sink: &mut S, end: End) {
+        if self.is_refused {
+            sink.close_undecrypted(&self.connection, end);
+        } else if self.is_open {
+            sink.close(&self.connection, end);
+        }
+    }
+}
+
+/// The output of one stream.
+pub(super) struct StreamOutput<'a, S: ?Sized> {
+    sink: &'a mut S,
+    pub(super) counters: &'a mut Counters,
+    pub(super) limits: &'a Limits,
+    pub(super) buffered_bytes: &'a mut usize,
+    pub(super) packet: u64,
+    pub(super) time: Time,
+    /// Packets of the connection so far.
+    pub(super) packets: u64,
+    notifier: &'a mut ConnectionNotifier,
+    direction: Direction,
+}
+
+impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
+    #[inline(always)]
+    pub(super) fn data(&mut self, bytes: &[u8], origin: Origin) {
+        if bytes.is_empty() {
+            return;
+        }
+        self.notifier.open(self.sink, self.counters);
+        self.counters.delivered_bytes += bytes.len() as u64;
+        if !self.notifier.is_refused {
+            self.sink.data(&self.notifier.connection, self.direction, bytes, origin);
+            self.notifier.is_refused = self.sink.refuses();
+        }
+    }
+
+    pub(super) fn gap(&mut self, offset: u64, missing: u64, cause: GapCause) {
+        if missing == 0 {
+            return;
+        }
+        self.notifier.open(self.sink, self.counters);
+        self.counters.gaps += 1;
+        match cause {
+            GapCause::Truncated => self.counters.truncated_bytes += missing,
+            _ => self.counters.missing_bytes += missing,
+        }
+        let gap = Gap { offset, missing, extent: Extent::Exact, cause, packet: self.packet, time: self.time };
+        if !self.notifier.is_refused {
+            self.sink.gap(&self.notifier.connection, self.direction, gap);
+            self.notifier.is_refused = self.sink.refuses();
+        }
+    }
+}

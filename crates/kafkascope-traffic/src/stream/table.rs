@@ -1,0 +1,279 @@
+//! The table of connections, with timeouts and eviction.
+
+use std::collections::VecDeque;
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+
+use super::flow::{Endpoint, Flow, Key};
+use super::half::GAP_TIMEOUT;
+use super::output::Output;
+use super::{Close, Counters, Limits, StreamSink};
+use crate::capture::{Packet, Segment};
+
+mod nat;
+
+/// Number of closed and unused connections to remember.
+const MAX_IDLE: usize = 65_536;
+
+/// Number of waiting connections to check per packet: more than a packet can add, but not all of them.
+const CHECKS_PER_PACKET: usize = 16;
+
+/// Reassembles TCP streams, following the rules in the [module documentation](super).
+///
+/// Takes about 300 bytes for each connection, and up to [`Limits`] for early segments.
+#[derive(Debug, Default)]
+pub struct Reassembler {
+    limits: Limits,
+    counters: Counters,
+    index: HashMap<Key, u32>,
+    slots: Vec<Slot>,
+    free: Vec<u32>,
+    /// Slot of the last packet, which is often that of the next one too.
+    last: u32,
+    /// Slots with a waiting connection, by the time of the next check. Each occurs at most once.
+    waiting: VecDeque<(Time, u32)>,
+    /// Slots with an idle connection, oldest first. Each occurs at most once.
+    idle: VecDeque<u32>,
+    /// Position of the eviction clock.
+    hand: usize,
+    buffered_bytes: usize,
+    /// Number and time of the last packet.
+    now: (u64, Time),
+    nat: nat::Nat,
+}
+
+/// An entry of the table, which may be free.
+#[derive(Debug, Default)]
+struct Slot {
+    flow: Option<Flow>,
+    /// The same connection on the other side of NAT.
+    copies: Vec<Key>,
+    in_waiting: bool,
+    in_idle: bool,
+}
+
+impl Reassembler {
+    /// Creates a reassembler without connections.
+    pub fn new(limits: Limits) -> Self {
+        Self { limits, ..Self::default() }
+    }
+
+    /// Returns statistics.
+    pub fn counters(&self) -> &Counters {
+        &self.counters
+    }
+
+    /// Returns the memory used by early segments.
+    pub fn buffered_bytes(&self) -> usize {
+        self.buffered_bytes
+    }
+
+    /// Processes the next segment of the capture.
+    pub fn push<S: StreamSink + ?Sized>(&mut self, segment: &Segment<'_>, sink: &mut S) {
+        self.push_captured(segment, None, sink);
+    }
+
+    /// As [`Reassembler::push`]. With its packet, a segment is also recognized after NAT.
+    pub(crate) fn push_captured<S: StreamSink + ?Sized>(
+        &mut self,
+        segment: &Segment<'_>,
+        packet: Option<&Packet<'_>>,
+        sink: &mut S,
+    ) {
+        self.now = (segment.packet, segment.time);
+        let (key, side) = Key::of(segment);
+        let known = self.find(key);
+        let may_be_copy = known.is_none() || segment.syn || segment.packet < self.nat.compare_until;
+        if may_be_copy && packet.is_some_and(|packet| self.push_if_copy(segment, packet, known, sink)) {
+            return;
+        }
+        self.counters.segments += 1;
+        if let Some(slot) = self.slot(known, key, side, segment, sink) {
+            self.last = slot;
+            self.with_flow(slot, sink, |flow, out| flow.push(side, segment, out));
+        }
+        if !self.waiting.is_empty() || self.idle.len() > MAX_IDLE {
+            self.check_waiting(sink);
+        }
+    }
+
+    /// Delivers buffered data and closes all connections. Counters are kept.
+    pub fn finish<S: StreamSink + ?Sized>(&mut self, sink: &mut S) {
+        let mut open: Vec<_> = (0..)
+            .zip(&self.slots)
+            .filter_map(|(slot, place)| place.flow.as_ref().map(|flow| (flow.id(), slot)))
+            .collect();
+        // Connections without a number come last, as they get the next ones.
+        open.sort_unstable_by_key(|&(id, slot)| (id.0 == 0, id, slot));
+        for (_, slot) in open {
+            self.with_flow(slot, sink, |flow, out| flow.close(Close::EndOfCapture, out));
+        }
+        self.index.clear();
+        self.slots.clear();
+        self.free.clear();
+        self.waiting.clear();
+        self.idle.clear();
+        self.nat = nat::Nat::default();
+    }
+
+    #[allow(clippy::inline_always, reason = "the key would be copied for each packet")]
+    #[inline(always)]
+    fn find(&self, key: Key) -> Option<u32> {
+        if self.flow(self.last).is_some_and(|flow| flow.key == key) {
+            Some(self.last)
+        } else {
+            self.index.get(&key).copied()
+        }
+    }
+
+    /// Returns the slot of a segment's connection, which may be new. None if the segment doesn't start one.
+    fn slot<S: StreamSink + ?Sized>(
+        &mut self,
+        known: Option<u32>,
+        key: Key,
+        side: Endpoint,
+        segment: &Segment<'_>,
+        sink: &mut S,
+    ) -> Option<u32> {
+        let replaced = known.and_then(|slot| self.flow(slot)).is_some_and(|flow| flow.is_replaced_by(side, segment));
+        match known {
+            Some(slot) if replaced => {
+                self.with_flow(slot, sink, |flow, out| flow.close(Close::Reused, out));
+                self.forget_copies(slot);
+                self.place(slot, Flow::new(key, side, segment));
+                Some(slot)
+            }
+            Some(slot) => Some(slot),
+            // Segments without data are useless alone, and scans must not fill the table.
+            None if segment.syn || segment.has_data() => {
+                let slot = self.free_slot(sink);
+                self.index.insert(key, slot);
+                self.place(slot, Flow::new(key, side, segment));
+                Some(slot)
+            }
+            None => None,
+        }
+    }
+
+    fn flow(&self, slot: u32) -> Option<&Flow> {
+        self.slots.get(slot as usize)?.flow.as_ref()
+    }
+
+    fn place(&mut self, slot: u32, flow: Flow) {
+        if let Some(place) = self.slots.get_mut(slot as usize) {
+            place.flow = Some(flow);
+        }
+    }
+
+    /// Calls `act` with a connection, then enqueues the connection if it waits or is idle.
+    fn with_flow<S: StreamSink + ?Sized>(
+        &mut self,
+        slot: u32,
+        sink: &mut S,
+        act: impl FnOnce(&mut Flow, &mut Output<'_, S>),
+    ) {
+        let Some(place) = self.slots.get_mut(slot as usize) else {
+            return;
+        };
+        let Some(flow) = &mut place.flow else { return };
+        let (packet, time) = self.now;
+        let mut out = Output {
+            sink,
+            counters: &mut self.counters,
+            limits: &self.limits,
+            buffered_bytes: &mut self.buffered_bytes,
+            packet,
+            time,
+        };
+        act(flow, &mut out);
+        if flow.is_waiting() && !place.in_waiting {
+            place.in_waiting = true;
+            self.waiting.push_back((time.after(GAP_TIMEOUT), slot));
+        }
+        if flow.is_idle() && !place.in_idle {
+            place.in_idle = true;
+            self.idle.push_back(slot);
+        }
+    }
+
+    /// Advances waiting connections, flushes buffers beyond the limit, and removes old idle connections.
+    #[inline(never)]
+    fn check_waiting<S: StreamSink + ?Sized>(&mut self, sink: &mut S) {
+        let (_, now) = self.now;
+        for _ in 0..CHECKS_PER_PACKET {
+            let Some(&(due, slot)) = self.waiting.front() else {
+                break;
+            };
+            // If it is due far ahead, the capture's clock was set back.
+            if now < due && due.since(now) <= 2 * GAP_TIMEOUT {
+                break;
+            }
+            self.pop_waiting();
+            self.with_flow(slot, sink, Flow::advance);
+        }
+        while self.buffered_bytes > self.limits.total {
+            let Some(slot) = self.pop_waiting() else {
+                break;
+            };
+            self.with_flow(slot, sink, Flow::flush);
+        }
+        while self.idle.len() > MAX_IDLE {
+            let Some(slot) = self.idle.pop_front() else {
+                break;
+            };
+            self.with_flow(slot, sink, Flow::check_reachable);
+            if let Some(place) = self.slots.get_mut(slot as usize) {
+                place.in_idle = false;
+                if place.flow.as_ref().is_some_and(Flow::is_idle) {
+                    self.forget(slot);
+                }
+            }
+        }
+    }
+
+    fn pop_waiting(&mut self) -> Option<u32> {
+        let (_, slot) = self.waiting.pop_front()?;
+        if let Some(place) = self.slots.get_mut(slot as usize) {
+            place.in_waiting = false;
+        }
+        Some(slot)
+    }
+
+    /// Removes a connection and frees its slot.
+    fn forget(&mut self, slot: u32) {
+        if let Some(flow) = self.slots.get_mut(slot as usize).and_then(|place| place.flow.take()) {
+            self.index.remove(&flow.key);
+            self.forget_copies(slot);
+            self.free.push(slot);
+        }
+    }
+
+    /// Returns a free slot, evicting a connection at the limit.
+    #[inline(never)]
+    fn free_slot<S: StreamSink + ?Sized>(&mut self, sink: &mut S) -> u32 {
+        if self.free.is_empty() && self.slots.len() >= self.limits.connections.max(1) {
+            let slot = self.next_to_evict();
+            let was_open = self.flow(slot).is_some_and(|flow| !flow.is_closed());
+            self.counters.evicted += u64::from(was_open);
+            self.with_flow(slot, sink, |flow, out| flow.close(Close::Evicted, out));
+            self.forget(slot);
+        }
+        self.free.pop().unwrap_or_else(|| {
+            self.slots.push(Slot::default());
+            (self.slots.len() - 1) as u32
+        })
+    }
+
+    /// The clock algorithm: skips connections with a packet since the last round.
+    fn next_to_evict(&mut self) -> u32 {
+        for _ in 0..2 * self.slots.len() {
+            self.hand = (self.hand + 1) % self.slots.len();
+            match self.slots.get_mut(self.hand).and_then(|place| place.flow.as_mut()) {
+                Some(flow) if flow.is_recent && !flow.is_idle() => flow.is_recent = false,
+                _ => break,
+            }
+        }
+        self.hand as u32
+    }
+}

@@ -1,0 +1,294 @@
+//! TLS secrets from key logs (RFC 9850).
+
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime};
+
+use arrayvec::ArrayVec;
+use foldhash::HashMap;
+use kafkascope_base::saved_text::Encoding;
+
+/// The random of a `ClientHello`, which identifies a connection in a key log.
+pub(super) type Random = [u8; 32];
+/// A secret: as long as the hash of the cipher suite, or 48 bytes for a master secret.
+pub(super) type Secret = ArrayVec<u8, 48>;
+
+/// The kind of a secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Label {
+    /// Master secret (TLS 1.2 and earlier).
+    Master,
+    /// Early data (TLS 1.3, like all below).
+    ClientEarly,
+    /// Handshake messages of the client.
+    ClientHandshake,
+    /// Handshake messages of the server.
+    ServerHandshake,
+    /// Application data of the client.
+    Client,
+    /// Application data of the server.
+    Server,
+}
+
+const LABELS: [(&str, Label); 6] = [
+    ("CLIENT_RANDOM", Label::Master),
+    ("CLIENT_EARLY_TRAFFIC_SECRET", Label::ClientEarly),
+    ("CLIENT_HANDSHAKE_TRAFFIC_SECRET", Label::ClientHandshake),
+    ("SERVER_HANDSHAKE_TRAFFIC_SECRET", Label::ServerHandshake),
+    ("CLIENT_TRAFFIC_SECRET_0", Label::Client),
+    ("SERVER_TRAFFIC_SECRET_0", Label::Server),
+];
+
+/// Known labels that aren't needed for decryption.
+const IGNORED_LABELS: [&str; 7] =
+    ["EXPORTER_", "EARLY_EXPORTER_", "RSA", "CLIENT_TRAFFIC_SECRET_", "SERVER_TRAFFIC_SECRET_", "ECH_", "PMS_"];
+
+/// The secrets of a connection, by label.
+type Secrets = [Secret; LABELS.len()];
+
+/// Number of connections whose secrets are kept; the oldest are dropped first.
+pub(super) const MAX_CONNECTIONS: usize = if cfg!(test) { 1 << 12 } else { 1 << 19 };
+/// Longer than any valid line.
+const MAX_LINE: usize = 1024;
+/// Bytes that are read at once. An even number, for UTF-16.
+const CHUNK: usize = 1 << 16;
+/// Size limit for pipes and devices, which are read once.
+const MAX_PIPE: u64 = 64 << 20;
+/// Every segment of a connection without keys asks for new secrets, but files are only checked this often per
+/// [`INTERVAL`].
+const MAX_CHECKS: u32 = 16;
+const INTERVAL: Duration = Duration::from_millis(100);
+
+/// Known TLS secrets, and the growing files that they are read from.
+#[derive(Debug, Default)]
+pub struct KeyLog {
+    secrets: HashMap<Random, Box<Secrets>>,
+    /// Connections, oldest first.
+    order: VecDeque<Random>,
+    /// Connections whose secrets were dropped.
+    dropped: u64,
+    /// Start of the current interval and number of checks in it.
+    checks: Option<(Instant, u32)>,
+    files: Vec<KeyLogFile>,
+    /// Secrets may come from a file or from the capture.
+    has_sources: bool,
+    /// Number of secrets learned so far.
+    learned: u64,
+    invalid_lines: u64,
+}
+
+/// A key log that may still be written.
+#[derive(Debug)]
+struct KeyLogFile {
+    path: PathBuf,
+    /// Size and modification time at the last check.
+    seen: Option<(u64, Option<SystemTime>)>,
+    /// Position of the first unprocessed line.
+    done: u64,
+    /// The bytes before it. If they have changed, the file was replaced or truncated.
+    last: Vec<u8>,
+}
+
+impl KeyLogFile {
+    /// Whether the processed part still ends with the same line.
+    fn is_unchanged(&self, file: &mut File) -> io::Result<bool> {
+        let Some(start) = self.done.checked_sub(self.last.len() as u64) else { return Ok(false) };
+        file.seek(SeekFrom::Start(start))?;
+        let mut found = Vec::new();
+        file.take(self.last.len() as u64).read_to_end(&mut found)?;
+        Ok(found == self.last)
+    }
+}
+
+impl KeyLog {
+    /// Reads a key log. A regular file is read on as it grows, whenever secrets are missing.
+    ///
+    /// # Errors
+    /// When it can't be read, or is a pipe or device that doesn't end.
+    pub fn add_file(&mut self, path: &Path) -> io::Result<()> {
+        if std::fs::metadata(path)?.is_file() {
+            File::open(path)?;
+            self.follow(path);
+        } else {
+            self.add(&kafkascope_base::small_file::read(path, MAX_PIPE)?);
+        }
+        Ok(())
+    }
+
+    /// Reads a regular file as it grows. It need not exist yet.
+    pub fn follow(&mut self, path: &Path) {
+        self.has_sources = true;
+        self.files.push(KeyLogFile { path: path.to_owned(), seen: None, done: 0, last: Vec::new() });
+        self.check_files(true);
+    }
+
+    /// Adds the lines of a key log, such as those of a Decryption Secrets Block.
+    pub fn add(&mut self, text: &[u8]) {
+        self.has_sources = true;
+        self.add_lines(text, Encoding::detect(text));
+    }
+
+    /// Number of invalid lines.
+    pub fn invalid_lines(&self) -> u64 {
+        self.invalid_lines
+    }
+
+    /// Number of connections whose secrets were dropped because of the limit.
+    pub fn dropped(&self) -> u64 {
+        self.dropped
+    }
+
+    /// Declares that the capture may contain secrets.
+    pub fn expect(&mut self) {
+        self.has_sources = true;
+    }
+
+    /// Whether there is any source of secrets.
+    pub fn has_sources(&self) -> bool {
+        self.has_sources
+    }
+
+    /// Whether any secret of a connection is known.
+    pub(super) fn knows(&self, random: &Random) -> bool {
+        self.secrets.contains_key(random)
+    }
+
+    /// A secret of a connection.
+    pub(super) fn secret(&self, random: &Random, label: Label) -> Option<&Secret> {
+        let secret = self.secrets.get(random)?.get(label as usize)?;
+        (!secret.is_empty()).then_some(secret)
+    }
+
+    /// Number of secrets learned so far.
+    #[cfg(test)]
+    pub(super) fn learned(&self) -> u64 {
+        self.learned
+    }
+
+    /// Reads new lines of files that have grown. `force` overrides the rate limit.
+    pub(super) fn check_files(&mut self, force: bool) {
+        if self.files.is_empty() {
+            return;
+        }
+        let recent = self.checks.filter(|(since, _)| since.elapsed() < INTERVAL);
+        let (since, checks) = recent.unwrap_or_else(|| (Instant::now(), 0));
+        if checks >= MAX_CHECKS && !force {
+            return;
+        }
+        self.checks = Some((since, checks.saturating_add(1)));
+        let mut files = std::mem::take(&mut self.files);
+        for file in &mut files {
+            // A missing or unreadable file may come back.
+            let _ = self.read_new_lines(file);
+        }
+        self.files = files;
+    }
+
+    fn read_new_lines(&mut self, log: &mut KeyLogFile) -> io::Result<()> {
+        let metadata = std::fs::metadata(&log.path)?;
+        if !metadata.is_file() {
+            // Reading a pipe would block, and consume secrets that are meant for another program.
+            return Ok(());
+        }
+        let seen = Some((metadata.len(), metadata.modified().ok()));
+        if log.seen == seen {
+            return Ok(());
+        }
+        let mut file = File::open(&log.path)?;
+        if !log.is_unchanged(&mut file)? {
+            (log.done, log.last) = (0, Vec::new());
+        }
+        let mut start = Vec::new();
+        file.rewind()?;
+        (&mut file).take(Encoding::PREFIX as u64).read_to_end(&mut start)?;
+        file.seek(SeekFrom::Start(log.done))?;
+        log.seen = seen;
+        // A file that grows faster than it is read would have no end.
+        let new = metadata.len().saturating_sub(log.done);
+        self.read(file.take(new), Encoding::detect(&start), log)
+    }
+
+    /// Reads all complete lines. The rest of the file is used if it is a valid line, but read again later.
+    fn read(&mut self, mut reader: impl Read, encoding: Encoding, log: &mut KeyLogFile) -> io::Result<()> {
+        let mut buffer = Vec::new();
+        while (&mut reader).take(CHUNK as u64).read_to_end(&mut buffer)? > 0 {
+            let length = match encoding.complete_lines(&buffer) {
+                0 if buffer.len() < CHUNK => continue,
+                // No valid line is that long.
+                0 => CHUNK,
+                length => length,
+            };
+            let lines = buffer.split_at(length).0;
+            self.add_lines(lines, encoding);
+            log.done += length as u64;
+            log.last.extend_from_slice(lines);
+            log.last.drain(..log.last.len().saturating_sub(MAX_LINE));
+            buffer.drain(..length);
+        }
+        self.add_secret(encoding.decode_lossy(&buffer).as_bytes());
+        Ok(())
+    }
+
+    fn add_lines(&mut self, bytes: &[u8], encoding: Encoding) {
+        encoding.decode_lossy(bytes).lines().for_each(|line| self.add_line(line.as_bytes()));
+    }
+
+    fn add_line(&mut self, line: &[u8]) {
+        let line = line.trim_ascii();
+        let is_ignored = line.is_empty()
+            || line.starts_with(b"#")
+            || IGNORED_LABELS.iter().any(|other| line.starts_with(other.as_bytes())) && !is_needed(line);
+        if !is_ignored && !self.add_secret(line) {
+            self.invalid_lines += 1;
+        }
+    }
+
+    /// Learns a secret. Returns false if the line isn't valid.
+    fn add_secret(&mut self, line: &[u8]) -> bool {
+        let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+        let (Some(name), Some(random), Some(secret), None) = (words.next(), words.next(), words.next(), words.next())
+        else {
+            return false;
+        };
+        let label = LABELS.iter().find(|(label, _)| label.as_bytes() == name).map(|(_, label)| *label);
+        let (Some(label), Some(random), Some(secret)) = (label, hex::<32>(random), hex::<48>(secret)) else {
+            return false;
+        };
+        let Ok(random) = Random::try_from(random.as_slice()) else { return false };
+        let fits = if label == Label::Master { secret.len() == 48 } else { matches!(secret.len(), 32 | 48) };
+        if fits {
+            if !self.knows(&random) {
+                if self.order.len() >= MAX_CONNECTIONS
+                    && let Some(oldest) = self.order.pop_front()
+                {
+                    self.secrets.remove(&oldest);
+                    self.dropped += 1;
+                }
+                self.order.push_back(random);
+            }
+            let secrets = self.secrets.entry(random).or_default();
+            if let Some(place) = secrets.get_mut(label as usize)
+                && *place != secret
+            {
+                *place = secret;
+                self.learned += 1;
+            }
+        }
+        fits
+    }
+}
+
+fn is_needed(line: &[u8]) -> bool {
+    LABELS.iter().any(|(name, _)| line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b" ")))
+}
+
+fn hex<const MAX: usize>(text: &[u8]) -> Option<ArrayVec<u8, MAX>> {
+    let (pairs, []) = text.as_chunks::<2>() else { return None };
+    if pairs.len() > MAX {
+        return None;
+    }
+    let digit = |digit: u8| char::from(digit).to_digit(16).map(|digit| digit as u8);
+    pairs.iter().map(|&[high, low]| Some(digit(high)? << 4 | digit(low)?)).collect()
+}

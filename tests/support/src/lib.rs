@@ -1,0 +1,99 @@
+//! What the tests of all crates share.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::missing_panics_doc,
+    reason = "a test fails by panicking"
+)]
+#![allow(missing_docs, reason = "only tests use it")]
+
+pub mod json;
+pub mod metrics;
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use flate2::read::GzDecoder;
+use serde::de::DeserializeOwned;
+
+use self::json::Json;
+
+/// A path in the repository.
+pub fn project_path(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().join(path)
+}
+
+/// The factor for the number of random cases, from `KAFKASCOPE_THOROUGH` (default: 1). Above 1, tests don't skip any
+/// cases.
+pub fn thoroughness() -> u32 {
+    std::env::var("KAFKASCOPE_THOROUGH").map_or(1, |number| number.parse().expect("KAFKASCOPE_THOROUGH is a number"))
+}
+
+/// The step size for tests that only try a sample of their cases: `usual`, or 1 in thorough runs.
+pub fn step(usual: usize) -> usize {
+    if thoroughness() > 1 { 1 } else { usual }
+}
+
+/// A text in all encodings and with all line ends.
+pub fn variants(text: &str) -> Vec<Vec<u8>> {
+    let mut files = Vec::new();
+    for end in ["\n", "\r\n", "\r", "\r\r\n"] {
+        for mark in ["", "\u{feff}"] {
+            let text = format!("{mark}{}", text.replace('\n', end));
+            files.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+            files.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
+            files.push(text.into_bytes());
+        }
+    }
+    files
+}
+
+/// Parses one JSON value per line.
+pub fn lines(text: &[u8]) -> Vec<Json> {
+    values(text)
+}
+
+fn values<T: DeserializeOwned>(text: &[u8]) -> Vec<T> {
+    let lines = text.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+    let read = |line| {
+        serde_json::from_slice(line).unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(line)))
+    };
+    lines.map(read).collect()
+}
+
+/// Parses the lines of a file in `tests/data`.
+pub fn data<T: DeserializeOwned>(name: &str) -> Vec<T> {
+    values(&read(&project_path("tests/data").join(name)))
+}
+
+/// Reads a file, and decompresses it if its name ends in `.gz`.
+pub fn read(path: &Path) -> Vec<u8> {
+    let bytes = std::fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    if path.extension().is_none_or(|extension| extension != "gz") {
+        return bytes;
+    }
+    let mut unpacked = Vec::new();
+    GzDecoder::new(&bytes[..]).read_to_end(&mut unpacked).unwrap();
+    unpacked
+}
+
+/// Parses hex digits, with or without whitespace.
+pub fn hex(text: &str) -> Vec<u8> {
+    let digits: String = text.split_whitespace().collect();
+    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect()
+}
+
+/// Messages written by Kafka's own classes, see `tests/data/oracle`.
+pub fn oracle() -> &'static [Json] {
+    static MESSAGES: LazyLock<Vec<Json>> = LazyLock::new(|| data("oracle/messages.jsonl.gz"));
+    &MESSAGES
+}
+
+/// Fails with a list of problems if there are any.
+pub fn report(problems: &[String]) {
+    let shown: Vec<_> = problems.iter().take(40).map(String::as_str).collect();
+    assert!(problems.is_empty(), "{} problems:\n{}", problems.len(), shown.join("\n"));
+}
