@@ -10,6 +10,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
+use kafkascope_protocol::wire;
 use kafkascope_traffic::conversation::request_context;
 
 use super::{Api, Error, Fault, Field, Fields, SCHEMAS};
@@ -81,7 +82,7 @@ pub fn decode_response<'a>(frame: &[u8], api: impl Into<Api<'a>>, version: i16) 
     let frame = first_frame(frame)?;
     let found = fit_response(&SCHEMAS, key, version, frame, true, 0);
     let mut message = message(frame, key, version, found)?;
-    message.correlation_id = frame.get(4..).and_then(<[u8]>::first_chunk).map(|id| i32::from_be_bytes(*id));
+    message.correlation_id = wire::frame::correlation_id(frame);
     Ok(message)
 }
 
@@ -92,8 +93,7 @@ fn first_frame(bytes: &[u8]) -> Result<&[u8], Error> {
     /// Largest frame to wait for: what brokers accept by default (`socket.request.max.bytes`).
     const LONGEST: usize = 100 << 20;
     let available = bytes.len();
-    let Some(size) = bytes.first_chunk() else { return Err(Error::Incomplete { needed: 4, available }) };
-    let size = i32::from_be_bytes(*size);
+    let Some(size) = wire::read(bytes, wire::int32) else { return Err(Error::Incomplete { needed: 4, available }) };
     let needed = usize::try_from(size).map_or(0, |size| size.saturating_add(4));
     match bytes.get(..needed) {
         Some(frame) if needed >= SHORTEST => Ok(frame),

@@ -7,6 +7,7 @@ use kafkascope_protocol::dissect::{NullVisitor, RequestHead, dissect, fit_reques
 use kafkascope_protocol::explain::Hint;
 use kafkascope_protocol::paste::{frame_length, is_chain};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire;
 
 /// Requests without a response, by correlation id.
 #[derive(Debug, Default)]
@@ -50,10 +51,7 @@ impl Requests {
         if self.0.is_empty() {
             return None;
         }
-        starts.iter().find_map(|start| {
-            let id = frame.get(*start..)?.first_chunk()?;
-            self.0.remove(&i32::from_be_bytes(*id))
-        })
+        starts.iter().find_map(|start| self.0.remove(&wire::read(frame.get(*start..)?, wire::int32)?))
     }
 }
 

@@ -6,6 +6,7 @@ use std::ptr;
 use foldhash::quality::RandomState;
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::wire::frame::frame_size;
 use kafkascope_traffic::conversation::Message;
 
 /// Results for recent messages that had no faults.
@@ -47,8 +48,7 @@ impl<T> RepeatedMessages<T> {
     pub fn key<'m>(&self, message: &Message<'m, '_>) -> Option<Key<'m>> {
         let (layout, frame) = (&message.layout, message.frame);
         let plan = layout.body.filter(|_| layout.header.is_some())?;
-        let has_valid_size =
-            frame.first_chunk().is_some_and(|size| u32::from_be_bytes(*size) as usize + 4 == frame.len());
+        let has_valid_size = frame_size(frame).is_some_and(|size| size as usize + 4 == frame.len());
         let may_have_records = plan.has_records() && frame.len() > MAX_WITH_RECORDS;
         if !has_valid_size || may_have_records || !layout.context.is_empty() {
             return None;

@@ -35,8 +35,7 @@ pub use fault::{Fault, FaultKind, FaultSummary};
 #[cfg(debug_assertions)]
 pub use fit::WORK;
 pub use fit::{
-    DecodeBudget, LayoutMatch, RequestHead, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response,
-    is_convincing,
+    DecodeBudget, LayoutMatch, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response, is_convincing,
 };
 pub use inflate::{Codec, InflateError, inflate};
 pub use overview::{RecordsOverview, producer_ids};
@@ -50,6 +49,8 @@ pub use topics::{TopicId, TopicList, topic_name};
 pub use topics::{TopicNames, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use walk::{DecodeOutcome, MessageLayout};
+
+pub use crate::wire::frame::RequestHead;
 
 use crate::protocol::{Catalog, Element, EnumerationId, Field, Plan, Side, Struct, Type};
 

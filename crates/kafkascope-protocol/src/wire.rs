@@ -4,11 +4,18 @@
 //! A parser takes [`Bytes`] and returns the remaining input and the value, or a [`WireError`] with the offset of the
 //! invalid value. Lengths are checked against the available bytes.
 
+pub mod batch;
 mod bytes;
+pub mod frame;
 
 pub use bytes::Bytes;
 
-use nom::{Err, IResult, Input};
+use nom::branch::alt;
+use nom::bytes::streaming::{self, take_while_m_n};
+use nom::combinator::verify;
+use nom::error::{ErrorKind, ParseError};
+use nom::number::streaming::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u64};
+use nom::{Err, IResult, Needed, Parser};
 
 /// The result of a parser.
 pub type Parsed<'a, T> = IResult<Bytes<'a>, T, WireError>;
@@ -49,138 +56,128 @@ pub enum WireErrorKind {
         /// The decoded length.
         length: i64,
     },
-    /// A nom combinator failed. The parsers in this module never return this.
+    /// A condition of a nom combinator doesn't hold. The parsers of primitive types never return this.
     Other,
 }
 
-impl<'a> nom::error::ParseError<Bytes<'a>> for WireError {
-    fn from_error_kind(input: Bytes<'a>, _: nom::error::ErrorKind) -> Self {
+impl<'a> ParseError<Bytes<'a>> for WireError {
+    #[inline]
+    fn from_error_kind(input: Bytes<'a>, _: ErrorKind) -> Self {
         Self { offset: input.offset(), kind: WireErrorKind::Other }
     }
 
-    fn append(_: Bytes<'a>, _: nom::error::ErrorKind, other: Self) -> Self {
+    #[inline]
+    fn append(_: Bytes<'a>, _: ErrorKind, other: Self) -> Self {
         other
     }
 }
 
-#[cold]
+#[inline]
 fn failed<T>(input: Bytes<'_>, kind: WireErrorKind) -> Parsed<'_, T> {
     Err(Err::Error(WireError { offset: input.offset(), kind }))
 }
 
-#[cold]
-fn short<T>(input: Bytes<'_>, needed: usize) -> Parsed<'_, T> {
-    failed(input, WireErrorKind::UnexpectedEnd { needed: needed as u32, available: input.len() as u32 })
+/// Runs one of nom's streaming parsers, which know how many bytes are missing, on input that won't grow.
+#[inline]
+fn complete<'a, T>(
+    input: Bytes<'a>,
+    mut parser: impl Parser<Bytes<'a>, Output = T, Error = WireError>,
+) -> Parsed<'a, T> {
+    match parser.parse(input) {
+        Err(Err::Incomplete(needed)) => {
+            let (available, missing) = (input.len(), if let Needed::Size(size) = needed { size.get() } else { 1 });
+            let needed = available.saturating_add(missing) as u32;
+            failed(input, WireErrorKind::UnexpectedEnd { needed, available: available as u32 })
+        }
+        parsed => parsed,
+    }
 }
 
-/// Takes `N` bytes.
+/// Runs a parser on the start of some bytes, for callers that needn't know why it fails.
 #[inline]
-fn array<const N: usize>(input: Bytes<'_>) -> Parsed<'_, [u8; N]> {
-    match input.as_slice().first_chunk::<N>() {
-        Some(chunk) => Ok((input.take_from(N), *chunk)),
-        None => short(input, N),
-    }
+pub fn read<'a, T>(bytes: &'a [u8], mut parser: impl Parser<Bytes<'a>, Output = T, Error = WireError>) -> Option<T> {
+    parser.parse(Bytes::new(bytes)).ok().map(|(_, value)| value)
 }
 
 /// Takes `count` bytes.
 #[inline]
 pub fn take(input: Bytes<'_>, count: usize) -> Parsed<'_, &[u8]> {
-    match input.as_slice().get(..count) {
-        Some(bytes) => Ok((input.take_from(count), bytes)),
-        None => short(input, count),
-    }
+    complete(input, streaming::take(count).map(Bytes::as_slice))
 }
 
 macro_rules! fixed_width {
-    ($($(#[$doc:meta])* $name:ident: $type:ty;)*) => {$(
+    ($($(#[$doc:meta])* $name:ident: $type:ty = $parser:expr;)*) => {$(
         $(#[$doc])*
         #[inline]
         pub fn $name(input: Bytes<'_>) -> Parsed<'_, $type> {
-            let (rest, bytes) = array(input)?;
-            Ok((rest, <$type>::from_be_bytes(bytes)))
+            complete(input, $parser)
         }
     )*};
 }
 
 fixed_width! {
     /// Signed 8-bit integer.
-    int8: i8;
+    int8: i8 = be_i8;
     /// Unsigned 8-bit integer.
-    uint8: u8;
+    uint8: u8 = be_u8;
     /// Signed 16-bit integer.
-    int16: i16;
+    int16: i16 = be_i16;
     /// Unsigned 16-bit integer.
-    uint16: u16;
+    uint16: u16 = be_u16;
     /// Signed 32-bit integer.
-    int32: i32;
+    int32: i32 = be_i32;
     /// Unsigned 32-bit integer.
-    uint32: u32;
+    uint32: u32 = be_u32;
     /// Signed 64-bit integer.
-    int64: i64;
+    int64: i64 = be_i64;
     /// IEEE 754 double.
-    float64: f64;
-}
-
-/// UUID: 16 bytes, most significant first.
-#[inline]
-pub fn uuid(input: Bytes<'_>) -> Parsed<'_, [u8; 16]> {
-    array(input)
+    float64: f64 = be_f64;
+    /// UUID: 16 bytes, most significant first.
+    uuid: [u8; 16] = be_u128.map(u128::to_be_bytes);
+    /// Little-endian 64-bit integer, as in Protocol Buffers.
+    fixed64: u64 = le_u64;
 }
 
 /// Unsigned variable-length integer of up to 5 bytes (KIP-482). Like Kafka, ignores bits beyond the 32nd.
 #[inline]
 pub fn uvarint(input: Bytes<'_>) -> Parsed<'_, u32> {
-    if let Some(&first) = input.as_slice().first()
-        && first < 0x80
-    {
-        return Ok((input.take_from(1), u32::from(first)));
-    }
-    let (rest, value) = varint_bytes(input, 5)?;
-    Ok((rest, value as u32))
+    base_128::<5>.map(|number| number as u32).parse(input)
 }
 
 /// Zigzag-encoded signed integer of up to 5 bytes, as in record format 2.
 #[inline]
 pub fn varint(input: Bytes<'_>) -> Parsed<'_, i32> {
-    let (rest, raw) = uvarint(input)?;
-    Ok((rest, (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()))
+    uvarint.map(|raw| (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()).parse(input)
 }
 
 /// Zigzag-encoded signed integer of up to 10 bytes, as in record format 2.
 #[inline]
 pub fn varlong(input: Bytes<'_>) -> Parsed<'_, i64> {
-    let (rest, raw) = match input.as_slice().first() {
-        Some(&first) if first < 0x80 => (input.take_from(1), u64::from(first)),
-        _ => varint_bytes(input, 10)?,
-    };
-    Ok((rest, (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()))
+    uvarlong.map(|raw| (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()).parse(input)
 }
 
 /// Unsigned variable-length integer of up to 10 bytes, as in Protocol Buffers. Ignores bits beyond the 64th.
 #[inline]
 pub fn uvarlong(input: Bytes<'_>) -> Parsed<'_, u64> {
-    varint_bytes(input, 10)
+    base_128::<10>(input)
 }
 
-/// Little-endian 64-bit integer, as in Protocol Buffers.
+/// Up to `LIMIT` groups of seven bits, the least significant first. The high bit of a byte says that another follows.
 #[inline]
-pub fn fixed64(input: Bytes<'_>) -> Parsed<'_, u64> {
-    let (rest, bytes) = array(input)?;
-    Ok((rest, u64::from_le_bytes(bytes)))
+fn base_128<const LIMIT: u8>(input: Bytes<'_>) -> Parsed<'_, u64> {
+    // Most numbers have one byte.
+    alt((verify(nom::number::complete::be_u8, |byte| *byte < 0x80).map(u64::from), long_base_128::<LIMIT>)).parse(input)
 }
 
-fn varint_bytes(input: Bytes<'_>, limit: u8) -> Parsed<'_, u64> {
-    let mut value = 0u64;
-    for (index, &byte) in input.as_slice().iter().take(usize::from(limit)).enumerate() {
-        value |= u64::from(byte & 0x7f).wrapping_shl(7 * index as u32);
-        if byte < 0x80 {
-            return Ok((input.take_from(index + 1), value));
+fn long_base_128<const LIMIT: u8>(input: Bytes<'_>) -> Parsed<'_, u64> {
+    let leading = take_while_m_n(0, usize::from(LIMIT) - 1, |byte| byte >= 0x80);
+    match complete(input, (leading, be_u8))? {
+        (_, (_, 0x80..)) => failed(input, WireErrorKind::VarintTooLong { limit: LIMIT }),
+        (rest, (leading, last)) => {
+            let add = |number: u64, byte: &u8| number << 7 | u64::from(byte & 0x7f);
+            Ok((rest, leading.as_slice().iter().rfold(last.into(), add)))
         }
     }
-    if input.len() < usize::from(limit) {
-        return short(input, input.len() + 1);
-    }
-    failed(input, WireErrorKind::VarintTooLong { limit })
 }
 
 /// The length of a value. `None` for null.
@@ -189,22 +186,19 @@ pub type Length = Option<u32>;
 /// Length as an int16, with -1 for null.
 #[inline]
 pub fn length16(input: Bytes<'_>) -> Parsed<'_, Length> {
-    let (rest, length) = int16(input)?;
-    Ok((rest, signed_length(input, i32::from(length))?))
+    signed_length(input, int16.map(i32::from))
 }
 
 /// Length as an int32, with -1 for null.
 #[inline]
 pub fn length32(input: Bytes<'_>) -> Parsed<'_, Length> {
-    let (rest, length) = int32(input)?;
-    Ok((rest, signed_length(input, length)?))
+    signed_length(input, int32)
 }
 
 /// Compact length: the length plus one as a uvarint, with 0 for null (KIP-482).
 #[inline]
 pub fn length_compact(input: Bytes<'_>) -> Parsed<'_, Length> {
-    let (rest, plus_one) = uvarint(input)?;
-    Ok((rest, plus_one.checked_sub(1)))
+    uvarint.map(|plus_one| plus_one.checked_sub(1)).parse(input)
 }
 
 /// Length as a uvarint of up to 10 bytes, as in Protocol Buffers. Never null.
@@ -219,27 +213,26 @@ pub fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
 }
 
 #[inline]
-fn signed_length(input: Bytes<'_>, length: i32) -> Result<Length, Err<WireError>> {
-    match u32::try_from(length) {
-        Ok(length) => Ok(Some(length)),
-        Err(_) if length == -1 => Ok(None),
-        Err(_) => Err(Err::Error(WireError {
-            offset: input.offset(),
-            kind: WireErrorKind::LengthNegative { length: i64::from(length) },
-        })),
+fn signed_length<'a>(
+    input: Bytes<'a>,
+    mut number: impl Parser<Bytes<'a>, Output = i32, Error = WireError>,
+) -> Parsed<'a, Length> {
+    match number.parse(input)? {
+        (rest, length @ -1..) => Ok((rest, u32::try_from(length).ok())),
+        (_, length) => failed(input, WireErrorKind::LengthNegative { length: length.into() }),
     }
 }
 
 /// A length and that many bytes. `None` for null.
 #[inline]
 pub fn sized<'a>(input: Bytes<'a>, length: impl Fn(Bytes<'a>) -> Parsed<'a, Length>) -> Parsed<'a, Option<&'a [u8]>> {
-    let (rest, length) = length(input)?;
-    let Some(length) = length else { return Ok((rest, None)) };
-    match rest.as_slice().get(..length as usize) {
-        Some(bytes) => Ok((rest.take_from(length as usize), Some(bytes))),
-        None => {
-            failed(input, WireErrorKind::LengthTooLarge { length: i64::from(length), available: rest.len() as u32 })
-        }
+    match length(input)? {
+        (rest, None) => Ok((rest, None)),
+        (rest, Some(length)) => streaming::take(length).map(|bytes| Some(Bytes::as_slice(bytes))).parse(rest).or_else(
+            |_: Err<WireError>| {
+                failed(input, WireErrorKind::LengthTooLarge { length: length.into(), available: rest.len() as u32 })
+            },
+        ),
     }
 }
 

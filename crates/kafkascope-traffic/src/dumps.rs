@@ -9,6 +9,8 @@ use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, TopicNames, fit_r
 use kafkascope_protocol::explain::Hint;
 use kafkascope_protocol::paste::Traffic;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire::frame::api_and_version;
+use kafkascope_protocol::wire::{self, int16, int32};
 
 use crate::conversation::{Envelope, Message, MessageKind, MessageSink};
 
@@ -92,16 +94,11 @@ fn hinted(catalog: &Catalog, frame: &[u8], hint: &Hint) -> Option<(ApiKey, i16)>
 
 /// API, version and correlation id of a frame that starts like a request, as far as its client id is there.
 fn request_start(catalog: &Catalog, frame: &[u8]) -> Option<(ApiKey, i16, i32)> {
-    let short = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
-    let (key, version, length) = (ApiKey(short(4)?), short(6)?, short(12)?);
+    let (size, (key, version), correlation, length) = wire::read(frame, (int32, api_and_version, int32, int16))?;
     catalog.api_plan(key, Side::Request, version)?;
     let mut client_id = frame.iter().skip(14).take(usize::try_from(length).unwrap_or(0));
-    let fits = length >= -1 && (10 + i32::from(length)..=100 << 20).contains(&int32(frame, 0)?);
-    (fits && !client_id.any(u8::is_ascii_control)).then_some((key, version, int32(frame, 8)?))
-}
-
-fn int32(bytes: &[u8], at: usize) -> Option<i32> {
-    Some(i32::from_be_bytes(*bytes.get(at..)?.first_chunk()?))
+    let fits = length >= -1 && (10 + i32::from(length)..=100 << 20).contains(&size);
+    (fits && !client_id.any(u8::is_ascii_control)).then_some((key, version, correlation))
 }
 
 /// Keeps all messages.

@@ -11,6 +11,8 @@ use foldhash::{HashMap, HashMapExt};
 use kafkascope_protocol::dissect::{Member, Span, Value, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::batch::{BatchHeader, batch_header};
 use kafkascope_traffic::conversation::Message;
 
 /// A partition that a producer writes to. Clusters use the same producer ids, so the client's address is part of it.
@@ -126,14 +128,11 @@ impl<'p> FieldConsumer<'p, Target> for BatchCollector {
 
 impl BatchCollector {
     fn batch(&self, batch: &[u8]) -> Option<BatchId> {
-        const MAGIC: usize = 16;
-        const PRODUCER_ID: usize = 43;
-        let (producer, rest) = batch.get(PRODUCER_ID..)?.split_first_chunk()?;
-        let (epoch, rest) = rest.split_first_chunk()?;
-        let (producer, first) = (i64::from_be_bytes(*producer), i32::from_be_bytes(*rest.first_chunk()?));
-        let is_idempotent = batch.get(MAGIC) == Some(&2) && producer >= 0 && first >= 0;
+        let BatchHeader { producer_id: producer, producer_epoch: epoch, base_sequence: first, .. } =
+            wire::read(batch, batch_header)?;
+        let is_idempotent = producer >= 0 && first >= 0;
         (is_idempotent && self.topic.len() <= MAX_TOPIC).then(|| {
-            let (client, epoch, partition) = (self.client, i16::from_be_bytes(*epoch), self.partition);
+            let (client, partition) = (self.client, self.partition);
             BatchId { sequence: Sequence { client, producer, epoch, topic: Arc::clone(&self.topic), partition }, first }
         })
     }

@@ -14,6 +14,8 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Plan, Side, json_name};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, batch_header};
 use kafkascope_traffic::conversation::{AnsweredRequest, Message};
 
 use super::symbols::Symbol;
@@ -603,38 +605,22 @@ impl<'p> Collector<'_, '_, 'p> {
         if self.message.side() == Side::Response {
             return;
         }
-        if !is_compressed && let Some(sample) = records.get(BATCH_HEADER..) {
+        if !is_compressed && let Some(sample) = records.get(RECORD_BATCH_OVERHEAD..) {
             let sample = sample.get(..SAMPLE).unwrap_or(sample);
             let printable = sample.iter().filter(|byte| (b' '..=b'~').contains(byte)).count();
             let share = (printable * 100).checked_div(sample.len()).unwrap_or(0) as u64;
             self.add(Field::Text, member, FactValue::Int(share.cast_signed()), span);
         }
-        if BatchInfo::peek(records).is_none_or(|info| info.magic != 2) {
-            return;
-        }
-        if let Some([id, epoch, sequence]) = producer(records) {
-            self.add(Field::ProducerId, member, FactValue::Int(id), span);
-            self.add(Field::ProducerEpoch, member, FactValue::Int(epoch), span);
-            self.add(Field::Sequence, member, FactValue::Int(sequence), span);
-        } else if let Some(checksum) = records.get(CHECKSUM..).and_then(<[u8]>::first_chunk) {
-            self.add(Field::Checksum, member, FactValue::Int(u32::from_be_bytes(*checksum).into()), span);
+        let Some(header) = wire::read(records, batch_header) else { return };
+        let mut add = |field, value: i64| self.add(field, member, FactValue::Int(value), span);
+        if header.producer_id >= 0 {
+            add(Field::ProducerId, header.producer_id);
+            add(Field::ProducerEpoch, header.producer_epoch.into());
+            add(Field::Sequence, header.base_sequence.into());
+        } else {
+            add(Field::Checksum, header.crc.into());
         }
     }
-}
-
-/// Size of the header of a batch in format 2.
-const BATCH_HEADER: usize = 61;
-/// Offset of its checksum.
-const CHECKSUM: usize = 17;
-
-/// Producer id, epoch and first sequence number of a batch in format 2, if it has them.
-fn producer(batch: &[u8]) -> Option<[i64; 3]> {
-    const PRODUCER_ID: usize = 43;
-    let (id, rest) = batch.get(PRODUCER_ID..)?.split_first_chunk()?;
-    let (epoch, rest) = rest.split_first_chunk()?;
-    let numbers =
-        [i64::from_be_bytes(*id), i16::from_be_bytes(*epoch).into(), i32::from_be_bytes(*rest.first_chunk()?).into()];
-    (i64::from_be_bytes(*id) >= 0).then_some(numbers)
 }
 
 impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {

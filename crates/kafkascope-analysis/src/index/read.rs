@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use kafkascope_traffic::capture::{CommentsAt, Location, Names, Source};
 use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
 
@@ -79,7 +80,7 @@ impl<'p> IndexedMessage<'p> {
     pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
         let Record { entry, stream_offset, .. } = self.record;
         read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame)?;
-        let length_prefix = buffer.frame.first_chunk().map(|length| u32::from_be_bytes(*length));
+        let length_prefix = frame_size(&buffer.frame);
         if length_prefix.is_some_and(|length| u64::from(length) + 4 != entry.size) {
             return Err(self.modified(&self.chunks));
         }
@@ -143,7 +144,7 @@ impl<'p> IndexedMessage<'p> {
             },
             (Side::Response, Some((_, chunks))) => {
                 let head = self.read_head(chunks, request)?;
-                if correlation_of(frame) != Some(head.correlation) {
+                if correlation_id(frame) != Some(head.correlation) {
                     return Err(self.modified(&self.chunks));
                 }
                 // A broker responds with version 0 if it doesn't support the version of an ApiVersions request.
@@ -153,7 +154,7 @@ impl<'p> IndexedMessage<'p> {
             }
             (Side::Response, None) => {
                 let version = layout.body.map(|plan| plan.version);
-                (self.message_type.key(), version, correlation_of(frame), None)
+                (self.message_type.key(), version, correlation_id(frame), None)
             }
         };
         Ok((MessageKind::Api { key, version, correlation }, client_id))
@@ -200,10 +201,6 @@ impl<'p> IndexedMessage<'p> {
 
 fn head_of(frame: &[u8]) -> Option<RequestHead<'_>> {
     RequestHead::read(frame.get(4..)?)
-}
-
-fn correlation_of(frame: &[u8]) -> Option<i32> {
-    frame.get(4..)?.first_chunk().map(|correlation| i32::from_be_bytes(*correlation))
 }
 
 /// Replaces the buffer with the bytes of the chunks. Adjacent chunks are read together with what is between them.

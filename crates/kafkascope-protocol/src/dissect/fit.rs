@@ -2,54 +2,13 @@
 
 use std::sync::OnceLock;
 
-use nom::Err;
-
 use super::decode::dissect;
 use super::{DecodeOutcome, Member, MessageLayout, Part, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
-use crate::wire::{self, Bytes, WireError};
 
 /// `UNSUPPORTED_VERSION`: brokers respond with this error, encoded as version 0, to ApiVersions requests of an
 /// unsupported version (KIP-511).
 const UNSUPPORTED_VERSION: i16 = 35;
-
-/// The fields that all versions of the request header start with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RequestHead<'b> {
-    /// API key.
-    pub key: ApiKey,
-    /// API version.
-    pub version: i16,
-    /// Correlation id, repeated by the response.
-    pub correlation: i32,
-    /// Client id; missing in header v0.
-    pub client_id: Option<&'b [u8]>,
-}
-
-impl<'b> RequestHead<'b> {
-    /// Reads a request header after the frame size. `None` if the bytes end before the client id does.
-    pub fn read(request: &'b [u8]) -> Option<Self> {
-        let read = |input| -> Result<Self, Err<WireError>> {
-            let (rest, key) = wire::int16(input)?;
-            let (rest, version) = wire::int16(rest)?;
-            let (rest, correlation) = wire::int32(rest)?;
-            let key = ApiKey(key);
-            let client_id = if key == ApiKey::CONTROLLED_SHUTDOWN && version == 0 {
-                None
-            } else {
-                wire::sized(rest, wire::length16)?.1
-            };
-            Ok(Self { key, version, correlation, client_id })
-        };
-        read(Bytes::new(request)).ok()
-    }
-
-    /// Whether the client id is printable text. Nearly all are.
-    pub fn has_text_client_id(&self) -> bool {
-        let is_text = |id| str::from_utf8(id).is_ok_and(|id| !id.contains(char::is_control));
-        self.client_id.is_none_or(is_text)
-    }
-}
 
 /// The layout of a message whose API and version are known.
 #[derive(Debug, Clone, Copy)]

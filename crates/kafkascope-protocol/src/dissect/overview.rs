@@ -1,7 +1,9 @@
 //! Statistics from batch headers, without decompressing or decoding records.
 
-use super::records::framing::{self, NextBatch, RECORD_BATCH_OVERHEAD, read_array};
+use super::records::framing::{self, NextBatch};
 use super::{BatchInfo, Codec};
+use crate::wire::batch::{batch_header, control_type};
+use crate::wire::{self, Bytes};
 
 /// Statistics of one or more records fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -30,10 +32,6 @@ pub struct RecordsOverview {
 
 /// Minimum size of a record in format 2: seven fields of one byte.
 const MIN_RECORD_SIZE: u64 = 7;
-/// Offsets within a batch header of format 2.
-const LAST_OFFSET_DELTA_OFFSET: usize = 23;
-const PRODUCER_ID_OFFSET: usize = 43;
-const RECORD_COUNT_OFFSET: usize = 57;
 
 impl RecordsOverview {
     /// Reads the batch headers of a records field.
@@ -86,9 +84,9 @@ impl RecordsOverview {
 
     /// Adds a complete batch or legacy message. Returns `None` if its header is invalid.
     fn add_batch(&mut self, batch: &[u8]) -> Option<()> {
-        let info = BatchInfo::peek(batch)?;
-        let (codec, first) = (info.codec(), info.base_offset);
-        if info.magic < 2 {
+        let Ok((records, header)) = batch_header(Bytes::new(batch)) else {
+            let info = BatchInfo::peek(batch)?;
+            let (codec, first) = (info.codec(), info.base_offset);
             // The offset of a compressed message is that of its last record.
             self.extend_offsets(first, first);
             self.codecs |= 1 << codec.0;
@@ -98,16 +96,15 @@ impl RecordsOverview {
                 self.compressed_messages += 1;
             }
             return Some(());
-        }
-        let count = u64::try_from(read_array(batch, RECORD_COUNT_OFFSET).map(i32::from_be_bytes)?).ok()?;
-        let records = batch.get(RECORD_BATCH_OVERHEAD..)?;
+        };
+        let (info, count) = (BatchInfo::from(header), u64::try_from(header.records_count).ok()?);
+        let (codec, first) = (info.codec(), info.base_offset);
         if codec == Codec::NONE && count.saturating_mul(MIN_RECORD_SIZE) > records.len() as u64 {
             return None;
         }
-        let delta = read_array(batch, LAST_OFFSET_DELTA_OFFSET).map(i32::from_be_bytes)?;
-        self.extend_offsets(first, first.saturating_add(delta.into()));
+        self.extend_offsets(first, first.saturating_add(header.last_offset_delta.into()));
         if info.is_control() {
-            let kind = match control_type(records).filter(|_| codec == Codec::NONE) {
+            let kind = match wire::read(records.as_slice(), control_type).filter(|_| codec == Codec::NONE) {
                 Some(0) => 0,
                 Some(1) => 1,
                 _ => 2,
@@ -129,24 +126,14 @@ impl RecordsOverview {
 
 /// The producer ids of complete record batches of format 2; -1 for batches without one.
 pub fn producer_ids(records: &[u8]) -> impl Iterator<Item = i64> {
-    let batches = BatchInfo::batches(records).filter(|(info, _)| info.magic == 2);
-    batches.filter_map(|(_, batch)| read_array(batch, PRODUCER_ID_OFFSET).map(i64::from_be_bytes))
-}
-
-/// Reads the type of a control record, the second integer of its key (KIP-98).
-fn control_type(records: &[u8]) -> Option<i16> {
-    let mut at = 0;
-    // Skip length, attributes, timestamp delta, offset delta and key length. Each varint ends with a byte below 0x80.
-    for _ in 0..5 {
-        at += records.get(at..)?.iter().position(|byte| byte & 0x80 == 0)? + 1;
-    }
-    read_array(records, at + 2).map(i16::from_be_bytes)
+    BatchInfo::batches(records).filter_map(|(_, batch)| Some(wire::read(batch, batch_header)?.producer_id))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::records::framing::{LOG_OVERHEAD, MAGIC_OFFSET};
+    use super::super::records::framing::MAGIC_OFFSET;
     use super::*;
+    use crate::wire::batch::{LOG_OVERHEAD, RECORD_BATCH_OVERHEAD};
 
     const TRANSACTIONAL: i16 = 0x10;
     const CONTROL: i16 = 0x20;

@@ -1,9 +1,10 @@
 //! Payloads in fields and records. Their schema is determined by the API, the topic or the record key, never guessed.
 
+use super::RequestHead;
 use super::context::short_name;
 use super::decode::dissect_payload;
 use super::decoders::Format;
-use super::fit::{RequestHead, fit_request, fit_response};
+use super::fit::{fit_request, fit_response};
 use super::inflate::Codec;
 use super::records::Compression;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
@@ -181,12 +182,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if is_control {
             let Some(plan) = catalog.plan("ControlRecordTypeSchema", 0) else { return ValueSchema::Unknown };
             self.payload(Member::Field(field), bytes, at, Content::Payload(plan), options);
-            let code = bytes.get(2..).and_then(<[u8]>::first_chunk).map(|code| i16::from_be_bytes(*code));
+            let code = wire::read(bytes, wire::batch::control_key);
             return code.and_then(|code| catalog.control_schema(code)).map_or(ValueSchema::Unknown, ValueSchema::Name);
         }
         match self.state.topic {
             Some(TopicFormat::Coordinator(module)) => {
-                let record_type = bytes.first_chunk().map(|code| i16::from_be_bytes(*code));
+                let record_type = wire::read(bytes, wire::int16);
                 let schema = |kind| record_type.and_then(|code| catalog.record_schema(module, kind, code));
                 let key =
                     schema(SchemaKind::CoordinatorKey).and_then(|schema| catalog.plan(&schema.name, schema.valid.last));

@@ -12,8 +12,9 @@ use super::inflate::{Codec, InflateError, inflate};
 use super::walk::{Halt, Walker};
 use super::{DecodeOptions, FaultKind, Inflated, Member, Part, Scope, Value, Visitor};
 use crate::protocol::{Element, Field, Plan, Struct, Type};
+use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
-use framing::{LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
+use framing::{LENGTH_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 
 pub use batch_info::BatchInfo;
 pub use plain::PlainRecord;
@@ -164,8 +165,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn partial(&mut self, input: &mut Bytes<'_>) {
         if self.is_request && self.complete && !input.is_empty() {
             let available = input.len() as u32;
-            let kind = match read_array(input.as_slice(), LENGTH_OFFSET).map(i32::from_be_bytes) {
-                Some(length) => {
+            let kind = match wire::read(input.as_slice(), offset_and_length) {
+                Some((_, length)) => {
                     WireErrorKind::LengthTooLarge { length: length.into(), available: available - LOG_OVERHEAD as u32 }
                 }
                 None => WireErrorKind::UnexpectedEnd { needed: LOG_OVERHEAD as u32, available },

@@ -10,6 +10,7 @@ use crate::dissect::{
 };
 use crate::other_protocols::{self, OtherProtocol};
 use crate::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
+use crate::wire;
 
 /// One way to read the bytes.
 #[derive(Debug, Clone, Copy)]
@@ -134,7 +135,7 @@ const MAX_SIZE: usize = 100 << 20;
 /// Lists the positions at which a message may start, the most likely ones first.
 pub(super) fn framings(bytes: &[u8]) -> Vec<Framing> {
     let size_at = |at: usize| {
-        let size = i32::from_be_bytes(*bytes.get(at..)?.first_chunk()?);
+        let size = wire::read(bytes.get(at..)?, wire::int32)?;
         usize::try_from(size).ok().filter(|size| *size >= 4)
     };
     let is_complete = |at: usize| size_at(at).is_some_and(|size| size + at + 4 == bytes.len());
@@ -178,8 +179,9 @@ pub(super) fn requests<'p>(catalog: &'p Catalog, bytes: &[u8], framing: Framing)
     const PRODUCE: i32 = 2;
     /// The client id of an unknown request is text.
     const NAMED: i32 = 30;
-    let Some(&[a, b, c, d]) = framing.message(bytes).first_chunk() else { return Vec::new() };
-    let (key, version) = (ApiKey(i16::from_be_bytes([a, b])), i16::from_be_bytes([c, d]));
+    let Some((key, version)) = wire::read(framing.message(bytes), wire::frame::api_and_version) else {
+        return Vec::new();
+    };
     let mut fit = fit_request(catalog, key, version, framing.frame(bytes), framing.has_size, 0);
     fit.layout.flag_possible_secrets(catalog, Some(key));
     let head = RequestHead::read(framing.message(bytes));

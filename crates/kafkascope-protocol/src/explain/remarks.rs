@@ -5,6 +5,7 @@ use super::{Finding, Hint, Ranked};
 use crate::dissect::{LayoutMatch, PayloadVersion, payload_version};
 use crate::other_protocols::{self, OtherProtocol};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
+use crate::wire;
 
 /// A possible reading of the bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -153,7 +154,7 @@ fn version_remark(catalog: &Catalog, key: ApiKey, version: i16, fit: &LayoutMatc
 
 /// Explains bytes that match nothing.
 pub(super) fn unknown(bytes: &[u8]) -> Option<String> {
-    let size = i32::from_be_bytes(*bytes.first_chunk()?);
+    let size = wire::read(bytes, wire::int32)?;
     // A small size and a correlation id read like the header of a Produce request.
     let is_size =
         matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::MissingSize { api_key: 0, .. }));

@@ -10,6 +10,7 @@ use super::{
     text::{decode, is_space, lines, slice, suffix},
 };
 use crate::other_protocols::identify_protocol;
+use crate::wire;
 
 /// The dumps in a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -113,7 +114,7 @@ fn is_prose(text: &str, error: &PasteError) -> bool {
 
 /// Returns the length of the first frame, including its size.
 pub fn frame_length(bytes: &[u8]) -> Option<usize> {
-    let size = i32::from_be_bytes(*bytes.first_chunk()?);
+    let size = wire::read(bytes, wire::int32)?;
     usize::try_from(size).ok().filter(|size| *size >= 4).map(|size| size + 4)
 }
 

@@ -14,6 +14,7 @@ pub struct Bytes<'a> {
 
 impl<'a> Bytes<'a> {
     /// Creates the input for a whole buffer, which must be smaller than 4 GiB.
+    #[inline]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, offset: 0 }
     }
@@ -85,14 +86,17 @@ impl<'a> Input for Bytes<'a> {
         self.bytes.iter().position(|&byte| predicate(byte))
     }
 
+    #[inline]
     fn iter_elements(&self) -> Self::Iter {
         self.bytes.iter().copied()
     }
 
+    #[inline]
     fn iter_indices(&self) -> Self::IterIndices {
         self.iter_elements().enumerate()
     }
 
+    #[inline]
     fn slice_index(&self, count: usize) -> Result<usize, Needed> {
         if self.bytes.len() >= count { Ok(count) } else { Err(Needed::new(count - self.bytes.len())) }
     }

@@ -7,12 +7,13 @@ use std::collections::VecDeque;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, MessageLayout, RequestHead, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::responses::EarlyResponse;
 use super::client_id::{ClientId, ClientIds};
 use super::context::{ConnectionContext, leading_int};
-use super::detect::{Detection, frame_size};
-use super::in_flight::{Call, InFlightRequest, InFlightRequests, correlation_id};
+use super::detect::Detection;
+use super::in_flight::{Call, InFlightRequest, InFlightRequests};
 use super::message::{AnsweredRequest, Envelope, Message, MessageKind, Unanswered, Wait};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};

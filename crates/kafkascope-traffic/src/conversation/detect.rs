@@ -10,9 +10,12 @@ use kafkascope_protocol::dissect::{
     DecodeBudget, DecodeOutcome, Member, MessageLayout, RequestHead, ResponseLayouts, Span, Value, Visitor,
     check_frame, dissect, is_convincing,
 };
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::frame::correlation_id;
+use kafkascope_protocol::wire::frame::{api_and_version, frame_size};
 
-use super::in_flight::{InFlightRequests, correlation_id};
+use super::in_flight::InFlightRequests;
 use super::stream::BufferedStream;
 
 /// Detects messages by decoding them.
@@ -92,17 +95,19 @@ impl<'p> Detector<'p> {
         }
         let length = size as usize + 4;
         let frame = bytes.get(..length).unwrap_or(bytes);
-        let number =
-            |at: usize| frame.get(at..).and_then(<[u8]>::first_chunk).map(|number| i16::from_be_bytes(*number));
-        let (Some(key), Some(version)) = (number(4), number(6)) else { return Err(Detection::NeedMore(8)) };
-        let known = self.catalog.api_versions(ApiKey(key), Side::Request);
+        let start = frame.get(4..).and_then(|request| wire::read(request, api_and_version));
+        let Some((key, version)) = start else { return Err(Detection::NeedMore(8)) };
+        let known = self.catalog.api_versions(key, Side::Request);
         if known.is_empty() || !(known.first..=known.last.saturating_add(NEWER_VERSIONS)).contains(&version) {
             return Err(Detection::No);
         }
         if let Some(head) = frame.get(4..).and_then(RequestHead::read) {
             return Ok((head, length));
         }
-        let client_id = number(12).map_or(Some(0), |length| usize::try_from(length).ok());
+        let client_id = frame
+            .get(12..)
+            .and_then(|client_id| wire::read(client_id, wire::int16))
+            .map_or(Some(0), |length| usize::try_from(length).ok());
         let needed = client_id.filter(|id| *id <= MAX_CLIENT_ID).map(|id| REQUEST_HEADER + id);
         Err(needed.filter(|needed| *needed <= length).map_or(Detection::No, Detection::NeedMore))
     }
@@ -198,11 +203,6 @@ fn evidence(catalog: &Catalog, plan: &Plan, frame: &[u8]) -> u64 {
     let mut unconstrained = Unconstrained::default();
     dissect::<dyn Visitor>(&MessageLayout::new(catalog, plan, Side::Response), frame, &mut unconstrained);
     (frame.len() as u64).saturating_sub(unconstrained.0)
-}
-
-/// The size field of a frame. Negative sizes are too large for any limit.
-pub(super) fn frame_size(bytes: &[u8]) -> Option<u32> {
-    bytes.first_chunk().map(|size| u32::from_be_bytes(*size))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::DecodeContext;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::wire::frame::correlation_id;
 
 use super::client_id::ClientId;
 use super::message::{Unanswered, Wait};
@@ -244,9 +245,4 @@ impl InFlightRequests {
         self.removed += 1;
         self.requests.pop_front()
     }
-}
-
-/// The correlation id of a response.
-pub(super) fn correlation_id(frame: &[u8]) -> Option<i32> {
-    frame.get(4..).and_then(<[u8]>::first_chunk).map(|correlation| i32::from_be_bytes(*correlation))
 }

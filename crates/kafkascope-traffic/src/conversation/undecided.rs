@@ -2,9 +2,10 @@
 
 use kafkascope_protocol::dissect::RequestHead;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::wire::frame::frame_size;
 
 use super::connection::KafkaConnection;
-use super::detect::{Detection, frame_size};
+use super::detect::Detection;
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use crate::stream::{Connection, Direction, Gap, Origin};

@@ -6,9 +6,10 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::other_protocols::identify_protocol;
 use kafkascope_protocol::paste::{Stream, Streams, Transfer};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_protocol::wire::{self, int32};
 
 use super::packets::Pieces;
-use super::{Collector, Conversations, counted, int32, request_start};
+use super::{Collector, Conversations, counted, request_start};
 use crate::conversation::{MessageAssembler, Options};
 use crate::stream::{Close, Connection, ConnectionId, Direction, End, Extent, Gap, GapCause, Origin, StreamSink};
 
@@ -99,7 +100,7 @@ fn is_client(catalog: &Catalog, sent: &Start, received: &Start) -> bool {
     let Some((key, _, request)) = request_start(catalog, &sent.bytes) else { return false };
     // A response with a small correlation id starts like a Produce request.
     let is_produce = key == ApiKey::PRODUCE;
-    let Some((size, response)) = int32(&received.bytes, 0).zip(int32(&received.bytes, 4)) else { return !is_produce };
+    let Some((size, response)) = wire::read(&received.bytes, (int32, int32)) else { return !is_produce };
     let has_size = u32::try_from(size).is_ok_and(|size| (4..=Options::default().max_frame).contains(&size));
     has_size && (0..=IN_FLIGHT).contains(&request.wrapping_sub(response))
 }

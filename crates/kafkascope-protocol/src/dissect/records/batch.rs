@@ -1,7 +1,6 @@
 //! Record batches of format 2 (KIP-98).
 
 use super::batch_info::checksum;
-use super::framing::read_array;
 use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
@@ -9,6 +8,7 @@ use crate::dissect::state::{SecretPolicy, ValueSchema};
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Field, Plan};
+use crate::wire::batch::{BatchHeader, batch_header};
 use crate::wire::{self, Bytes, WireErrorKind};
 
 /// The records of a batch, with their schema and the required fields of the batch header.
@@ -54,11 +54,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     ) -> Result<(), Halt> {
         let Some((records, header)) = layout.fields().split_last() else { return Err(Halt) };
         let batch = input.as_slice();
-        let (mut last_offset_delta, mut count) = (0, 0);
+        let BatchHeader { last_offset_delta, records_count: count, .. } =
+            wire::read(batch, batch_header).ok_or(Halt)?;
         for field in header {
             let start = input.offset();
-            last_offset_delta = if &*field.name == "LastOffsetDelta" { peek(*input) } else { last_offset_delta };
-            count = peek(*input);
             self.value(input, layout.plan, Member::Field(field), false)?;
             if &*field.name == "Crc" && !info.crc_valid {
                 let computed = checksum(batch, info.magic);
@@ -275,8 +274,4 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.value(Member::Field(field), Value::Int(number), self.span(start, *input));
         Ok(number)
     }
-}
-
-fn peek(input: Bytes<'_>) -> i32 {
-    read_array(input.as_slice(), 0).map_or(0, i32::from_be_bytes)
 }

@@ -1,10 +1,15 @@
 //! Header information of record batches and legacy messages.
 
+use nom::Parser;
+
 use super::Compression;
-use super::framing::{ATTRIBUTES_OFFSET, LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
+use super::framing::{ATTRIBUTES_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 use crate::dissect::Codec;
 use crate::protocol::Side;
-use crate::wire::Bytes;
+use crate::wire::batch::{
+    BatchHeader, LOG_OVERHEAD, batch_header, length_and_magic, message_header, offset_and_length,
+};
+use crate::wire::{self, Bytes};
 
 /// Header information of a record batch or a legacy message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,50 +28,58 @@ pub struct BatchInfo {
     pub max_timestamp: i64,
 }
 
+impl From<BatchHeader> for BatchInfo {
+    /// The checksum isn't verified.
+    #[inline]
+    fn from(BatchHeader { attributes, base_offset, base_timestamp, max_timestamp, .. }: BatchHeader) -> Self {
+        Self { magic: 2, crc_valid: false, attributes, base_offset, base_timestamp, max_timestamp }
+    }
+}
+
 impl BatchInfo {
     /// Reads the header of a complete batch or message and verifies the checksum. Returns `None` if the header is
     /// incomplete or its format unknown.
     pub fn read(bytes: &[u8]) -> Option<Self> {
-        let info = Self::peek(bytes)?;
-        let stored = read_array(bytes, checksum_offset(info.magic)).map(u32::from_be_bytes)?;
+        let (info, stored) = Self::with_checksum(bytes)?;
         Some(Self { crc_valid: stored == checksum(bytes, info.magic), ..info })
     }
 
     /// Reads the header without verifying the checksum; `crc_valid` is false.
+    #[inline]
     pub fn peek(bytes: &[u8]) -> Option<Self> {
-        let magic = *bytes.get(MAGIC_OFFSET)?;
-        let int64 = |at| read_array(bytes, at).map(i64::from_be_bytes);
-        let base_offset = int64(0)?;
-        if magic == 2 {
-            return Some(Self {
-                magic,
-                crc_valid: false,
-                attributes: read_array(bytes, ATTRIBUTES_OFFSET).map(i16::from_be_bytes)?,
-                base_offset,
-                base_timestamp: int64(27)?,
-                max_timestamp: int64(35)?,
-            });
-        }
-        let timestamp = if magic == 1 { int64(18)? } else { -1 };
-        Some(Self {
-            magic,
-            crc_valid: false,
-            attributes: (*bytes.get(MAGIC_OFFSET + 1)?).into(),
-            base_offset,
-            base_timestamp: timestamp,
-            max_timestamp: timestamp,
-        })
+        Self::with_checksum(bytes).map(|(info, _)| info)
+    }
+
+    #[inline]
+    fn with_checksum(bytes: &[u8]) -> Option<(Self, u32)> {
+        let batch = batch_header.map(|header| (Self::from(header), header.crc));
+        let message = message_header.map(|header| {
+            let (base_offset, timestamp) = (header.offset, header.timestamp.unwrap_or(-1));
+            let (magic, attributes) = (header.magic, header.attributes.into());
+            (
+                Self {
+                    magic,
+                    crc_valid: false,
+                    attributes,
+                    base_offset,
+                    base_timestamp: timestamp,
+                    max_timestamp: timestamp,
+                },
+                header.crc,
+            )
+        });
+        wire::read(bytes, batch.or(message))
     }
 
     /// Size of a batch or legacy message, as stated in its header.
     pub fn total_size(bytes: &[u8]) -> Option<u32> {
-        let length = read_array(bytes, LENGTH_OFFSET).map(u32::from_be_bytes)?;
-        length.checked_add(LOG_OVERHEAD as u32)
+        let (_, length) = wire::read(bytes, offset_and_length)?;
+        length.cast_unsigned().checked_add(LOG_OVERHEAD as u32)
     }
 
     /// Writes the correct checksum into a batch or legacy message.
     pub fn repair_checksum(batch: &mut [u8]) {
-        let Some(magic) = batch.get(MAGIC_OFFSET).copied() else { return };
+        let Some((_, magic)) = wire::read(batch, length_and_magic) else { return };
         let (start, correct) = (checksum_offset(magic), checksum(batch, magic));
         if let Some(stored) = batch.get_mut(start..).and_then(<[u8]>::first_chunk_mut) {
             *stored = correct.to_be_bytes();

@@ -1,16 +1,15 @@
 //! Boundaries of record batches, found by the header fields that all formats have in common. Constants are named as in
 //! Kafka.
 
-/// Size of the base offset and length at the start of a batch.
-pub(in crate::dissect) const LOG_OVERHEAD: usize = 12;
+use crate::wire::batch::{LOG_OVERHEAD, RECORD_BATCH_OVERHEAD, length_and_magic};
+use crate::wire::read;
+
 /// Offset of the length in all formats.
 pub(in crate::dissect) const LENGTH_OFFSET: usize = 8;
 /// Offset of the magic in all formats.
 pub(in crate::dissect) const MAGIC_OFFSET: usize = 16;
 /// Offset of the attributes in format 2. The checksum covers everything from here on.
 pub(in crate::dissect) const ATTRIBUTES_OFFSET: usize = 21;
-/// Size of an empty batch in format 2.
-pub(in crate::dissect) const RECORD_BATCH_OVERHEAD: usize = 61;
 /// Size of an empty message in formats 0 and 1.
 const MIN_MESSAGE_V0: usize = 26;
 const MIN_MESSAGE_V1: usize = 34;
@@ -30,11 +29,7 @@ pub(in crate::dissect) enum NextBatch {
 
 /// Reads the header of the first batch.
 pub(in crate::dissect) fn next_batch(bytes: &[u8]) -> NextBatch {
-    let (Some(&magic), Some(length)) =
-        (bytes.get(MAGIC_OFFSET), read_array(bytes, LENGTH_OFFSET).map(i32::from_be_bytes))
-    else {
-        return NextBatch::Partial;
-    };
+    let Some((length, magic)) = read(bytes, length_and_magic) else { return NextBatch::Partial };
     let Some(&min) = [MIN_MESSAGE_V0, MIN_MESSAGE_V1, RECORD_BATCH_OVERHEAD].get(usize::from(magic)) else {
         return NextBatch::UnknownMagic(magic);
     };
@@ -43,9 +38,4 @@ pub(in crate::dissect) fn next_batch(bytes: &[u8]) -> NextBatch {
         return NextBatch::InvalidLength { length, min: (min - LOG_OVERHEAD) as u32 };
     }
     if total > bytes.len() { NextBatch::Partial } else { NextBatch::Complete { magic, total } }
-}
-
-/// Reads `N` bytes at an offset.
-pub(in crate::dissect) fn read_array<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
-    bytes.get(at..).and_then(<[u8]>::first_chunk).copied()
 }

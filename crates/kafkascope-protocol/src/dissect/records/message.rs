@@ -1,14 +1,15 @@
 //! Messages of the legacy formats 0 and 1, used before Kafka 0.11.
 
 use super::batch_info::checksum;
-use super::framing::{LENGTH_OFFSET, LOG_OVERHEAD, MAGIC_OFFSET, NextBatch, next_batch, read_array};
+use super::framing::{NextBatch, next_batch};
 use super::{BatchInfo, BatchLayout};
 use crate::dissect::primitive::primitive;
 use crate::dissect::state::ValueSchema;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
 use crate::protocol::Field;
-use crate::wire::{Bytes, WireErrorKind};
+use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
+use crate::wire::{self, Bytes, WireErrorKind};
 
 /// Fields of a compressed message that apply to the messages in it.
 #[derive(Debug, Clone, Copy)]
@@ -137,11 +138,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 self.limit_reached(Member::Field(field), "message", index, None, *input);
                 break;
             }
-            let total = read_array(input.as_slice(), LENGTH_OFFSET).map_or(0, i32::from_be_bytes);
-            let total = usize::try_from(total).map_or(0, |total| total + LOG_OVERHEAD);
+            let NextBatch::Complete { magic, total } = next_batch(input.as_slice()) else { break };
             let (mut message, rest) = input.split(total);
             *input = rest;
-            let magic = message.as_slice().get(MAGIC_OFFSET).copied().unwrap_or(info.magic);
             let own = if magic == info.magic { Some(layout) } else { BatchLayout::for_magic(magic, options) };
             let layout = own.unwrap_or(layout);
             let member = Member::Element(layout.batch, index);
@@ -154,7 +153,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.leave(scope, input.offset());
         // The decompression error has already been reported.
         if !input.is_empty() && self.complete && !is_full {
-            let length = read_array(input.as_slice(), LENGTH_OFFSET).map_or(0, i32::from_be_bytes);
+            let length = wire::read(input.as_slice(), offset_and_length).map_or(0, |(_, length)| length);
             let available = input.len().saturating_sub(LOG_OVERHEAD) as u32;
             let kind = WireErrorKind::LengthTooLarge { length: length.into(), available };
             let at = self.rest_span(*input);
@@ -168,7 +167,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 fn count_messages(bytes: &[u8]) -> (u32, i64) {
     let (mut rest, mut count, mut last) = (bytes, 0, 0);
     while let NextBatch::Complete { magic: 0 | 1, total } = next_batch(rest) {
-        last = read_array(rest, 0).map_or(0, i64::from_be_bytes);
+        last = wire::read(rest, offset_and_length).map_or(0, |(offset, _)| offset);
         count += 1;
         rest = rest.get(total..).unwrap_or_default();
     }

@@ -1,8 +1,7 @@
 //! Reads ordinary records in one step, for visitors that don't need their fields one by one.
-#![allow(clippy::inline_always, reason = "a call would take longer than reading a length")]
 
 use super::BatchInfo;
-use crate::wire::{self, Bytes};
+use crate::wire::{self, Bytes, batch};
 
 /// A valid record of format 2 whose key and value are opaque bytes: they have no schema or user-defined format, and
 /// aren't secret.
@@ -31,46 +30,23 @@ impl<'b> PlainRecord<'b> {
     /// ones, so that their faults are reported, and very large ones.
     #[inline]
     pub(super) fn read(records: &'b [u8], info: BatchInfo, last_offset_delta: i32) -> Option<(Self, usize)> {
-        let mut rest = records;
-        let record = sized(&mut rest)?.filter(|record| record.len() <= MAX_SIZE)?;
-        let (_attributes, fields) = record.split_first()?;
-        let (fields, timestamp_delta) = wire::varlong(Bytes::new(fields)).ok()?;
-        let mut fields = fields.as_slice();
-        let offset_delta = varint(&mut fields).filter(|delta| (0..=last_offset_delta).contains(delta))?;
-        let (key, value) = (sized(&mut fields)?, sized(&mut fields)?);
-        let count = u32::try_from(varint(&mut fields)?).ok()?;
-        let headers = fields;
-        for _ in 0..count {
-            header(&mut fields)?;
-        }
+        let (rest, bytes) =
+            batch::record_bytes(Bytes::new(records)).ok().filter(|(_, bytes)| bytes.len() <= MAX_SIZE)?;
+        let batch::Record { timestamp_delta, offset_delta, key, value, headers } =
+            wire::read(bytes.as_slice(), batch::record)?;
         let (offset, timestamp) = info.absolute(offset_delta, timestamp_delta);
-        fields.is_empty().then_some((Self { offset, timestamp, key, value, headers }, records.len() - rest.len()))
+        let is_in_batch = (0..=last_offset_delta).contains(&offset_delta);
+        is_in_batch.then_some((Self { offset, timestamp, key, value, headers }, records.len() - rest.len()))
     }
 
     /// Iterates over the keys and values of the headers.
+    #[inline]
     pub fn headers(&self) -> impl Iterator<Item = Header<'b>> + use<'b> {
-        let mut rest = self.headers;
-        std::iter::from_fn(move || if rest.is_empty() { None } else { header(&mut rest) })
+        let mut rest = Bytes::new(self.headers);
+        std::iter::from_fn(move || {
+            let (after, header) = batch::header(rest).ok()?;
+            rest = after;
+            Some(header)
+        })
     }
-}
-
-fn header<'b>(input: &mut &'b [u8]) -> Option<Header<'b>> {
-    Some((sized(input)??, sized(input)?))
-}
-
-/// Reads a length and that many bytes. A negative length means null.
-#[allow(clippy::option_option, reason = "invalid and null are different")]
-#[inline(always)]
-fn sized<'b>(input: &mut &'b [u8]) -> Option<Option<&'b [u8]>> {
-    match usize::try_from(varint(input)?) {
-        Ok(length) => input.split_off(..length).map(Some),
-        Err(_) => Some(None),
-    }
-}
-
-#[inline(always)]
-fn varint(input: &mut &[u8]) -> Option<i32> {
-    let (rest, number) = wire::varint(Bytes::new(input)).ok()?;
-    *input = rest.as_slice();
-    Some(number)
 }

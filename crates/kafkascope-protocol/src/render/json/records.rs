@@ -5,6 +5,7 @@ use super::text::try_string;
 use super::{JsonWriter, base64, close_bracket, integer, member, string, withheld};
 use crate::dissect::{BatchInfo, DecodedValue, Format, PlainRecord, Value};
 use crate::protocol::Field;
+use crate::wire;
 
 /// A record's key and value, decoded in the formats of `--decode`. Written at the end of the record.
 #[derive(Debug, Default)]
@@ -117,7 +118,7 @@ impl JsonWriter<'_, '_> {
 
     /// Writes the name of a control record, whose type is in its key.
     pub(super) fn control_name(&mut self, key: &[u8]) {
-        let code = key.get(2..).and_then(<[u8]>::first_chunk).map(|code| i16::from_be_bytes(*code));
+        let code = wire::read(key, wire::batch::control_key);
         let names = self.decoding.catalog.enumerations().by_name("ControlRecordType");
         if let Some(name) = names.and_then(|names| names.label(code?.into())) {
             self.out.extend_from_slice(b"\"_control\":");

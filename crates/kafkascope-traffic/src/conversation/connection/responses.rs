@@ -3,9 +3,10 @@
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{MessageLayout, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::wire::frame::correlation_id;
 
 use super::{Frame, Identity, KafkaConnection, Position, header_only};
-use crate::conversation::in_flight::{Call, InFlightRequest, correlation_id};
+use crate::conversation::in_flight::{Call, InFlightRequest};
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;

@@ -1,0 +1,149 @@
+//! Record batches (format 2), and the messages of formats 0 and 1. Names are those of Kafka's documentation.
+#![allow(missing_docs, reason = "fields are named as in Kafka's documentation")]
+
+use nom::Parser;
+use nom::combinator::{all_consuming, cond, map_opt, peek, rest, verify};
+use nom::multi::{fold_many_m_n, length_data};
+use nom::sequence::{preceded, terminated};
+
+use super::{Bytes, Length, Parsed, int8, int16, int32, int64, sized, uint8, uint32, varint, varlong};
+
+/// Size of the offset and length that all formats start with.
+pub const LOG_OVERHEAD: usize = 12;
+/// Size of an empty batch in format 2.
+pub const RECORD_BATCH_OVERHEAD: usize = 61;
+
+/// The offset of a batch or message, and the length of what follows.
+#[inline]
+pub fn offset_and_length(input: Bytes<'_>) -> Parsed<'_, (i64, i32)> {
+    (int64, int32).parse(input)
+}
+
+/// The length and the format, which is at the same position in all formats.
+#[inline]
+pub fn length_and_magic(input: Bytes<'_>) -> Parsed<'_, (i32, u8)> {
+    (preceded(int64, int32), preceded(int32, uint8)).parse(input)
+}
+
+/// The header of a record batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BatchHeader {
+    pub base_offset: i64,
+    pub batch_length: i32,
+    pub partition_leader_epoch: i32,
+    /// Covers everything after it.
+    pub crc: u32,
+    pub attributes: i16,
+    pub last_offset_delta: i32,
+    pub base_timestamp: i64,
+    pub max_timestamp: i64,
+    /// -1 unless the producer is idempotent, like the epoch and the sequence.
+    pub producer_id: i64,
+    pub producer_epoch: i16,
+    pub base_sequence: i32,
+    pub records_count: i32,
+}
+
+/// The header of a record batch. The records follow, compressed as its attributes say.
+#[inline]
+pub fn batch_header(input: Bytes<'_>) -> Parsed<'_, BatchHeader> {
+    let (input, (base_offset, batch_length)) = offset_and_length(input)?;
+    let (input, (partition_leader_epoch, _magic, crc)) =
+        (int32, verify(uint8, |magic| *magic == 2), uint32).parse(input)?;
+    let (input, (attributes, last_offset_delta, base_timestamp, max_timestamp)) =
+        (int16, int32, int64, int64).parse(input)?;
+    let (input, (producer_id, producer_epoch, base_sequence, records_count)) =
+        (int64, int16, int32, int32).parse(input)?;
+    let header = BatchHeader {
+        base_offset,
+        batch_length,
+        partition_leader_epoch,
+        crc,
+        attributes,
+        last_offset_delta,
+        base_timestamp,
+        max_timestamp,
+        producer_id,
+        producer_epoch,
+        base_sequence,
+        records_count,
+    };
+    Ok((input, header))
+}
+
+/// The fields of a legacy message before its key and value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MessageHeader {
+    pub offset: i64,
+    pub message_size: i32,
+    /// Covers everything after it.
+    pub crc: u32,
+    pub magic: u8,
+    pub attributes: u8,
+    /// Only in format 1.
+    pub timestamp: Option<i64>,
+}
+
+/// The header of a message in format 0 or 1.
+#[inline]
+pub fn message_header(input: Bytes<'_>) -> Parsed<'_, MessageHeader> {
+    let (input, (offset, message_size)) = offset_and_length(input)?;
+    let (input, (crc, magic, attributes)) = (uint32, verify(uint8, |magic| *magic < 2), uint8).parse(input)?;
+    let (input, timestamp) = cond(magic == 1, int64).parse(input)?;
+    Ok((input, MessageHeader { offset, message_size, crc, magic, attributes, timestamp }))
+}
+
+/// A record of format 2.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Record<'b> {
+    pub timestamp_delta: i64,
+    pub offset_delta: i32,
+    pub key: Option<&'b [u8]>,
+    pub value: Option<&'b [u8]>,
+    /// Any number of valid [`header`]s.
+    pub headers: &'b [u8],
+}
+
+/// The length of a record, and the bytes that it covers.
+#[inline]
+pub fn record_bytes(input: Bytes<'_>) -> Parsed<'_, Bytes<'_>> {
+    length_data(count).parse_complete(input)
+}
+
+/// The fields of a record, which have to fill its [bytes](record_bytes).
+#[inline]
+pub fn record(input: Bytes<'_>) -> Parsed<'_, Record<'_>> {
+    let (input, (_attributes, timestamp_delta, offset_delta)) = (int8, varlong, varint).parse(input)?;
+    let (input, (key, value, count)) = (nullable_bytes, nullable_bytes, count).parse(input)?;
+    let all_headers = all_consuming(fold_many_m_n(count, count, header, || (), |(), _| ()));
+    let (input, headers) = terminated(peek(rest), all_headers).parse(input)?;
+    Ok((input, Record { timestamp_delta, offset_delta, key, value, headers: headers.as_slice() }))
+}
+
+/// Key and value of a record header. The key can't be null.
+#[inline]
+pub fn header(input: Bytes<'_>) -> Parsed<'_, (&[u8], Option<&[u8]>)> {
+    (map_opt(nullable_bytes, |key| key), nullable_bytes).parse(input)
+}
+
+/// The type in the key of a control record, after its version (KIP-98).
+#[inline]
+pub fn control_key(input: Bytes<'_>) -> Parsed<'_, i16> {
+    preceded(int16, int16).parse(input)
+}
+
+/// The type of a control record: its key follows length, attributes, two deltas and the length of the key.
+pub fn control_type(input: Bytes<'_>) -> Parsed<'_, i16> {
+    preceded((varint, int8, varlong, varint, varint), control_key).parse(input)
+}
+
+#[inline]
+fn count(input: Bytes<'_>) -> Parsed<'_, usize> {
+    map_opt(varint, |number| usize::try_from(number).ok()).parse(input)
+}
+
+/// A varint and that many bytes. Any negative length means null.
+#[inline]
+fn nullable_bytes(input: Bytes<'_>) -> Parsed<'_, Option<&[u8]>> {
+    sized(input, |input| varint.map(|length| -> Length { u32::try_from(length).ok() }).parse(input))
+}

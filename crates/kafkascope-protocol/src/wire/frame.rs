@@ -1,0 +1,67 @@
+//! The start of a frame: what tells the API and version of a message before any schema is known.
+//!
+//! ```text
+//! RequestOrResponse => Size (RequestMessage | ResponseMessage)
+//! Request Header    => request_api_key request_api_version correlation_id client_id
+//! Response Header   => correlation_id
+//! ```
+
+use nom::Parser;
+use nom::combinator::cond;
+use nom::sequence::preceded;
+
+use super::{Bytes, Parsed, int16, int32, length16, read, sized, uint32};
+use crate::protocol::ApiKey;
+
+/// The size field of a frame. Negative sizes are too large for any limit.
+#[inline]
+pub fn frame_size(frame: &[u8]) -> Option<u32> {
+    read(frame, uint32)
+}
+
+/// The correlation id in the frame of a response.
+#[inline]
+pub fn correlation_id(frame: &[u8]) -> Option<i32> {
+    read(frame, preceded(uint32, int32))
+}
+
+/// The API and version that a request starts with, after its size.
+#[inline]
+pub fn api_and_version(input: Bytes<'_>) -> Parsed<'_, (ApiKey, i16)> {
+    (int16.map(ApiKey), int16).parse(input)
+}
+
+/// The fields that all versions of the request header start with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RequestHead<'b> {
+    /// API key.
+    pub key: ApiKey,
+    /// API version.
+    pub version: i16,
+    /// Correlation id, repeated by the response.
+    pub correlation: i32,
+    /// Client id; missing in header v0.
+    pub client_id: Option<&'b [u8]>,
+}
+
+impl<'b> RequestHead<'b> {
+    /// Reads a request header after the frame size. `None` if the bytes end before the client id does.
+    #[inline]
+    pub fn read(request: &'b [u8]) -> Option<Self> {
+        read(request, Self::parse)
+    }
+
+    #[inline]
+    fn parse(input: Bytes<'b>) -> Parsed<'b, Self> {
+        let (input, ((key, version), correlation)) = (api_and_version, int32).parse(input)?;
+        let has_client_id = (key, version) != (ApiKey::CONTROLLED_SHUTDOWN, 0);
+        let (input, client_id) = cond(has_client_id, |input| sized(input, length16)).parse(input)?;
+        Ok((input, Self { key, version, correlation, client_id: client_id.flatten() }))
+    }
+
+    /// Whether the client id is printable text. Nearly all are.
+    pub fn has_text_client_id(&self) -> bool {
+        let is_text = |id| str::from_utf8(id).is_ok_and(|id| !id.contains(char::is_control));
+        self.client_id.is_none_or(is_text)
+    }
+}
