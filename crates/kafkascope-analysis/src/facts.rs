@@ -3,10 +3,10 @@
 //! One pass over a message finds all of it and decodes nothing else.
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Fault, FaultKind, FaultSummary, Interest, Member, RecordsOverview, Span, Value, Visitor, dissect,
+    DecodeOptions, Fault, FaultKind, FaultSummary, Member, RecordsOverview, Span, Value, Visitor, dissect,
     dissect_records,
 };
-use kafkascope_protocol::protocol::{Catalog, Field, Plan, Side};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_traffic::conversation::Message;
 
@@ -109,22 +109,9 @@ fn select(plan: &Plan, side: Side) -> Selection<'_, Role> {
         }
     }
     if side == Side::Response {
-        select_errors(&mut selection, ScopeId::TOP);
+        selection.select_errors(Role::Error);
     }
     selection
-}
-
-/// Selects the error codes of a struct and its nested structs.
-fn select_errors<'p>(selection: &mut Selection<'p, Role>, scope: ScopeId) {
-    let members: Vec<&'p Field> = selection.members(scope).collect();
-    for field in members {
-        if field.is_error_code {
-            selection.select_field(scope, field, Role::Error, Interest::Errors);
-        }
-        if let Some(inner) = selection.inner_with_errors(scope, field) {
-            select_errors(selection, inner);
-        }
-    }
 }
 
 /// Turns fields into facts.

@@ -32,7 +32,7 @@ use self::finding::{Activity, Findings};
 pub use self::finding::{Evidence, Finding};
 pub use self::info::{Area, Severity, Thresholds};
 use self::info::{Areas, Info};
-use self::observation::{Field, LastVersions, Observation, ObservationReader, SpareBuffers};
+use self::observation::{Field, Observation, ObservationReader, SpareBuffers};
 use self::symbols::{Symbol, Symbols};
 use crate::bounded::{Names, Table};
 use crate::pipeline::{self, Item, Renderer, Report};
@@ -302,7 +302,6 @@ impl<'p> Report<'p> for Checker<'p> {
             }
         }
         part.names.clear();
-        part.versions = LastVersions::default();
         part.size = 0;
         Ok(())
     }
@@ -318,7 +317,6 @@ pub struct Observer<'p> {
 #[derive(Debug, Default)]
 pub struct Part<'p> {
     names: Names,
-    versions: LastVersions,
     spare: SpareBuffers<'p>,
     events: Vec<Item<Observation<'p>>>,
     size: usize,
@@ -339,7 +337,7 @@ impl<'p> Renderer<'p> for Observer<'p> {
         part: &mut Part<'p>,
         _: &mut dyn FnMut(&mut Part<'p>),
     ) -> FaultSummary {
-        let observation = self.reader.read(message, &mut part.names, &mut part.versions, &mut part.spare);
+        let observation = self.reader.read(message, &mut part.names, &mut part.spare);
         let mut faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
         faults.faulty |= observation.has_corrupt_batch;
         part.size += observation.size();

@@ -6,7 +6,8 @@ use kafkascope_analysis::cell::{Contents, Header, withheld};
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, Value, Visitor, dissect,
 };
-use kafkascope_protocol::protocol::{Field, TopicField, Type};
+use kafkascope_protocol::protocol::Meaning;
+use kafkascope_protocol::protocol::Field;
 use kafkascope_traffic::conversation::Message;
 
 use super::message::topic_name;
@@ -130,18 +131,12 @@ impl Reader<'_, '_, '_> {
 
     /// A field outside of batches.
     fn message_field(&mut self, field: &Field, value: Value<'_>) {
-        match value {
-            Value::Uuid(id) if field.topic == Some(TopicField::Id) => {
-                self.batch.topic = Some(topic_name(self.message.topics, id));
+        match (field.meaning, value) {
+            (Some(Meaning::TopicId), Value::Uuid(id)) => self.batch.topic = Some(topic_name(self.message.topics, id)),
+            (Some(Meaning::Topic), Value::String(Some(name))) => {
+                self.batch.topic = Some(String::from_utf8_lossy(name).into())
             }
-            Value::String(Some(name)) if field.topic.is_some() || field.entity.as_deref() == Some("topicName") => {
-                self.batch.topic = Some(String::from_utf8_lossy(name).into());
-            }
-            Value::Int(number)
-                if field.ty == Type::Int32 && matches!(field.key(), "index" | "partition" | "partitionIndex") =>
-            {
-                self.batch.partition = i32::try_from(number).ok();
-            }
+            (Some(Meaning::Partition), Value::Int(number)) => self.batch.partition = i32::try_from(number).ok(),
             _ => {}
         }
     }

@@ -2,13 +2,13 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Interest, Member, RecordsOverview, Span, TopicNames, Value, producer_ids, uuid_text,
+    DecodeOptions, Member, RecordsOverview, Span, TopicNames, Value, producer_ids, uuid_text,
 };
-use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Struct, TopicField, Type};
+use kafkascope_protocol::protocol::Meaning;
+use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Type};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
 use super::Condition;
-use super::field::entity_field;
 use crate::{facts, filter};
 
 /// The fields of a message version that conditions refer to.
@@ -58,53 +58,24 @@ impl<'p> Program<'p> {
     pub(super) fn new(plan: &'p Plan, conditions: &[Condition]) -> Self {
         let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
         let has_contents = plan.has_records() || has_payloads;
-        let mut program = Self { selection: Selection::new(plan), selected: 0, has_contents, has_payloads };
-        let mut path = FieldPath::default();
-        program.select(plan, plan.top(), &mut path, conditions);
-        for (number, condition) in (0..).zip(conditions) {
-            if condition.field == filter::Field::Error {
-                program.select_errors(ScopeId::TOP, number);
-            }
-        }
-        program
-    }
-
-    fn select(&mut self, plan: &'p Plan, structure: &'p Struct, path: &mut FieldPath, conditions: &[Condition]) {
-        for field in plan.untagged(structure).iter().chain(plan.tagged(structure)) {
-            path.keys.push(field.key().into());
-            let inner = plan.struct_in(field.ty);
-            let element = match field.ty {
-                Type::Array(id) | Type::CompactArray(id) if inner.is_none() => Some(plan.element(id).ty),
-                _ => None,
-            };
-            path.elements = element.is_some();
+        let (mut selection, mut selected) = (Selection::new(plan), 0);
+        FieldPath::for_each(plan, |path, field, ty| {
             for (number, condition) in (0..).zip(conditions) {
-                let role = role(&condition.field, plan, field, element.unwrap_or(field.ty), &path.keys);
+                let role = role(&condition.field, plan, field, ty, &path.keys);
                 let target = role.map(|role| Target { condition: number, role });
-                if target.and_then(|target| self.selection.select(ScopeId::TOP, path, target)).is_some() {
-                    self.selected |= 1 << number;
+                if target.and_then(|target| selection.select(ScopeId::TOP, path, target)).is_some() {
+                    selected |= 1 << number;
                 }
             }
-            if let Some(inner) = inner {
-                self.select(plan, inner, path, conditions);
-            }
-            path.keys.pop();
-        }
-    }
-
-    /// Selects error codes such that structs without errors are skipped.
-    fn select_errors(&mut self, scope: ScopeId, condition: u8) {
-        let members: Vec<&'p Field> = self.selection.members(scope).collect();
-        for field in members {
-            if field.is_error_code {
-                let target = Target { condition, role: Role::Error };
-                self.selection.select_field(scope, field, target, Interest::Errors);
-                self.selected |= 1 << condition;
-            }
-            if let Some(inner) = self.selection.inner_with_errors(scope, field) {
-                self.select_errors(inner, condition);
+        });
+        for (number, condition) in (0..).zip(conditions) {
+            if condition.field == filter::Field::Error
+                && selection.select_errors(Target { condition: number, role: Role::Error })
+            {
+                selected |= 1 << number;
             }
         }
+        Self { selection, selected, has_contents, has_payloads }
     }
 }
 
@@ -113,33 +84,21 @@ impl<'p> Program<'p> {
 fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Box<str>]) -> Option<Role> {
     use filter::Field as Wanted;
     let is = |condition: bool, role: Role| condition.then_some(role);
-    let entity = entity_field(field);
-    let is_text = matches!(ty, Type::String | Type::CompactString);
+    let means = |meaning| field.meaning == Some(meaning);
     let has_records = matches!(ty, Type::Records | Type::CompactRecords);
     let key = field.key();
     // Of a group or transaction. Its type isn't compared, since they rarely have the same names.
     let is_coordinator_key = plan.name.starts_with("FindCoordinator") && matches!(key, "key" | "coordinatorKeys");
     match wanted {
         Wanted::Path(path) => is(path.is_end_of(keys.iter().map(|key| &**key)), Role::Any),
-        Wanted::Topic if field.topic == Some(TopicField::Id) => Some(Role::TopicId),
-        Wanted::Topic => {
-            is(is_text && (entity == Some("topic") || field.topic.is_some() || key == "topics"), Role::Text)
-        }
-        Wanted::Partition => {
-            let is_partition = match key {
-                "partition" | "partitionId" | "partitionIndex" | "partitionIndexes" => true,
-                // Otherwise a number of partitions.
-                "partitions" => matches!(field.ty, Type::Array(_) | Type::CompactArray(_)),
-                "index" => field.path.contains("Partition"),
-                _ => false,
-            };
-            is(is_partition && ty == Type::Int32, Role::Number)
-        }
-        Wanted::Group => is(is_text && (entity == Some("group") || key == "groupId" || is_coordinator_key), Role::Text),
-        Wanted::Member => is(is_text && matches!(key, "memberId" | "groupInstanceId" | "instanceId"), Role::Text),
-        Wanted::Transaction => is(is_text && (entity == Some("transaction") || is_coordinator_key), Role::Text),
+        Wanted::Topic if means(Meaning::TopicId) => Some(Role::TopicId),
+        Wanted::Topic => is(means(Meaning::Topic), Role::Text),
+        Wanted::Partition => is(means(Meaning::Partition), Role::Number),
+        Wanted::Group => is(means(Meaning::Group) || is_coordinator_key, Role::Text),
+        Wanted::Member => is(means(Meaning::Member), Role::Text),
+        Wanted::Transaction => is(means(Meaning::Transaction) || is_coordinator_key, Role::Text),
         Wanted::ProducerId if has_records => Some(Role::ProducerIds),
-        Wanted::ProducerId => is(ty == Type::Int64 && entity == Some("producer_id"), Role::Number),
+        Wanted::ProducerId => is(means(Meaning::Producer), Role::Number),
         Wanted::Acks => is(key == "acks", Role::Acks),
         Wanted::Codec => is(has_records, Role::Codecs),
         Wanted::Records => is(has_records, Role::RecordCount),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use kafkascope_protocol::protocol::Meaning;
 use kafkascope_protocol::protocol::{self, Catalog, Primitive, Schema, SchemaField, SchemaKind, TypeName, json_name};
 use kafkascope_protocol::select::FieldPath;
 
@@ -172,15 +173,15 @@ fn aliases() -> impl Iterator<Item = (&'static str, &'static str)> {
     ALIASES.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'))
 }
 
-/// Entity types in Kafka's schemas, and the fields that stand for them.
-static ENTITIES: [(&str, &str); 4] =
-    [("topicName", "topic"), ("groupId", "group"), ("transactionalId", "transaction"), ("producerId", "producer_id")];
-
-/// Returns the name of the filter field for a message field that Kafka's schema marks as a topic, group, transaction or
-/// producer.
+/// Returns the name of the filter field for a message field that names a topic, group, transaction or producer.
 pub fn entity_field(field: &protocol::Field) -> Option<&'static str> {
-    let entity = field.entity.as_deref()?;
-    ENTITIES.iter().find(|(known, _)| *known == entity).map(|(_, name)| *name)
+    match field.meaning? {
+        Meaning::Topic => Some("topic"),
+        Meaning::Group => Some("group"),
+        Meaning::Transaction => Some("transaction"),
+        Meaning::Producer => Some("producer_id"),
+        _ => None,
+    }
 }
 
 impl Field {

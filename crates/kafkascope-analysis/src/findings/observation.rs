@@ -12,6 +12,7 @@ use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
     dissect, is_client_id, uuid_text,
 };
+use kafkascope_protocol::protocol::Meaning;
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Plan, Side, json_name};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_protocol::wire;
@@ -96,7 +97,7 @@ pub(crate) enum Field {
     NodeId,
     Host,
     Port,
-    /// An API that a broker supports, with its latest version. May be absent if its previous response was the same.
+    /// An API that a broker supports, with its latest version.
     ApiKey,
     MaxVersion,
     Mechanism,
@@ -397,23 +398,6 @@ impl<'p> SpareBuffers<'p> {
     }
 }
 
-/// The last ApiVersions response of each broker in a batch. Responses are long, and nearly always the same.
-#[derive(Debug, Default)]
-pub(super) struct LastVersions(foldhash::HashMap<SocketAddr, Vec<u8>>);
-
-impl LastVersions {
-    /// Returns whether a response differs from the last one.
-    fn replace(&mut self, response: &Message<'_, '_>) -> bool {
-        const MAX_SIZE: usize = 4096;
-        let (last, body) = (self.0.entry(response.broker).or_default(), response.frame.get(8..).unwrap_or_default());
-        let differs = last != body;
-        if differs {
-            body.get(..MAX_SIZE).map_or(body, |_| &[]).clone_into(last);
-        }
-        differs
-    }
-}
-
 /// Reads observations on one thread.
 #[derive(Debug)]
 pub(super) struct ObservationReader<'p> {
@@ -436,7 +420,6 @@ impl<'p> ObservationReader<'p> {
         &mut self,
         message: &Message<'_, 'p>,
         names: &mut Names,
-        versions: &mut LastVersions,
         spare: &mut SpareBuffers<'p>,
     ) -> Observation<'p> {
         let client_id = message.client_id.filter(|id| !id.is_empty());
@@ -466,10 +449,7 @@ impl<'p> ObservationReader<'p> {
         match message.layout.body {
             Some(plan) => {
                 let (selection, optional) = self.selections.get_or_insert_with(plan, || select(plan, message.side()));
-                let is_needed = message.key() == Some(ApiKey::API_VERSIONS)
-                    && optional.is_some()
-                    && (collector.observation.is_incomplete || versions.replace(message));
-                collector.optional = optional.filter(|_| !is_needed);
+                collector.optional = *optional;
                 let mut selector = Selector::new(selection, message.frame, collector);
                 dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
@@ -500,24 +480,20 @@ fn select(plan: &Plan, side: Side) -> (Selection<'_, Field>, Option<ScopeId>) {
     }
     match side {
         Side::Request => select_subjects(&mut selection, ScopeId::TOP, plan),
-        Side::Response => select_errors(&mut selection, ScopeId::TOP),
+        Side::Response => select_errors(&mut selection),
     }
-    let optional = match &*plan.name {
-        "MetadataResponse" => FieldPath::parse("topics"),
-        "ApiVersionsResponse" => FieldPath::parse("apiKeys"),
-        _ => None,
-    };
+    let optional = FieldPath::parse("topics").filter(|_| &*plan.name == "MetadataResponse");
     let optional = optional.and_then(|(path, _)| selection.select_structs(ScopeId::TOP, &path));
     (selection, optional)
 }
 
 /// What a field says about the subject of a request or an error.
 fn subject(field: &protocol::Field) -> Option<Field> {
-    match (field.entity.as_deref(), &*field.name) {
-        (_, "Partition" | "PartitionIndex" | "Index") => Some(Field::Partition),
-        (Some("topicName"), _) | (_, "TopicId") => Some(Field::Topic),
-        (Some("groupId"), _) => Some(Field::Group),
-        (Some("transactionalId"), _) => Some(Field::Transaction),
+    match field.meaning? {
+        Meaning::Topic | Meaning::TopicId => Some(Field::Topic),
+        Meaning::Partition => Some(Field::Partition),
+        Meaning::Group => Some(Field::Group),
+        Meaning::Transaction => Some(Field::Transaction),
         _ => None,
     }
 }
@@ -540,20 +516,18 @@ fn select_subjects<'p>(selection: &mut Selection<'p, Field>, scope: ScopeId, pla
 }
 
 /// Selects the error codes of a response, and what they are about.
-fn select_errors<'p>(selection: &mut Selection<'p, Field>, scope: ScopeId) {
-    let members: Vec<&'p protocol::Field> = selection.members(scope).collect();
-    for field in members {
-        let selected = match &*field.name {
-            _ if field.is_error_code => Some(Field::Error),
-            "ErrorMessage" => Some(Field::ErrorMessage),
-            _ => subject(field),
-        };
-        // Others were selected before.
-        if let Some(selected) = selected.filter(|_| !selection.is_selected(scope, field)) {
-            selection.select_field(scope, field, selected, Interest::Errors);
-        }
-        if let Some(inner) = selection.inner_with_errors(scope, field) {
-            select_errors(selection, inner);
+fn select_errors(selection: &mut Selection<'_, Field>) {
+    for scope in selection.error_scopes() {
+        for field in selection.members(scope) {
+            let selected = match field.meaning {
+                Some(Meaning::ErrorCode) => Some(Field::Error),
+                Some(Meaning::ErrorMessage) => Some(Field::ErrorMessage),
+                _ => subject(field),
+            };
+            // Others were selected before.
+            if let Some(selected) = selected.filter(|_| !selection.is_selected(scope, field)) {
+                selection.select_field(scope, field, selected, Interest::Errors);
+            }
         }
     }
 }
@@ -565,7 +539,7 @@ struct Collector<'a, 'm, 'p> {
     names: &'a mut Names,
     observation: Observation<'p>,
     current: u32,
-    /// Structs that are only read for their errors: topics unless brokers are in racks, and repeated API versions.
+    /// Structs that are only read for their errors: topics, unless brokers are in racks.
     optional: Option<ScopeId>,
 }
 

@@ -1,6 +1,7 @@
 //! A summary rule compiled for one version of a message.
 
 use kafkascope_protocol::dissect::Interest;
+use kafkascope_protocol::protocol::Meaning;
 use kafkascope_protocol::protocol::{Field, Plan, TopicField, Type};
 use kafkascope_protocol::select::{ScopeId, Selection};
 
@@ -67,7 +68,9 @@ impl<'p> Program<'p> {
     pub(super) fn new(plan: &'p Plan, rule: &Rule) -> Self {
         let mut program = Self { selection: Selection::new(plan), frames: Vec::new(), scopes: Vec::new() };
         program.frame(rule, ScopeId::TOP, 0);
-        program.select_errors(ScopeId::TOP);
+        if plan.top().has_errors {
+            program.select_errors();
+        }
         let throttle = program.selection.members(ScopeId::TOP).find(|field| field.key() == "throttleTimeMs");
         if let Some(field) = throttle {
             program.selection.select_field(ScopeId::TOP, field, Action::Throttle, Interest::All);
@@ -158,18 +161,10 @@ impl<'p> Program<'p> {
         (frame.slots.len() - 1) as u16
     }
 
-    /// Selects the error codes of a struct and of those in it, and the fields that say where an error is.
-    fn select_errors(&mut self, scope: ScopeId) {
-        let members: Vec<&'p Field> = self.selection.members(scope).collect();
-        let mut has_errors = false;
-        for &field in &members {
-            has_errors |= field.is_error_code;
-            if let Some(inner) = self.selection.inner_with_errors(scope, field) {
-                self.select_errors(inner);
-                has_errors = true;
-            }
-        }
-        if has_errors {
+    /// Selects error codes, and the fields that say where an error is.
+    fn select_errors(&mut self) {
+        for scope in self.selection.error_scopes() {
+            let members: Vec<&'p Field> = self.selection.members(scope).collect();
             for (field, role) in error_fields(&members, scope == ScopeId::TOP) {
                 self.selection.select_field(scope, field, Action::Error(role), Interest::Errors);
             }
@@ -184,10 +179,8 @@ impl<'p> Program<'p> {
 /// string or uuid, not its type), and what numbers it.
 fn error_fields<'p>(members: &[&'p Field], is_top: bool) -> Vec<(&'p Field, Role)> {
     let is_text = |field: &Field| matches!(field.ty, Type::String | Type::CompactString | Type::Uuid);
-    let is_message = |field: &Field| is_text(field) && field.name.ends_with("ErrorMessage");
-    let is_number = |field: &Field| {
-        field.ty == Type::Int32 && matches!(field.key(), "index" | "partition" | "partitionIndex" | "partitionId")
-    };
+    let is_message = |field: &Field| field.meaning == Some(Meaning::ErrorMessage);
+    let is_number = |field: &Field| field.ty == Type::Int32 && field.meaning == Some(Meaning::Partition);
     let first = |matches: &dyn Fn(&Field) -> bool| members.iter().copied().find(|field| matches(field));
     let name = first(&|field| is_text(field) && !is_message(field) && !is_top);
     let name_role = |field: &Field| if field.topic == Some(TopicField::Id) { Role::TopicId } else { Role::Name };

@@ -5,6 +5,7 @@ mod skip;
 pub use skip::{LengthType, Nullable, Skip};
 
 use super::header::header_version;
+use super::meaning::Meaning;
 use super::payload::FieldRole;
 use super::schema::{Primitive, Schema, SchemaField, SchemaKind, TypeName};
 use super::traits::{EnumerationId, FieldTraits, Secret};
@@ -88,7 +89,9 @@ pub struct Field {
     pub default_json: Option<Box<str>>,
     /// Names for the field's codes.
     pub enumeration: Option<EnumerationId>,
-    /// Whether the value is an error code: 0 for success.
+    /// What the value, or each element of the array, stands for.
+    pub meaning: Option<Meaning>,
+    /// Whether the value is a single error code: 0 for success.
     pub is_error_code: bool,
     /// Whether the value is withheld from output.
     pub secret: Secret,
@@ -446,11 +449,14 @@ impl<T: FieldTraits> Builder<'_, T> {
         let nullable = field.nullable.contains(self.version);
         let enumeration = self.traits.enumeration(&path, &field.name, &field.ty);
         let ty = self.resolve(field, &field.ty, compact, &path, enumeration, depth);
+        let type_name = field.ty.to_string();
+        let codes = enumeration.and_then(|id| self.traits.enumeration_name(id));
+        let meaning = Meaning::of(&path, &type_name, field.entity.as_deref(), codes);
         Field {
             name: field.name.clone(),
             json_key: format!("\"{}\":", field.json.as_deref().unwrap_or(&json_name(&field.name))).into(),
             ty,
-            type_name: field.ty.to_string().into(),
+            type_name: type_name.into(),
             nullable,
             tag,
             declared_index: declared,
@@ -459,9 +465,10 @@ impl<T: FieldTraits> Builder<'_, T> {
                 .filter(|_| !self.is_protobuf())
                 .map(|_| self.schema.field_default(field, self.version, &mut Vec::new()).into()),
             enumeration,
-            is_error_code: ty == Type::Int16 && enumeration.is_some() && enumeration == self.traits.errors(),
+            meaning,
+            is_error_code: ty == Type::Int16 && meaning == Some(Meaning::ErrorCode),
             secret: self.traits.secret(&path),
-            role: self.role(field, &path),
+            role: self.role(field, &path, meaning),
             hidden: field.hidden,
             prefix: field.prefix.clone(),
             topic: None,
@@ -471,15 +478,15 @@ impl<T: FieldTraits> Builder<'_, T> {
         }
     }
 
-    fn role(&self, field: &SchemaField, path: &str) -> FieldRole {
+    fn role(&self, field: &SchemaField, path: &str, meaning: Option<Meaning>) -> FieldRole {
         let role = self.traits.role(path);
         if role != FieldRole::None {
             return role;
         }
-        match (&field.ty, field.entity.as_deref()) {
+        match (&field.ty, meaning) {
             _ if &*field.name == "ResourceType" && self.schema.name.contains("Config") => FieldRole::ConfigResource,
-            (TypeName::Primitive(Primitive::String), Some("topicName")) => FieldRole::Topic,
-            (TypeName::Primitive(Primitive::Uuid), _) if &*field.name == "TopicId" => FieldRole::TopicId,
+            (TypeName::Primitive(Primitive::String), Some(Meaning::Topic)) => FieldRole::Topic,
+            (TypeName::Primitive(_), Some(Meaning::TopicId)) => FieldRole::TopicId,
             (TypeName::Primitive(Primitive::String), _) if field.name.eq_ignore_ascii_case("ProtocolType") => {
                 FieldRole::ProtocolType
             }
@@ -578,7 +585,8 @@ impl Schema {
 
 /// Marks the fields that identify a topic. Returns whether the struct has both id and name.
 fn mark_topic_fields(fields: &mut [Field]) -> bool {
-    let Some(id) = fields.iter_mut().find(|field| field.ty == Type::Uuid && field.key() == "topicId") else {
+    let Some(id) = fields.iter_mut().find(|field| field.ty == Type::Uuid && field.meaning == Some(Meaning::TopicId))
+    else {
         return false;
     };
     id.topic = Some(TopicField::Id);
@@ -586,7 +594,7 @@ fn mark_topic_fields(fields: &mut [Field]) -> bool {
         matches!(field.ty, Type::String | Type::CompactString) && matches!(field.key(), "name" | "topicName" | "topic")
     };
     let name = fields.iter_mut().find(is_name);
-    name.map(|field| field.topic = Some(TopicField::Name)).is_some()
+    name.map(|field| (field.topic, field.meaning) = (Some(TopicField::Name), Some(Meaning::Topic))).is_some()
 }
 
 /// Marks the name that decides whether a configuration's value is secret: the last string before the value.

@@ -1,5 +1,7 @@
 //! Paths to fields.
 
+use crate::protocol::{Field, Plan, Struct, Type};
+
 /// A path from a message or struct to one of its fields, such as `topics[].name`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FieldPath {
@@ -27,6 +29,28 @@ impl FieldPath {
                 Some(next) => rest = next,
                 None => return Some((path, rest)),
             }
+        }
+    }
+
+    /// Calls a function with each field of a message, its path, and its type or, for an array of values, theirs.
+    pub fn for_each<'p>(plan: &'p Plan, mut visit: impl FnMut(&Self, &'p Field, Type)) {
+        Self::default().visit(plan, plan.top(), &mut visit);
+    }
+
+    fn visit<'p>(&mut self, plan: &'p Plan, structure: &'p Struct, visit: &mut dyn FnMut(&Self, &'p Field, Type)) {
+        for field in plan.untagged(structure).iter().chain(plan.tagged(structure)) {
+            self.keys.push(field.key().into());
+            let inner = plan.struct_in(field.ty);
+            let element = match field.ty {
+                Type::Array(id) | Type::CompactArray(id) if inner.is_none() => Some(plan.element(id).ty),
+                _ => None,
+            };
+            self.elements = element.is_some();
+            visit(self, field, element.unwrap_or(field.ty));
+            if let Some(inner) = inner {
+                self.visit(plan, inner, visit);
+            }
+            self.keys.pop();
         }
     }
 

@@ -114,10 +114,30 @@ impl<'p, T> Selection<'p, T> {
         Some(inner)
     }
 
-    /// Like [`Selection::inner`], if the structs contain error codes.
-    pub fn inner_with_errors(&mut self, scope: ScopeId, field: &'p Field) -> Option<ScopeId> {
-        self.plan.struct_in(field.ty).filter(|structure| structure.has_errors)?;
-        self.inner(scope, field)
+    /// The message, and all structs in it that contain error codes, for selecting fields with [`Interest::Errors`].
+    pub fn error_scopes(&mut self) -> Vec<ScopeId> {
+        let (mut scopes, mut next) = (vec![ScopeId::TOP], 0);
+        while let Some(&scope) = scopes.get(next) {
+            let plan = self.plan;
+            let fields =
+                self.members(scope).filter(|field| plan.struct_in(field.ty).is_some_and(|inner| inner.has_errors));
+            scopes.extend(fields.filter_map(|field| self.inner(scope, field)));
+            next += 1;
+        }
+        scopes
+    }
+
+    /// Selects all error codes such that structs without errors are skipped. Returns whether there are any.
+    pub fn select_errors(&mut self, target: T) -> bool
+    where
+        T: Copy,
+    {
+        for scope in self.error_scopes() {
+            for field in self.members(scope).filter(|field| field.is_error_code) {
+                self.select_field(scope, field, target, Interest::Errors);
+            }
+        }
+        self.plan.top().has_errors
     }
 
     fn resolve(&mut self, mut scope: ScopeId, path: &FieldPath) -> Option<(ScopeId, &'p Field)> {
