@@ -9,6 +9,8 @@ pub mod hex_dump;
 pub mod list;
 pub mod ndjson;
 pub mod reference_page;
+pub(crate) mod rows;
+pub(crate) mod sheet;
 pub(crate) mod stats;
 pub(crate) mod tables;
 pub(crate) mod tls_notes;

@@ -165,7 +165,7 @@ impl MessageSink<'static> for Queue {
                 api_key: message.key(),
                 version: message.version(),
                 correlation_id: message.correlation(),
-                client_id: message.client_id.map(<[u8]>::to_vec),
+                client_id: message.client_id().map(|id| id.for_storage().to_vec()),
                 topics: message.topics.clone(),
                 is_sasl_token: message.kind == MessageKind::SaslToken,
                 show_secrets: false,

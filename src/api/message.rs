@@ -3,8 +3,8 @@
 use std::fmt;
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, LayoutMatch, MessageLayout, RequestHead, TopicNames, Tree, dissect, fit_request, fit_response,
-    is_client_id,
+    ClientId, DecodeOptions, LayoutMatch, MessageLayout, RequestHead, TopicNames, Tree, dissect, fit_request,
+    fit_response,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
@@ -150,7 +150,7 @@ impl Message {
 
     /// The client id, if it is valid text. In captures, responses have that of their request.
     pub fn client_id(&self) -> Option<&str> {
-        let id = self.client_id.as_deref().filter(|id| self.show_secrets || is_client_id(id))?;
+        let id = ClientId::new(self.client_id.as_deref()?).get(self.show_secrets).ok()?;
         str::from_utf8(id).ok()
     }
 

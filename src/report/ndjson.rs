@@ -8,7 +8,7 @@ use kafkascope_analysis::pipeline::Renderer;
 use kafkascope_analysis::repeated::RepeatedMessages;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultSummary, MessageLayout, dissect, is_client_id};
+use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::render::json::{
     JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
@@ -173,7 +173,7 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
     optional(out, b",\"apiKey\":", message.key().map(|key| i64::from(key.0)));
     optional(out, b",\"apiVersion\":", message.version().map(i64::from));
     optional(out, b",\"correlationId\":", message.correlation().map(i64::from));
-    write_client_id(out, message.client_id, decoding.show_secrets);
+    write_client_id(out, message.client_id(), decoding.show_secrets);
     let mechanism = message.layout.context.mechanism;
     if !mechanism.is_empty() {
         member(out, b"\"mechanism\":", &mechanism);
@@ -215,11 +215,11 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
     }
 }
 
-fn write_client_id(out: &mut Vec<u8>, client_id: Option<&[u8]>, show_secrets: bool) {
+fn write_client_id(out: &mut Vec<u8>, client_id: Option<ClientId<'_>>, show_secrets: bool) {
     out.extend_from_slice(b",\"clientId\":");
-    match client_id {
-        Some(client_id) if !is_client_id(client_id) && !show_secrets => withheld(out, client_id.len() as u32),
-        Some(client_id) => {
+    match client_id.map(|id| id.get(show_secrets)) {
+        Some(Err(Withheld(length))) => withheld(out, length as u32),
+        Some(Ok(client_id)) => {
             if !lossy_string(out, client_id) {
                 out.extend_from_slice(b",\"_clientIdBase64\":");
                 base64(out, client_id);

@@ -1,6 +1,5 @@
 //! Statistics of captures as text, JSON, CSV and Markdown.
 
-mod sheet;
 mod tables;
 
 use std::io::{self, Write};
@@ -10,6 +9,7 @@ use clap::ValueEnum;
 use kafkascope_analysis::filter::{Filter, Matcher, literal, pattern_of};
 use kafkascope_analysis::index::Status;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
+use kafkascope_analysis::sheet::{Cell, Sheet};
 use kafkascope_analysis::stats::Statistics;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
@@ -17,11 +17,10 @@ use kafkascope_base::units;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::json::{close_bracket, integer, string};
 
-use self::sheet::{Cell, Sheet};
 use self::tables::Tables;
 use super::colors::Colors;
-use super::escape;
 use super::format::FormatOptions;
+use super::{escape, sheet};
 
 /// What to print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,18 +103,18 @@ pub(crate) fn write<'p>(
             if interval.is_some() && !sheet.rows.is_empty() {
                 writeln!(out, "Messages  {}\n", sparkline(&sheet, options.width.unwrap_or(100).saturating_sub(10)))?;
             }
-            for line in sheet.lines(options.width, usize::MAX, Colors { enabled: options.color }) {
+            for line in sheet::lines(&sheet, options.width, usize::MAX, Colors { enabled: options.color }) {
                 writeln!(out, "{line}")?;
             }
         }
         StatsFormat::Json => {
             let mut text = Vec::new();
-            sheet.json(&mut text);
+            sheet::json(&sheet, &mut text);
             text.push(b'\n');
             out.write_all(&text)?;
         }
-        StatsFormat::Csv => out.write_all(&sheet.csv())?,
-        StatsFormat::Markdown => out.write_all(sheet.markdown().as_bytes())?,
+        StatsFormat::Csv => out.write_all(&sheet::csv(&sheet))?,
+        StatsFormat::Markdown => out.write_all(sheet::markdown(&sheet).as_bytes())?,
     }
     Ok(summary)
 }
@@ -139,7 +138,7 @@ fn overview(
             text.extend_from_slice(b",\n");
             string(&mut text, name);
             text.push(b':');
-            sheet.json(&mut text);
+            sheet::json(sheet, &mut text);
         }
         text.extend_from_slice(b"}\n");
         return out.write_all(&text);
@@ -150,11 +149,11 @@ fn overview(
     for ((_, rows), sheet) in ROWS.iter().zip(&sheets).filter(|(_, sheet)| !sheet.rows.is_empty()) {
         writeln!(out)?;
         if format == StatsFormat::Text {
-            for line in sheet.lines(options.width, *rows, Colors { enabled: options.color }) {
+            for line in sheet::lines(sheet, options.width, *rows, Colors { enabled: options.color }) {
                 writeln!(out, "{line}")?;
             }
         } else {
-            out.write_all(sheet.markdown().as_bytes())?;
+            out.write_all(sheet::markdown(sheet).as_bytes())?;
         }
     }
     Ok(())
@@ -176,7 +175,7 @@ impl OverviewTable {
 
     /// The column names and at most `limit` rows, for a terminal.
     pub(crate) fn lines(&self, width: usize, limit: usize) -> Vec<String> {
-        self.sheet.lines(Some(width), limit, Colors { enabled: false })
+        sheet::lines(&self.sheet, Some(width), limit, Colors { enabled: false })
     }
 
     /// Selects the messages that a row is about. `None` if its name can't be written in a filter.
@@ -184,7 +183,7 @@ impl OverviewTable {
         let value = match self.sheet.rows.get(row)?.first()? {
             // Withheld names aren't known.
             Cell::Text(name) if !name.starts_with("<withheld") => literal(&pattern_of(name.as_bytes())),
-            Cell::Number(number) => number.to_string(),
+            Cell::Int(number) => number.to_string(),
             _ => return None,
         };
         Some(format!("{} == {value}", self.field))
@@ -306,7 +305,8 @@ fn json_totals(text: &mut Vec<u8>, tables: Tables<'_, '_>, summary: &Summary) {
 /// Draws the number of messages per interval. If there are more than `width`, neighboring intervals are added up.
 fn sparkline(sheet: &Sheet, width: usize) -> String {
     const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-    let messages = |row: &Vec<Cell>| row.iter().skip(1).take(2).map(Cell::number).sum::<u64>();
+    let count = |cell: &Cell| if let Cell::Int(count) = cell { count.unsigned_abs() } else { 0 };
+    let messages = |row: &Vec<Cell>| row.iter().skip(1).take(2).map(count).sum::<u64>();
     let merged = sheet.rows.len().div_ceil(width.max(1)).max(1);
     let counts: Vec<u64> = sheet.rows.chunks(merged).map(|rows| rows.iter().map(messages).sum()).collect();
     let most = counts.iter().copied().max().unwrap_or(0).max(1);

@@ -10,7 +10,6 @@ mod parquet;
 mod reader;
 mod records;
 mod schema;
-mod text;
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -23,9 +22,9 @@ use kafkascope_traffic::conversation::Message;
 pub(crate) use self::field::FieldColumn;
 pub(crate) use self::reader::RowReader;
 pub(crate) use self::schema::Table;
-use super::exchanges;
 use super::format::FormatOptions;
-pub(crate) use kafkascope_analysis::cell::{Cell, ColumnType};
+use super::{exchanges, rows};
+pub(crate) use kafkascope_analysis::sheet::{Cell, ColumnType};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -143,8 +142,11 @@ pub(crate) struct Rows {
 impl Rows {
     pub(crate) fn add(&mut self, layout: &TableLayout, cells: Vec<Cell>) {
         match layout.format {
-            TableFormat::Csv => text::csv(&mut self.text, cells.iter()),
-            TableFormat::Ndjson => text::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(&cells)),
+            TableFormat::Csv => rows::csv(&mut self.text, cells.iter()),
+            TableFormat::Ndjson => {
+                rows::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(&cells));
+                self.text.push(b'\n');
+            }
             #[cfg(feature = "parquet")]
             TableFormat::Parquet => {
                 self.size += parquet::row_size(&cells);
@@ -183,8 +185,9 @@ impl TableWriter {
 
     pub(crate) fn write(&mut self, rows: &mut Rows, out: &mut dyn Write) -> io::Result<()> {
         if !std::mem::replace(&mut self.has_header, true) {
-            let names: Vec<&str> = self.layout.columns().map(|(name, _)| name).collect();
-            writeln!(out, "{}", names.join(","))?;
+            let mut header = Vec::new();
+            rows::csv_header(&mut header, self.layout.columns().map(|(name, _)| name));
+            out.write_all(&header)?;
         }
         #[cfg(feature = "parquet")]
         if let Some(parquet) = &mut self.parquet {

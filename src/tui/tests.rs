@@ -210,16 +210,7 @@ fn screens_are_as_expected() {
     for entry in fs::read_dir(root().join("tests/screens")).unwrap() {
         let path = entry.unwrap().path();
         let expected = fs::read_to_string(&path).unwrap();
-        let actual = run_script(&expected);
-        if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
-            fs::write(&path, &actual).unwrap();
-        } else if actual != expected {
-            let line = actual.lines().zip(expected.lines()).position(|(actual, expected)| actual != expected);
-            let line = line.unwrap_or_default();
-            let at = |text: &str| text.lines().nth(line).unwrap_or_default().to_owned();
-            let (actual, expected) = (at(&actual), at(&expected));
-            different.push(format!("{}:{}:\n  actual   {actual}\n  expected {expected}", path.display(), line + 1));
-        }
+        different.extend(kafkascope_testing::difference_from_file(&path, &run_script(&expected)));
     }
     assert!(different.is_empty(), "{}", different.join("\n"));
 }

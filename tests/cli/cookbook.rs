@@ -63,15 +63,7 @@ fn updated(page: &str, has_duckdb: bool) -> String {
 fn check(file: &str, has_duckdb: bool) {
     let path = project_path(file);
     let page = fs::read_to_string(&path).unwrap();
-    let updated = updated(&page, has_duckdb);
-    if std::env::var_os("KAFKASCOPE_BLESS").is_some_and(|value| !value.is_empty() && value != "0") {
-        fs::write(&path, &updated).unwrap();
-        return;
-    }
-    for (line, (expected, actual)) in (1..).zip(page.lines().zip(updated.lines())) {
-        assert_eq!(actual, expected, "{file}, line {line}");
-    }
-    assert_eq!(updated.len(), page.len());
+    kafkascope_testing::assert_file(&path, &updated(&page, has_duckdb));
 }
 
 #[test]

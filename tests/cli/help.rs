@@ -1,10 +1,9 @@
 //! Compares help pages with the files in `tests/help`. `KAFKASCOPE_BLESS=1 cargo test --test cli help`
 //! updates them.
 
-use std::fs;
 use std::process::{Command, Stdio};
 
-use crate::support::project_path;
+use kafkascope_testing::{difference_from_file, project_path, report};
 
 /// Prints a help page. Without a terminal, it's 100 columns wide.
 fn help(program: &str, arguments: &[&str]) -> String {
@@ -23,19 +22,12 @@ fn subcommands(page: &str) -> Vec<&str> {
 
 /// Compares the pages of a command and its subcommands with their files.
 fn check(program: &str, name: &str, command: &[&str], different: &mut Vec<String>) {
-    let bless = std::env::var_os("KAFKASCOPE_BLESS").is_some_and(|value| !value.is_empty() && value != "0");
     let short = help(program, &[command, &["-h"]].concat());
     for (file, page) in [
         (format!("{name}-short.txt"), &short),
         (format!("{name}.txt"), &help(program, &[command, &["--help"]].concat())),
     ] {
-        let path = project_path("tests/help").join(&file);
-        if bless {
-            fs::create_dir_all(project_path("tests/help")).unwrap();
-            fs::write(&path, page).unwrap();
-        } else if fs::read_to_string(&path).ok().as_ref() != Some(page) {
-            different.push(file);
-        }
+        different.extend(difference_from_file(&project_path("tests/help").join(&file), page));
     }
     // One line per option and argument: continued lines are indented further than descriptions start.
     let options = short.lines().take_while(|line| *line != "Examples:");
@@ -52,5 +44,5 @@ fn help_pages_match_their_files() {
     let mut different = Vec::new();
     check(env!("CARGO_BIN_EXE_kafkascope"), "kafkascope", &[], &mut different);
     check(env!("CARGO_BIN_EXE_kafkascope-capture"), "kafkascope-capture", &[], &mut different);
-    assert!(different.is_empty(), "these differ from tests/help (KAFKASCOPE_BLESS=1 updates them): {different:?}");
+    report(&different);
 }

@@ -89,7 +89,7 @@ impl<'p> Formatter<'p> {
         let request = (request.map(|exchange| AnsweredRequest { tag: 0, ..exchange }), expected);
         let properties = (kind, layout, assumed_version, inferred, missing, packets, chunks, request, tls);
         write!(text, "{} {properties:?} ", message.time.nanoseconds()).unwrap();
-        write!(text, "{:?} {:?} ", message.client_id, message.connection).unwrap();
+        write!(text, "{:?} {:?} ", message.client_id(), message.connection).unwrap();
         text.extend(frame.iter().map(|byte| char::from(*byte)));
         text
     }

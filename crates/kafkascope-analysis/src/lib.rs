@@ -6,7 +6,6 @@
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod bounded;
-pub mod cell;
 pub mod exchange;
 pub mod facts;
 pub mod filter;
@@ -18,6 +17,7 @@ pub mod pipeline;
 pub mod pool;
 pub mod repeated;
 pub mod row;
+pub mod sheet;
 pub mod stats;
 pub mod summary;
 pub mod zone;

@@ -8,7 +8,7 @@ use itoa::Buffer;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
-use kafkascope_protocol::dissect::is_client_id;
+use kafkascope_protocol::dissect::ClientId;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Message, MessageKind, waited};
@@ -259,8 +259,8 @@ impl<'p> RowBuilder<'p> {
             self.named_hosts = named;
         }
         let endpoints = self.endpoints.entry(message.connection).or_insert_with(|| Endpoints::new(message));
-        let id = message.client_id.unwrap_or_default();
-        if endpoints.client_id != id {
+        let id = message.client_id().unwrap_or_default();
+        if ClientId::new(&endpoints.client_id) != id {
             endpoints.set_client_id(id);
         }
         endpoints
@@ -291,13 +291,12 @@ impl Endpoints {
     }
 
     #[cold]
-    fn set_client_id(&mut self, id: &[u8]) {
-        id.clone_into(&mut self.client_id);
+    fn set_client_id(&mut self, id: ClientId<'_>) {
+        id.for_storage().clone_into(&mut self.client_id);
         let mut text = String::new();
-        // With a wrong length, it may be a part of the message and include a secret.
-        write_text(&mut text, if is_client_id(id) { id } else { b"<withheld>" }, MAX_CLIENT_ID);
+        write_text(&mut text, id.get(false).unwrap_or(b"<withheld>"), MAX_CLIENT_ID);
         self.row.replace(Cell::ClientId, &text);
-        self.row.address_start = if id.is_empty() { 0 } else { self.port_start };
+        self.row.address_start = if self.client_id.is_empty() { 0 } else { self.port_start };
     }
 }
 

@@ -1,5 +1,9 @@
 //! Tables and wrapped text for terminals.
 
+use textwrap::{Options, WordSplitter};
+
+pub use crate::width::width as columns;
+
 /// Alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Align {
@@ -12,14 +16,20 @@ pub enum Align {
 /// Rows of text in aligned columns.
 #[derive(Debug, Clone)]
 pub struct Table {
-    columns: Vec<Align>,
+    /// With their minimum widths.
+    columns: Vec<(Align, usize)>,
     rows: Vec<Vec<String>>,
 }
 
 impl Table {
     /// Creates a table without rows.
     pub fn new(columns: &[Align]) -> Self {
-        Self { columns: columns.to_vec(), rows: Vec::new() }
+        Self::with_widths(columns.iter().map(|align| (*align, 0)))
+    }
+
+    /// Creates a table whose columns are at least this wide.
+    pub fn with_widths(columns: impl IntoIterator<Item = (Align, usize)>) -> Self {
+        Self { columns: columns.into_iter().collect(), rows: Vec::new() }
     }
 
     /// Adds a row. Excess cells are ignored.
@@ -30,16 +40,15 @@ impl Table {
     /// Formats the rows as lines, with two spaces between columns. Columns are as wide as their widest cell. The last
     /// one is truncated so that lines fit into `width`.
     pub fn lines(&self, width: usize) -> Vec<String> {
-        let widths: Vec<usize> = (0..self.columns.len())
-            .map(|column| self.rows.iter().filter_map(|row| row.get(column)).map(|cell| columns(cell)).max())
-            .map(Option::unwrap_or_default)
-            .collect();
+        let cells = |column: usize| self.rows.iter().filter_map(move |row| row.get(column)).map(|cell| columns(cell));
+        let widths: Vec<usize> =
+            self.columns.iter().enumerate().map(|(column, (_, min))| cells(column).fold(*min, usize::max)).collect();
         self.rows.iter().map(|row| self.line(row, &widths, width)).collect()
     }
 
     fn line(&self, row: &[String], widths: &[usize], width: usize) -> String {
         let mut line = String::new();
-        for (index, ((cell, wide), align)) in row.iter().zip(widths).zip(&self.columns).enumerate() {
+        for (index, ((cell, wide), (align, _))) in row.iter().zip(widths).zip(&self.columns).enumerate() {
             if index > 0 {
                 line.push_str("  ");
             }
@@ -58,11 +67,6 @@ impl Table {
     }
 }
 
-/// Returns the width of a text, assuming one column per character.
-pub fn columns(text: &str) -> usize {
-    text.chars().count()
-}
-
 /// Truncates a text to `width` columns, including `...`.
 pub fn truncate(text: &str, width: usize) -> String {
     if columns(text) <= width {
@@ -74,20 +78,8 @@ pub fn truncate(text: &str, width: usize) -> String {
 
 /// Wraps a text at spaces into lines of at most `width` columns, each indented by `indent` spaces.
 pub fn wrap(text: &str, width: usize, indent: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    let mut line = String::new();
-    for word in text.split_whitespace() {
-        if !line.is_empty() && indent + columns(&line) + 1 + columns(word) > width {
-            lines.push(format!("{}{line}", " ".repeat(indent)));
-            line.clear();
-        }
-        if !line.is_empty() {
-            line.push(' ');
-        }
-        line.push_str(word);
-    }
-    if !line.is_empty() {
-        lines.push(format!("{}{line}", " ".repeat(indent)));
-    }
-    lines
+    let (text, indent) = (text.split_whitespace().collect::<Vec<_>>().join(" "), " ".repeat(indent));
+    let options = Options::new(width).initial_indent(&indent).subsequent_indent(&indent);
+    let lines = textwrap::wrap(&text, options.break_words(false).word_splitter(WordSplitter::NoHyphenation));
+    lines.into_iter().filter(|line| !line.trim().is_empty()).map(Into::into).collect()
 }

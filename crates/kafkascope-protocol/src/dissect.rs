@@ -43,7 +43,7 @@ pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_ve
 pub use primitive::value_of;
 pub use protobuf::WireType;
 pub use records::{BatchInfo, PlainRecord};
-pub use secrets::is_client_id;
+pub use secrets::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
 pub use topics::{TopicId, TopicList, topic_name};
 pub use topics::{TopicNames, uuid_text};

@@ -3,15 +3,16 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
+use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_analysis::stats::{
     ApiStats, Client, ConnectionStats, ErrorStats, Group, Interval, Links, Name, Statistics, Table, Topic, Traffic,
 };
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{RecordsOverview, is_client_id};
+use kafkascope_protocol::dissect::{ClientId, Codec, RecordsOverview};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
-use super::sheet::{Cell, Column, Sheet};
+use crate::report::sheet::text as shown;
 
 /// Turns statistics into tables.
 #[derive(Debug, Clone, Copy)]
@@ -114,11 +115,11 @@ const MAX_INTERVALS: i64 = 1 << 16;
 
 impl Tables<'_, '_> {
     pub(super) fn apis(self) -> Sheet {
-        by_traffic(APIS, &self.statistics.apis, |name| Cell::Text((*name).to_owned()))
+        by_traffic(APIS, &self.statistics.apis, |name| Cell::text(name))
     }
 
     pub(super) fn brokers(self) -> Sheet {
-        by_traffic(BROKERS, &self.statistics.brokers, |address: &SocketAddr| Cell::Text(address.to_string()))
+        by_traffic(BROKERS, &self.statistics.brokers, |address: &SocketAddr| Cell::text(&address.to_string()))
     }
 
     pub(super) fn clients(self) -> Sheet {
@@ -127,20 +128,20 @@ impl Tables<'_, '_> {
             let [requests, responses, errors, bytes] = traffic_cells(&client.traffic);
             vec![
                 name.map_or_else(others, |name| self.client_id(name)),
-                Cell::list(client.software.iter().map(|software| lossy(software))),
-                Cell::list(client.addresses.iter().map(ToString::to_string)),
+                Cell::names(client.software.iter().map(|software| lossy(software)), false),
+                Cell::names(client.addresses.iter().map(ToString::to_string), false),
                 requests,
                 responses,
                 errors,
                 bytes,
                 match refused.is_empty() {
-                    false => Cell::Text("refused".to_owned()),
-                    true if self.has_all_versions => Cell::Text("ok".to_owned()),
+                    false => Cell::text("refused"),
+                    true if self.has_all_versions => Cell::text("ok"),
                     // The filter may hide old versions.
-                    true => Cell::Empty,
+                    true => Cell::Null,
                 },
-                Cell::list(refused),
-                Cell::list(self.versions(client, |_, _| true)),
+                Cell::names(refused, false),
+                Cell::names(self.versions(client, |_, _| true), false),
             ]
         };
         sheet(CLIENTS, &self.statistics.clients, |client| client.traffic.messages(), row)
@@ -152,12 +153,12 @@ impl Tables<'_, '_> {
             all.add(&topic.fetched);
             vec![
                 name.map_or_else(others, text),
-                Cell::Number(topic.produced.records),
-                Cell::Number(topic.fetched.records),
-                Cell::Bytes(all.bytes),
-                Cell::Number(all.batches.into()),
-                all.bytes.checked_div(all.batches.into()).map_or(Cell::Empty, Cell::Bytes),
-                Cell::list(all.codecs().map(|codec| codec.name().to_owned())),
+                Cell::count(topic.produced.records),
+                Cell::count(topic.fetched.records),
+                Cell::Size(all.bytes),
+                Cell::count(all.batches.into()),
+                all.bytes.checked_div(all.batches.into()).map_or(Cell::Null, Cell::Size),
+                Cell::names(all.codecs().map(Codec::name), false),
                 self.client_ids(&topic.producers),
                 self.client_ids(&topic.consumers),
             ]
@@ -170,11 +171,11 @@ impl Tables<'_, '_> {
         let row = |name: Option<&Name>, group: &Group| {
             vec![
                 name.map_or_else(others, text),
-                Cell::name(group.protocol.name()),
-                Cell::Number(group.members),
-                Cell::Number(group.generations.map_or(0, |(first, last)| (last - first).unsigned_abs() + 1)),
-                Cell::Number(group.rebalances),
-                group.longest_rebalance.map_or(Cell::Empty, Cell::Duration),
+                group.protocol.name().map_or(Cell::Null, Cell::text),
+                Cell::count(group.members),
+                Cell::count(group.generations.map_or(0, |(first, last)| (last - first).unsigned_abs() + 1)),
+                Cell::count(group.rebalances),
+                group.longest_rebalance.map_or(Cell::Null, Cell::Duration),
             ]
         };
         sheet(GROUPS, &self.statistics.groups, |group| group.rebalances, row)
@@ -188,9 +189,9 @@ impl Tables<'_, '_> {
         let row = |code: Option<&i64>, error: &ErrorStats| {
             let apis = error.apis.rows.iter().filter_map(|row| self.statistics.apis.key(*row));
             vec![
-                code.map_or_else(others, |code| Cell::Text(name(*code))),
-                Cell::Number(error.responses),
-                Cell::List(apis.map(|name| (*name).to_owned()).collect(), error.apis.has_more),
+                code.map_or_else(others, |code| Cell::text(&name(*code))),
+                Cell::count(error.responses),
+                Cell::names(apis.copied(), error.apis.has_more),
                 self.client_ids(&error.clients),
             ]
         };
@@ -200,9 +201,9 @@ impl Tables<'_, '_> {
     pub(super) fn connections(self) -> Sheet {
         let row = |number: Option<&u64>, connection: &ConnectionStats| {
             let address =
-                |address: Option<SocketAddr>| address.map_or(Cell::Empty, |address| Cell::Text(address.to_string()));
+                |address: Option<SocketAddr>| address.map_or(Cell::Null, |address| Cell::text(&address.to_string()));
             let mut row = vec![
-                number.map_or_else(others, |number| Cell::Number(*number)),
+                number.map_or_else(others, |number| Cell::count(*number)),
                 address(connection.client.filter(|_| number.is_some())),
                 address(connection.broker.filter(|_| number.is_some())),
                 self.client_ids(&connection.client_ids),
@@ -231,13 +232,13 @@ impl Tables<'_, '_> {
         let row = |key: Cell, interval: &Interval| {
             let mut row = vec![key];
             row.extend(traffic_cells(&interval.traffic));
-            row.push(interval.max_latency.map_or(Cell::Empty, Cell::Duration));
+            row.push(interval.max_latency.map_or(Cell::Null, Cell::Duration));
             row
         };
         let time = |number: i64| {
             let mut text = String::new();
             self.zone.write(&mut text, Time::from_nanoseconds(number.saturating_mul(length)));
-            Cell::Text(without_zeros(&text))
+            Cell::text(&without_zeros(&text))
         };
         Sheet {
             columns: INTERVALS,
@@ -250,20 +251,13 @@ impl Tables<'_, '_> {
         let names = clients.rows.iter().filter_map(|row| self.statistics.clients.key(*row));
         let names = names.map(|name| match self.client_id(name) {
             Cell::Text(name) => name,
-            _ => "-".to_owned(),
+            _ => "-".into(),
         });
-        Cell::List(names.collect(), clients.has_more)
+        Cell::names(names, clients.has_more)
     }
 
     fn client_id(self, name: &Name) -> Cell {
-        match name.as_deref() {
-            // With a wrong length, it may be a part of the message and include a secret.
-            Some(name) if !self.show_secrets && !is_client_id(name) => {
-                Cell::Text(format!("<withheld: {} bytes>", name.len()))
-            }
-            Some(name) => Cell::Text(lossy(name)),
-            None => Cell::Empty,
-        }
+        name.as_deref().map_or(Cell::Null, |id| Cell::text(&ClientId::new(id).text(self.show_secrets)))
     }
 
     /// API versions of a client's requests: `Produce v2`.
@@ -282,7 +276,7 @@ impl Tables<'_, '_> {
     pub(super) fn refused_clients(self) -> String {
         const SHOWN: usize = 5;
         let clients = self.statistics.clients.rows().filter(|(_, client)| !self.refused(client).is_empty());
-        let mut names: Vec<String> = clients.map(|(name, _)| self.client_id(name).text(30).into_owned()).collect();
+        let mut names: Vec<String> = clients.map(|(name, _)| shown(&self.client_id(name), 30)).collect();
         let more = names.len().saturating_sub(SHOWN);
         names.truncate(SHOWN);
         if more > 0 {
@@ -302,28 +296,22 @@ impl Tables<'_, '_> {
     }
 }
 
-impl Cell {
-    fn list(items: impl IntoIterator<Item = String>) -> Self {
-        Self::List(items.into_iter().collect(), false)
-    }
-}
-
 fn traffic_cells(traffic: &Traffic) -> [Cell; 4] {
     [
-        Cell::Number(traffic.requests),
-        Cell::Number(traffic.responses),
-        Cell::Number(traffic.errors),
-        Cell::Bytes(traffic.bytes),
+        Cell::count(traffic.requests),
+        Cell::count(traffic.responses),
+        Cell::count(traffic.errors),
+        Cell::Size(traffic.bytes),
     ]
 }
 
 fn by_traffic<K>(columns: &'static [Column], table: &Table<K, ApiStats>, key: fn(&K) -> Cell) -> Sheet {
     let row = |key: Cell, ApiStats { traffic, latency }: &ApiStats| {
-        let quantile = |quantile| latency.quantile(quantile).map_or(Cell::Empty, Cell::Duration);
+        let quantile = |quantile| latency.quantile(quantile).map_or(Cell::Null, Cell::Duration);
         let mut row = vec![key];
         row.extend(traffic_cells(traffic));
         row.extend([quantile(0.5), quantile(0.95), quantile(0.99)]);
-        row.push(latency.max.map_or(Cell::Empty, Cell::Duration));
+        row.push(latency.max.map_or(Cell::Null, Cell::Duration));
         row
     };
     sheet(columns, table, |stats| stats.traffic.messages(), |name, stats| row(name.map_or_else(others, key), stats))
@@ -354,11 +342,11 @@ fn without_zeros(time: &str) -> String {
 }
 
 fn others() -> Cell {
-    Cell::Text("others".to_owned())
+    Cell::text("others")
 }
 
 fn text(name: &Name) -> Cell {
-    name.as_deref().map_or(Cell::Empty, |name| Cell::Text(lossy(name)))
+    name.as_deref().map_or(Cell::Null, |name| Cell::text(&lossy(name)))
 }
 
 fn lossy(name: &[u8]) -> String {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::cell::Cell;
 use kafkascope_analysis::filter::is_known_path;
+use kafkascope_analysis::sheet::Cell;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::select::FieldPath;

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt};
-use kafkascope_analysis::cell::Cell;
+use kafkascope_analysis::sheet::Cell;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::conversation::Message;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::cell::{Contents, Header, withheld};
+use kafkascope_analysis::sheet::{Contents, Header};
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, Value, Visitor, dissect,
+    BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, Value, Visitor, Withheld,
+    dissect,
 };
-use kafkascope_protocol::protocol::Meaning;
-use kafkascope_protocol::protocol::Field;
+use kafkascope_protocol::protocol::{Field, Meaning};
 use kafkascope_traffic::conversation::Message;
 
 use super::message::topic_name;
@@ -92,7 +92,7 @@ impl Reader<'_, '_, '_> {
         let Some(record) = &mut self.record else { return };
         let contents = match value {
             Value::Bytes(Some(bytes)) => Contents::new(bytes),
-            Value::Withheld(length) => Contents::Text(withheld(length as usize).into()),
+            Value::Withheld(length) => Contents::Text(Withheld(length as usize).to_string().into()),
             _ => Contents::Null,
         };
         match (&*field.name, depth) {

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use kafkascope_analysis::cell::{Cell, ColumnType, withheld};
-use kafkascope_protocol::dissect::is_client_id;
+use kafkascope_analysis::sheet::{Cell, ColumnType};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::conversation::{Message, MessageKind, waited};
 
@@ -70,10 +69,8 @@ const API: Column = column("api", ColumnType::Text, |row| match (row.message.kin
 const API_KEY: Column = column("api_key", ColumnType::Int, |row| Cell::int(row.message.key().map(|key| key.0)));
 const API_VERSION: Column = column("api_version", ColumnType::Int, |row| Cell::int(row.message.version()));
 const CORRELATION_ID: Column = column("correlation_id", ColumnType::Int, |row| Cell::int(row.message.correlation()));
-const CLIENT_ID: Column = column("client_id", ColumnType::Text, |row| match row.message.client_id {
-    Some(id) if !is_client_id(id) && !row.show_secrets => Cell::text(&withheld(id.len())),
-    Some(id) => Cell::text(&String::from_utf8_lossy(id)),
-    None => Cell::Null,
+const CLIENT_ID: Column = column("client_id", ColumnType::Text, |row| {
+    row.message.client_id().map_or(Cell::Null, |id| Cell::text(&id.text(row.show_secrets)))
 });
 const CLIENT_IP: Column = column("client_ip", ColumnType::Text, |row| Cell::text(&row.message.client.ip().to_string()));
 const CLIENT_PORT: Column = column("client_port", ColumnType::Int, |row| Cell::Int(row.message.client.port().into()));

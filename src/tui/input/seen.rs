@@ -73,7 +73,7 @@ impl Collector {
     }
 
     fn add(&mut self, message: &Message<'_, '_>) {
-        self.seen.add("client_id", message.client_id.unwrap_or_default());
+        self.seen.add("client_id", message.client_id().unwrap_or_default().get(false).unwrap_or_default());
         self.seen.add("client", message.client.ip().to_string().as_bytes());
         self.seen.add("broker", message.broker.to_string().as_bytes());
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut ValueVisitor { seen: &mut self.seen, array: None });

@@ -25,7 +25,8 @@ impl Condition {
         let name = |key: ApiKey| catalog.api(key).map_or_else(|| key.0.to_string(), |api| api.name.clone());
         let mut conditions = Vec::new();
         conditions.extend(message.key().map(|key| ('a', Self::new("api", &name(key)))));
-        conditions.extend(message.client_id.map(|id| ('i', Self::new("client_id", &quote(&pattern_of(id))))));
+        let client_id = message.client_id().and_then(|id| id.get(false).ok());
+        conditions.extend(client_id.map(|id| ('i', Self::new("client_id", &quote(&pattern_of(id))))));
         conditions.push(('c', Self::new("client", &message.client.ip())));
         conditions.push(('b', Self::new("broker", &message.broker)));
         conditions.push(('n', Self::new("connection", &message.connection.0)));

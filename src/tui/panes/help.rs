@@ -104,12 +104,10 @@ mod tests {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/tui.md");
         let text = std::fs::read_to_string(&path).unwrap();
         let (before, rest) = text.split_once("<!-- keys -->\n").unwrap();
-        let (keys, after) = rest.split_once("\n<!-- end of keys -->").unwrap();
-        if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
-            let text = format!("{before}<!-- keys -->\n{}\n<!-- end of keys -->{after}", tables());
-            std::fs::write(&path, text).unwrap();
-        } else {
-            assert!(keys == tables(), "update it with KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys");
-        }
+        let (_, after) = rest.split_once("\n<!-- end of keys -->").unwrap();
+        kafkascope_testing::assert_file(
+            &path,
+            &format!("{before}<!-- keys -->\n{}\n<!-- end of keys -->{after}", tables()),
+        );
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::fs;
 
 use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Modifier};
@@ -109,12 +108,6 @@ fn pictures_are_up_to_date() {
             ui.press(r#": "280" enter / "key-" enter tab"#);
             draw(ui.terminal.backend().buffer(), "kafkascope captures/tour.pcapng", colors)
         });
-        let path = root().join("docs").join(name);
-        if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
-            fs::write(&path, picture).unwrap();
-        } else {
-            let is_current = fs::read_to_string(&path).is_ok_and(|current| current == picture);
-            assert!(is_current, "{} is outdated; update it with KAFKASCOPE_BLESS=1 cargo test", path.display());
-        }
+        kafkascope_testing::assert_file(&root().join("docs").join(name), &picture);
     }
 }

@@ -34,7 +34,7 @@ impl MessageSink<'_> for Collector {
         let body = message.layout.body.map(|plan| (&plan.name, plan.version));
         self.0.push(Decoded {
             frame: (message.client.to_string(), is_response, message.frame.to_vec()),
-            properties: format!("{:?} {body:?} {:?} {:?}", message.kind, message.client_id, message.tls),
+            properties: format!("{:?} {body:?} {:?} {:?}", message.kind, message.client_id(), message.tls),
             packets: message.packets.to_vec(),
             is_uncertain: message.inferred || message.missing > 0 || is_unmatched,
         });

@@ -97,3 +97,32 @@ pub fn report(problems: &[String]) {
     let shown: Vec<_> = problems.iter().take(40).map(String::as_str).collect();
     assert!(problems.is_empty(), "{} problems:\n{}", problems.len(), shown.join("\n"));
 }
+
+/// Whether `KAFKASCOPE_BLESS` asks for expected output to be written instead of compared.
+fn is_blessing() -> bool {
+    std::env::var_os("KAFKASCOPE_BLESS").is_some_and(|value| !value.is_empty() && value != "0")
+}
+
+/// Compares a text with its file, or writes the file if `KAFKASCOPE_BLESS` is set. Returns the first difference.
+pub fn difference_from_file(path: &Path, actual: &str) -> Option<String> {
+    let expected = std::fs::read_to_string(path).ok();
+    if expected.as_deref() == Some(actual) {
+        return None;
+    }
+    if is_blessing() {
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, actual).unwrap();
+        return None;
+    }
+    let expected = expected.unwrap_or_default();
+    let line = actual.split('\n').zip(expected.split('\n')).take_while(|(actual, expected)| actual == expected).count();
+    let [actual, expected] = [actual, &expected].map(|text| text.split('\n').nth(line).unwrap_or("(end)"));
+    let [actual, expected] = [actual, expected].map(|line| line.chars().take(300).collect::<String>());
+    let place = format!("{}:{}", path.display(), line + 1);
+    Some(format!("{place} (KAFKASCOPE_BLESS=1 updates it):\n  actual   {actual}\n  expected {expected}"))
+}
+
+/// Fails if there is a [`difference_from_file`].
+pub fn assert_file(path: &Path, actual: &str) {
+    report(difference_from_file(path, actual).as_slice());
+}

@@ -7,10 +7,10 @@ use kafkascope_traffic::conversation::{AnsweredRequest, Event, Unanswered};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::resends::{BatchId, SentBatches};
-use crate::cell::Cell;
 use crate::filter::Conditions;
 use crate::pipeline;
 use crate::row::Row;
+use crate::sheet::Cell;
 
 /// A request or response, summarized.
 #[derive(Debug)]

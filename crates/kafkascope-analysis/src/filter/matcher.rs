@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use kafkascope_protocol::dissect::{DecodeOptions, dissect, is_client_id};
+use kafkascope_protocol::dissect::{DecodeOptions, dissect};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::select::{PlanMap, Selector};
 use kafkascope_traffic::conversation::{Message, waited};
@@ -108,9 +108,8 @@ impl<'p> Matcher<'p> {
             Field::Broker => condition.accepts_address(message.broker),
             Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
             Field::Connection => number(i64::try_from(message.connection.0).ok()),
-            Field::ClientId => message.client_id.is_some_and(|id| {
-                let is_shown = self.decoding.show_secrets || is_client_id(id);
-                !id.is_empty() && is_shown && condition.accepts_text(id)
+            Field::ClientId => message.client_id().is_some_and(|id| {
+                id.get(self.decoding.show_secrets).is_ok_and(|id| !id.is_empty() && condition.accepts_text(id))
             }),
             Field::Latency => number(message.request.map(|request| request.latency)),
             Field::Tls => message.tls.is_some(),

@@ -10,7 +10,7 @@ pub(super) use super::symbols::Client;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
-    dissect, is_client_id, uuid_text,
+    dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::Meaning;
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Plan, Side, json_name};
@@ -422,8 +422,10 @@ impl<'p> ObservationReader<'p> {
         names: &mut Names,
         spare: &mut SpareBuffers<'p>,
     ) -> Observation<'p> {
-        let client_id = message.client_id.filter(|id| !id.is_empty());
-        let shown = client_id.map(|id| if self.show_secrets || is_client_id(id) { id } else { b"(withheld)" });
+        let shown = message
+            .client_id()
+            .map(|id| id.get(self.show_secrets).unwrap_or(b"(withheld)"))
+            .filter(|id| !id.is_empty());
         let (rows, facts) = spare.0.pop().unwrap_or_default();
         let observation = Observation {
             index: message.index,

@@ -51,7 +51,7 @@ impl<'p> Batch<'p> {
         let stored = Stored {
             envelope: message.envelope,
             frame: append(&mut self.bytes, message.frame),
-            client_id: message.client_id.map(|name| append(&mut self.bytes, name)),
+            client_id: message.client_id().map(|id| append(&mut self.bytes, id.for_storage())),
             chunks: append(&mut self.chunks, message.chunks),
             packets: append(&mut self.packets, message.packets),
             topics: self.topics.len() - 1,

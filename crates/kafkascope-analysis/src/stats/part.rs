@@ -6,7 +6,7 @@ use std::ops::AddAssign;
 use foldhash::fast::RandomState;
 use indexmap::{IndexMap, IndexSet};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{FaultSummary, RecordsOverview, uuid_text};
+use kafkascope_protocol::dissect::{ClientId, FaultSummary, RecordsOverview, uuid_text};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_traffic::conversation::{Message, MessageKind, waited};
 
@@ -181,7 +181,7 @@ impl<'p> Renderer<'p> for StatsRenderer<'p> {
         flush: &mut dyn FnMut(&mut Part),
     ) -> FaultSummary {
         let (key, api) = (message.key(), Api::of(message));
-        let client = part.names.add(message.client_id);
+        let client = part.names.add(message.client_id().map(ClientId::for_storage));
         let mut collector = FactCollector {
             message,
             api,
@@ -305,7 +305,7 @@ impl FactCollector<'_, '_, '_> {
         if pipeline::Part::size(self.part) >= LARGE {
             let group: Option<Box<[u8]>> = self.group.and_then(|group| self.part.names.get(group).0).map(Into::into);
             (self.flush)(self.part);
-            self.client = self.part.names.add(self.message.client_id);
+            self.client = self.part.names.add(self.message.client_id().map(ClientId::for_storage));
             self.group = group.map(|name| self.part.names.add(Some(&name)));
         }
     }

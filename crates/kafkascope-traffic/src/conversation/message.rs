@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Deref;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::dissect::{ClientId, MessageLayout, TopicList, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::tree_formatter::Framed;
 
@@ -19,7 +19,7 @@ use crate::stream::{ConnectionId, Tls};
 pub struct Message<'a, 'p> {
     /// Properties of the message that are available without decoding its body.
     pub envelope: Envelope<'p>,
-    /// The client id; for a response, that of its request.
+    /// The bytes of the client id, for constructing a message. Read them with [`Message::client_id`].
     pub client_id: Option<&'a [u8]>,
     /// The frame up to the first missing byte, starting with the four bytes of its size.
     pub frame: &'a [u8],
@@ -163,6 +163,13 @@ impl<'a> Framed<'a> for Message<'a, '_> {
 }
 
 impl<'a> Message<'a, '_> {
+    /// The client id; for a response, that of its request.
+    #[inline]
+    #[allow(clippy::disallowed_fields, reason = "this is its only reader")]
+    pub fn client_id(&self) -> Option<ClientId<'a>> {
+        self.client_id.map(ClientId::new)
+    }
+
     /// Origins of the bytes in [`Message::frame`].
     pub fn frame_chunks(&self) -> &'a [Chunk] {
         chunks_before(self.chunks, self.stream_offset + self.frame.len() as u64)

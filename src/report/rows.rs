@@ -1,39 +1,55 @@
-//! Rows as CSV and as lines of JSON.
+//! Writes rows of cells as CSV and JSON.
 
-use kafkascope_analysis::cell::{Cell, Header};
+use kafkascope_analysis::sheet::{Cell, Header};
 use kafkascope_base::time::Time;
+use kafkascope_base::units::exact_milliseconds;
 use kafkascope_protocol::render::json::{base64, close_bracket, float, integer, string};
 
 use crate::report::escape;
+
+/// Appends the names of the columns as the first line of CSV.
+pub(crate) fn csv_header<'n>(out: &mut Vec<u8>, names: impl Iterator<Item = &'n str>) {
+    out.extend_from_slice(names.collect::<Vec<_>>().join(",").as_bytes());
+    out.push(b'\n');
+}
 
 /// Appends a row as comma-separated values (RFC 4180).
 ///
 /// Control characters are escaped, so that a row is always one line. Text that a spreadsheet would run as a formula
 /// gets an apostrophe in front.
-pub(super) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = &'c Cell>) {
-    let mut json = Vec::new();
+pub(crate) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = &'c Cell>) {
     for (number, cell) in cells.enumerate() {
         if number > 0 {
             out.push(b',');
         }
         match cell {
-            Cell::Null => {}
+            _ if cell.is_empty() => {}
             Cell::Text(text) => escape::csv(out, text),
-            Cell::Flag(_) | Cell::Int(_) | Cell::Float(_) => write_json(out, cell),
-            Cell::Time(_) | Cell::Bytes(_) | Cell::Texts(_) | Cell::Headers(_) => {
-                json.clear();
-                write_json(&mut json, cell);
-                let text = std::str::from_utf8(&json).unwrap_or_default();
-                let is_string = matches!(cell, Cell::Time(_) | Cell::Bytes(_));
-                escape::csv(out, if is_string { text.trim_matches('"') } else { text });
-            }
+            Cell::Flag(_) | Cell::Int(_) | Cell::Float(_) | Cell::Size(_) | Cell::Duration(_) => write_json(out, cell),
+            // A spreadsheet may split names into cells.
+            _ => escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned())),
         }
     }
     out.push(b'\n');
 }
 
+/// Formats a value as in JSON, but without quotes. Texts and names are passed to `escape`, and names are separated by
+/// semicolons.
+pub(crate) fn plain(cell: &Cell, escape: fn(&str) -> String) -> String {
+    match cell {
+        Cell::Null => String::new(),
+        Cell::Text(text) => escape(text),
+        Cell::Names(names, _) => names.iter().map(|name| escape(name)).collect::<Vec<_>>().join(";"),
+        _ => {
+            let mut json = Vec::new();
+            write_json(&mut json, cell);
+            String::from_utf8_lossy(&json).trim_matches('"').to_owned()
+        }
+    }
+}
+
 /// Appends a row as a JSON object.
-pub(super) fn json<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = (&'c str, &'c Cell)>) {
+pub(crate) fn json<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = (&'c str, &'c Cell)>) {
     out.push(b'{');
     for (name, cell) in cells {
         string(out, name);
@@ -42,7 +58,6 @@ pub(super) fn json<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = (&'c str, 
         out.push(b',');
     }
     close_bracket(out, b'}');
-    out.push(b'\n');
 }
 
 fn write_json(out: &mut Vec<u8>, cell: &Cell) {
@@ -51,6 +66,8 @@ fn write_json(out: &mut Vec<u8>, cell: &Cell) {
         Cell::Flag(flag) => out.extend_from_slice(if *flag { b"true" } else { b"false" }),
         Cell::Int(number) => integer(out, *number),
         Cell::Float(number) => float(out, *number),
+        Cell::Size(bytes) => integer(out, *bytes),
+        Cell::Duration(nanoseconds) => out.extend_from_slice(exact_milliseconds(*nanoseconds).as_bytes()),
         Cell::Time(microseconds) => {
             let mut buffer = [0; Time::TEXT_LENGTH];
             let text = Time::from_nanoseconds(microseconds.saturating_mul(1000)).write_rfc3339(&mut buffer);
@@ -59,7 +76,7 @@ fn write_json(out: &mut Vec<u8>, cell: &Cell) {
         }
         Cell::Text(text) => string(out, text),
         Cell::Bytes(bytes) => base64(out, bytes),
-        Cell::Texts(texts) => {
+        Cell::Texts(texts) | Cell::Names(texts, _) => {
             out.push(b'[');
             for text in texts {
                 string(out, text);
@@ -86,7 +103,7 @@ fn write_json(out: &mut Vec<u8>, cell: &Cell) {
 #[cfg(test)]
 mod tests {
 
-    use kafkascope_analysis::cell::Contents;
+    use kafkascope_analysis::sheet::Contents;
 
     use super::*;
 
@@ -124,10 +141,6 @@ mod tests {
         let headers = Cell::Headers(vec![Header { key: "k".into(), value }]);
         let mut out = Vec::new();
         json(&mut out, [("headers", &headers)].into_iter());
-        assert_eq!(
-            out,
-            br#"{"headers":[{"key":"k","value":null,"value_bytes":"/w=="}]}
-"#
-        );
+        assert_eq!(out, br#"{"headers":[{"key":"k","value":null,"value_bytes":"/w=="}]}"#);
     }
 }

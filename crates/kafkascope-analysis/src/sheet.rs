@@ -1,10 +1,30 @@
-//! Values of table cells.
+//! Tables as plain data, for all output formats.
 
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 
-/// Type of a column. All of them can be null.
+/// A table that is small enough to be kept in memory.
+#[derive(Debug, Clone)]
+pub struct Sheet {
+    pub columns: &'static [Column],
+    pub rows: Vec<Vec<Cell>>,
+    /// The sum of all rows beyond the maximum.
+    pub others: Option<Vec<Cell>>,
+}
+
+/// A column of a [`Sheet`].
+#[derive(Debug, Clone, Copy)]
+pub struct Column {
+    /// Name in JSON and CSV.
+    pub key: &'static str,
+    /// Name in text and Markdown.
+    pub title: &'static str,
+    /// On narrow terminals, columns with the highest numbers are hidden first. 0 is always shown.
+    pub priority: u8,
+}
+
+/// Type of a column in files that have a schema. All of them can be null.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ColumnType {
     Flag,
@@ -20,18 +40,24 @@ pub enum ColumnType {
     Headers,
 }
 
-/// A value.
+/// A value. Texts may be from the capture, so they are escaped when they are written.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Cell {
     Null,
     Flag(bool),
     Int(i64),
     Float(f64),
+    /// A number of bytes.
+    Size(u64),
+    /// In nanoseconds.
+    Duration(i64),
     /// Microseconds since 1970.
     Time(i64),
     Text(Arc<str>),
     Bytes(Arc<[u8]>),
     Texts(Vec<Arc<str>>),
+    /// Some names, and whether there are more.
+    Names(Vec<Arc<str>>, bool),
     Headers(Vec<Header>),
 }
 
@@ -97,22 +123,28 @@ impl Cell {
         if is_valid { Self::Time(milliseconds * 1000) } else { Self::Null }
     }
 
+    pub fn names(names: impl IntoIterator<Item = impl Into<Arc<str>>>, has_more: bool) -> Self {
+        Self::Names(names.into_iter().map(Into::into).collect(), has_more)
+    }
+
+    /// Whether it is null, or has no names.
+    pub fn is_empty(&self) -> bool {
+        matches!(self, Self::Null) || matches!(self, Self::Names(names, _) if names.is_empty())
+    }
+
     /// Approximate size in memory.
     pub fn size(&self) -> usize {
         size_of::<Self>()
             + match self {
                 Self::Text(text) => text.len(),
                 Self::Bytes(bytes) => bytes.len(),
-                Self::Texts(texts) => texts.iter().map(|text| size_of::<Arc<str>>() + text.len()).sum(),
+                Self::Texts(texts) | Self::Names(texts, _) => {
+                    texts.iter().map(|text| size_of::<Arc<str>>() + text.len()).sum()
+                }
                 Self::Headers(headers) => {
                     headers.iter().map(|header| size_of::<Header>() + header.key.len() + header.value.len()).sum()
                 }
                 _ => 0,
             }
     }
-}
-
-/// Replaces a secret.
-pub fn withheld(length: usize) -> String {
-    format!("<withheld: {length} bytes>")
 }
