@@ -20,8 +20,11 @@ readonly MIXES=(produce binary fetch metadata changing small mixed) COMMANDS=(ex
 readonly RECORDS=(100-none 100-zstd 1024-none 1024-zstd)
 
 command -v valgrind >/dev/null || { echo "$0: valgrind is not installed" >&2; exit 2; }
-cargo build --quiet --release --bin kafkascope --example big_capture
+cargo build --quiet --release
+# With the profile of the tests, which have usually built it already.
+cargo build --quiet --profile test --example big_capture
 target=${CARGO_TARGET_DIR:-target}/release
+generate=${CARGO_TARGET_DIR:-target}/debug/examples/big_capture
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 
@@ -54,7 +57,7 @@ for mix in "${MIXES[@]}"; do
     options=(--mix "$mix")
     [ "$mix" != changing ] || options=(--mix metadata --changing-metadata)
     [ "$mix" != binary ] || options=(--mix produce --binary)
-    "$target/examples/big_capture" --size "$SIZE" --seed 1 "${options[@]}" "$folder/$mix.pcap" 2>/dev/null
+    "$generate" --size "$SIZE" --seed 1 "${options[@]}" "$folder/$mix.pcap" 2>/dev/null
 done
 
 regressed=0
@@ -71,7 +74,7 @@ done
 
 start=$(instructions "$target/kafkascope" -q export --jobs 1 "$folder/empty.pcap")
 for records in "${RECORDS[@]}"; do
-    "$target/examples/big_capture" --size 2MB --connections 1 --seed 1 --mix produce --record-size "${records%-*}" \
+    "$generate" --size 2MB --connections 1 --seed 1 --mix produce --record-size "${records%-*}" \
         --codec "${records#*-}" "$folder/records.pcap" 2>/dev/null
     count=$(instructions "$target/kafkascope" -q export --jobs 1 "$folder/records.pcap")
     total=$("$target/kafkascope" -q export --jobs 1 "$folder/records.pcap" | grep -o '"offset":' | wc -l)
