@@ -143,13 +143,9 @@ impl Table {
 
     fn row(&self, out: &mut Vec<u8>, row: &Row, time: &str) {
         let mark = if row.range(Cell::Notes).is_empty() { " " } else { "!" };
-        if self.options.width.is_none() && !self.options.color {
-            self.layout.write_plain(out, row, time, mark);
-        } else {
-            let mut line = Line::new(out, &self.options);
-            self.layout.draw(&mut line, row, time, mark);
-            line.end();
-        }
+        let mut line = Line::new(out, &self.options);
+        self.layout.draw(&mut line, row, time, mark);
+        line.end();
     }
 
     pub(super) fn header(&self, out: &mut Vec<u8>) {

@@ -1,7 +1,6 @@
 //! The columns of the message list, on any kind of display.
 #![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
 
-use std::ops::Range;
 
 use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_base::width::{end, start, width};
@@ -83,76 +82,6 @@ pub(crate) trait Canvas {
 
     /// Keeps columns at the end of the line free until it is called again.
     fn reserve(&mut self, columns: usize);
-}
-
-/// A line for files and pipes, without colors or a limit. It is filled with spaces first, so padding costs nothing.
-struct PlainLine<'o> {
-    bytes: &'o mut [u8],
-    position: usize,
-}
-
-/// Texts up to this size are copied as a block, which needs no function call.
-const BLOCK: usize = 16;
-
-impl PlainLine<'_> {
-    #[inline(always)]
-    fn write(&mut self, text: &[u8]) {
-        let end = self.position + text.len();
-        debug_assert!(end <= self.bytes.len());
-        if let Some(place) = self.bytes.get_mut(self.position..end) {
-            place.copy_from_slice(text);
-        }
-        self.position = end;
-    }
-
-    /// Writes a part of the text of a row.
-    #[inline(always)]
-    fn copy(&mut self, row: &Row, range: Range<usize>) {
-        let (text, length) = (row.text().as_bytes(), range.end.wrapping_sub(range.start));
-        if length <= BLOCK
-            && let Some(block) = text.get(range.start..range.start + BLOCK)
-            && let Some(place) = self.bytes.get_mut(self.position..self.position + 2 * BLOCK)
-        {
-            place.split_at_mut(BLOCK).0.copy_from_slice(block);
-            place.split_at_mut(length).1.split_at_mut(BLOCK).0.fill(b' ');
-            self.position += length;
-        } else {
-            self.write(text.get(range).unwrap_or_default());
-        }
-    }
-
-    /// Writes a cell so that it ends at `end`, unless a long API name pushes it further to the right.
-    #[inline(always)]
-    fn right_aligned(&mut self, row: &Row, cell: Cell, end: usize) {
-        let range = row.range(cell);
-        self.position = end.saturating_sub(range.len()).max(self.position + 1);
-        self.copy(row, range);
-    }
-}
-
-/// Faster than `<[u8]>::is_ascii`, which checks up to 31 bytes at the end one by one.
-fn is_ascii(text: &[u8]) -> bool {
-    let Some(last) = text.last_chunk() else { return text.is_ascii() };
-    let bits =
-        text.as_chunks().0.iter().fold(u128::from_ne_bytes(*last), |bits, block| bits | u128::from_ne_bytes(*block));
-    bits & u128::from_ne_bytes([0x80; 16]) == 0
-}
-
-impl Canvas for PlainLine<'_> {
-    #[inline]
-    fn put(&mut self, text: &str, _: Ink) {
-        self.write(text.as_bytes());
-    }
-
-    fn blanks(&mut self, count: usize) {
-        self.position += count;
-    }
-
-    fn room(&self) -> usize {
-        usize::MAX
-    }
-
-    fn reserve(&mut self, _: usize) {}
 }
 
 /// Widths of the columns: they grow with their content, so that columns don't jump.
@@ -317,77 +246,7 @@ impl Layout {
         })
     }
 
-    /// Appends a row as a line of plain text. The layout must have all columns, grown to fit the row.
-    pub(super) fn write_plain(&self, out: &mut Vec<u8>, row: &Row, time: &str, mark: &str) {
-        /// Bytes for the arrow, ellipses, spaces between columns, and the separators of the summary.
-        const PUNCTUATION: usize = 48;
-        let start = out.len();
-        out.resize(start + self.widths.columns.iter().sum::<usize>() + row.text().len() + PUNCTUATION, b' ');
-        let bytes = out.get_mut(start..).unwrap_or_default();
-        let mut line = PlainLine { bytes, position: 0 };
-        let columns = row.text().as_bytes().get(..row.range(Cell::Latency).start);
-        if row.range(Cell::Notes).is_empty() && row.range(Cell::Errors).is_empty() && columns.is_some_and(is_ascii) {
-            self.draw_ordinary(&mut line, row, time);
-        } else {
-            // A separate line, so that the other one can stay in registers.
-            let mut other = PlainLine { bytes: line.bytes, position: 0 };
-            self.draw(&mut other, row, time, mark);
-            line.position = other.position;
-        }
-        let length = line.bytes.get(..line.position).unwrap_or(line.bytes).trim_ascii_end().len();
-        out.truncate(start + length);
-        out.push(b'\n');
-    }
-
-    /// Like [`Layout::draw`], but faster, for a row without errors and notes whose names are ASCII.
-    fn draw_ordinary(&self, line: &mut PlainLine<'_>, row: &Row, time: &str) {
-        let mut number = itoa::Buffer::new();
-        let number = number.format(row.index);
-        line.blanks(self.width(Column::Number).saturating_sub(number.len()));
-        line.write(number.as_bytes());
-        line.blanks(2 + self.width(Column::Time).saturating_sub(time.len()));
-        line.write(time.as_bytes());
-        line.blanks(1);
-        self.ordinary_client(line, row);
-        line.put(if row.side == Some(Side::Request) { "→ " } else { "← " }, Ink::Plain);
-        let mut end = line.position + self.width(Column::Broker) + 1;
-        line.copy(row, row.range(Cell::Broker));
-        line.position = end;
-        line.copy(row, row.range(Cell::Api));
-        end += self.width(Column::Api);
-        end += 1 + self.width(Column::Version);
-        line.right_aligned(row, Cell::Version, end);
-        end += 1 + self.width(Column::Correlation);
-        line.right_aligned(row, Cell::Correlation, end);
-        end += 1 + self.width(Column::Size);
-        line.right_aligned(row, Cell::Size, end);
-        // `µ` has one more byte than columns.
-        end += 1 + self.width(Column::Latency) + usize::from(row.bytes(Cell::Latency).ends_with("µs".as_bytes()));
-        line.right_aligned(row, Cell::Latency, end);
-        line.blanks(2);
-        line.write(row.bytes(Cell::Summary));
-    }
-
-    /// Like [`Layout::client`], for ASCII.
-    fn ordinary_client(&self, line: &mut PlainLine<'_>, row: &Row) {
-        let (id, address) = (row.range(Cell::ClientId), row.address_range());
-        let room = self.width(Column::Client).saturating_sub(address.len());
-        if id.len() < room {
-            line.copy(row, id.clone());
-            line.blanks(room - id.len());
-        } else if room > MIN_CLIENT_ID {
-            line.write("…".as_bytes());
-            line.copy(row, id.end + 2 - room..id.end);
-            line.blanks(1);
-        } else {
-            line.blanks(room);
-        }
-        line.copy(row, address);
-        line.blanks(1);
-    }
-
     /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.
-    #[inline(never)]
     pub(crate) fn draw(&self, canvas: &mut impl Canvas, row: &Row, time: &str, marks: &str) {
         let (arrow, ink) = match row.side {
             Some(Side::Request) => ("→ ", Ink::Request),
@@ -539,40 +398,6 @@ fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn plain_lines_equal_drawn_ones() {
-        use crate::report::list::{Line, ListOptions};
-        let mut rng = fastrand::Rng::with_seed(1);
-        for _ in 0..5000 {
-            let mut row = Row::default();
-            (row.index, row.side) = (rng.u64(1..99_999), rng.choice([Side::Request, Side::Response]));
-            for (cell, lengths) in [
-                (Cell::Client, 1..30),
-                (Cell::ClientId, 0..30),
-                (Cell::Broker, 1..30),
-                (Cell::Api, 1..35),
-                (Cell::Version, 0..5),
-                (Cell::Correlation, 0..11),
-                (Cell::Size, 1..7),
-            ] {
-                let length = rng.usize(lengths);
-                let letter = |_| if rng.u8(..) == 0 { 'ä' } else { rng.alphabetic() };
-                row.set(cell, |text| text.extend((0..length).map(letter)));
-            }
-            row.set(Cell::Latency, |text| text.extend(rng.choice(["", "5 µs", "-100 µs", "203.0 ms"])));
-            row.set(Cell::Summary, |text| text.extend(rng.choice(["", "ok", "größe[0-2] at 1,024…"])));
-            let mut widths = Widths::PIPE;
-            widths.grow_to(&row, usize::MAX);
-            let layout = Layout::new(None, &widths, |_| true);
-            let (mut plain, mut drawn) = (Vec::new(), Vec::new());
-            layout.write_plain(&mut plain, &row, "1.000000", " ");
-            let mut line = Line::new(&mut drawn, &ListOptions::default());
-            layout.draw(&mut line, &row, "1.000000", " ");
-            line.end();
-            assert_eq!(String::from_utf8(plain), String::from_utf8(drawn));
-        }
-    }
 
     /// The summary gets its minimum width where other columns can be narrowed.
     #[test]
