@@ -11,8 +11,8 @@ use clap_complete::Shell;
 use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_analysis::zone::Zone;
+use kafkascope_base::quantity::duration;
 use kafkascope_base::quantity::{DURATIONS, SIZES};
-use kafkascope_base::time::Time;
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
 use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
@@ -416,12 +416,6 @@ fn size_in(unit: u32, range: RangeInclusive<u32>) -> impl Fn(&str) -> Result<u32
             .filter(|number| range.contains(number))
             .ok_or_else(|| format!("expected a size from {first} to {last}, optionally with a unit such as kB or MiB"))
     }
-}
-
-/// Parses a duration: `90` for seconds, `15m`, `1.5h`.
-fn duration(text: &str) -> Result<Duration, &'static str> {
-    let nanoseconds = DURATIONS.parse(text, Some(Time::SECOND)).filter(|length| *length > 0).map(i64::unsigned_abs);
-    nanoseconds.map(Duration::from_nanos).ok_or("expected a duration greater than 0, such as 90s, 15m or 8h")
 }
 
 /// Arguments of `show`.

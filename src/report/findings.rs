@@ -87,7 +87,9 @@ impl Results<'_, '_> {
         } else if examined.asked > 0 && examined.answered == 0 && !self.checker.is_filtered {
             Some("no request has a response")
         } else {
-            (examined.undecoded == examined.messages).then_some("no message could be decoded completely")
+            // A short snap length leaves only the smallest messages.
+            (examined.undecoded * 2 >= examined.messages)
+                .then_some("half of the messages or more are truncated or can't be decoded")
         }
     }
 

@@ -205,6 +205,13 @@ fn gates_fail_without_messages() {
 }
 
 #[test]
+fn gates_fail_if_most_messages_are_truncated() {
+    let file = project_path("captures/44-snaplen96-java.pcap");
+    let error = crate::stderr_of_usage_error(&["check", "-q", "--fail-on", "error", file.to_str().unwrap()]);
+    assert!(error.contains("half of the messages or more are truncated"), "{error}");
+}
+
+#[test]
 fn agrees_with_export_about_corrupt_batches() {
     let file = defect("crc.pcap");
     kafkascope(&["check", "-q", "--fail-on", "error", &file]).assert().code(1);

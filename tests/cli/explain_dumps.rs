@@ -60,6 +60,8 @@ fn reads_the_output_of_tools() {
     {
         let text = sample(name);
         assert_eq!(messages(text.as_str(), &keys), expected, "{name}");
+        let logged = format!("\n{text}").replace('\n', "\n2026-11-29T18:00:00.123456789Z ");
+        assert_eq!(messages(logged, &keys), expected, "{name}, with times");
         let quoted = format!("\u{feff}This is what I see:\r\n```\r\n> {}\r\n```\r\n$ ", text.replace('\n', "\r\n> "));
         let utf16: Vec<u8> = quoted.encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(messages(utf16, &keys), expected, "{name}, quoted");

@@ -164,7 +164,9 @@ fn other_data_is_not_recognized() {
         let noise = (0..random.usize(32..200)).map(|_| random.u8(..)).collect();
         // A record value with the id of its schema.
         let value = [&[0, 0, 0, 0, random.u8(1..)], format!(r#"{{"note":"{text}"}}"#).as_bytes()].concat();
-        for bytes in [text.into_bytes(), noise, value] {
+        // The same for Avro: a string and a number.
+        let avro = [&[0, 0, 0, 0, random.u8(1..), 10], &text.as_bytes()[..5], &[2]].concat();
+        for bytes in [text.into_bytes(), noise, value, avro] {
             let answer = first(&catalog, &bytes, &Hint::None);
             assert!(matches!(answer.finding, Finding::Unknown), "{}: {:?}", bytes.escape_ascii(), answer.remarks);
         }

@@ -1,5 +1,7 @@
 //! The grammar of sizes and durations, for filters, options and prompts: `1.5 MiB`, `500 bytes`, `1h30m`.
 
+use std::time::Duration;
+
 use crate::time::Time;
 
 /// The names of each unit, in any case, and its factor.
@@ -30,6 +32,12 @@ pub const DURATIONS: Units = Units(&[
     ("h hr hour hours", 3_600 * Time::SECOND),
     ("d day days", 86_400 * Time::SECOND),
 ]);
+
+/// Parses a duration: `90` for seconds, `15m`, `1.5h`.
+pub fn duration(text: &str) -> Result<Duration, &'static str> {
+    let nanoseconds = DURATIONS.parse(text, Some(Time::SECOND)).filter(|length| *length > 0).map(i64::unsigned_abs);
+    nanoseconds.map(Duration::from_nanos).ok_or("expected a duration greater than 0, such as 90s, 15m or 8h")
+}
 
 impl Units {
     /// The factor of a unit.

@@ -42,7 +42,7 @@ pub use overview::{RecordsOverview, producer_ids};
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::value_of;
 pub use protobuf::WireType;
-pub use records::{BatchInfo, PlainRecord};
+pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use secrets::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
 pub use topics::{TopicId, TopicList, topic_name};

@@ -201,7 +201,7 @@ impl Feed {
 
     /// Captures until the end.
     fn run(&mut self, mut capture: Capture<Active>, options: &Options, stop: &AtomicBool) -> Result<(), Error> {
-        let end = options.duration.and_then(|seconds| Instant::now().checked_add(Duration::from_secs(seconds)));
+        let end = options.duration.and_then(|duration| Instant::now().checked_add(duration));
         let mut next_statistics = Instant::now() + STATISTICS_EVERY;
         let left =
             |feed: &Self| options.packets.map_or(BATCH, |packets| packets.saturating_sub(feed.packets).min(BATCH));

@@ -12,9 +12,11 @@ mod interfaces;
 mod privileges;
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::Parser;
 use kafkascope::capture::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
+use kafkascope_base::quantity::duration;
 
 /// Capture packets from an interface and write them to standard output as pcapng
 #[derive(Debug, Parser)]
@@ -41,9 +43,9 @@ struct Options {
     /// Stop after N packets
     #[arg(short = 'c', long, value_name = "N")]
     packets: Option<u64>,
-    /// Stop after SECONDS
-    #[arg(long, value_name = "SECONDS")]
-    duration: Option<u64>,
+    /// Stop after TIME: 90s, 15m, 8h
+    #[arg(long, value_name = "TIME", value_parser = duration_or_zero)]
+    duration: Option<Duration>,
     /// List interfaces
     #[arg(short = 'D', long)]
     list: bool,
@@ -58,6 +60,11 @@ fn main() -> ExitCode {
             ExitCode::from(failure.exit)
         }
     }
+}
+
+/// With 0, the interface is only opened.
+fn duration_or_zero(text: &str) -> Result<Duration, &'static str> {
+    if text == "0" { Ok(Duration::ZERO) } else { duration(text) }
 }
 
 /// Why the program ends with an error.

@@ -84,7 +84,8 @@ impl<'p> Program<'p> {
 fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Box<str>]) -> Option<Role> {
     use filter::Field as Wanted;
     let is = |condition: bool, role: Role| condition.then_some(role);
-    let means = |meaning| field.meaning == Some(meaning);
+    // The value of an array is its length.
+    let means = |meaning| field.meaning == Some(meaning) && !matches!(ty, Type::Array(_) | Type::CompactArray(_));
     let has_records = matches!(ty, Type::Records | Type::CompactRecords);
     let key = field.key();
     // Of a group or transaction. Its type isn't compared, since they rarely have the same names.

@@ -7,6 +7,7 @@
 //! ```
 
 use std::mem;
+use std::net::SocketAddr;
 use std::ops::Range;
 
 use kafkascope_base::quantity::{DURATIONS, SIZES};
@@ -488,6 +489,12 @@ impl<'t> Parser<'t> {
                 let flags = fields.map(|field| Condition { field, operator: Operator::Exists, values: Vec::new() });
                 let flags = flags.into_iter().map(|flag| self.condition(flag, place.clone()));
                 return flags.collect::<Result<_, _>>().map(Expression::Or);
+            }
+            // Lines leave out the addresses that both ends have in common.
+            _ if word.parse::<SocketAddr>().is_ok() && !matches!(after, After::Field(_) | After::Alternative(_)) => {
+                let values = convert(word, FieldType::Address, Operator::Equal, self.names);
+                let values = values.map_err(|message| self.error_at(place.clone(), message))?;
+                Condition { field: Field::Address, operator: Operator::Equal, values }
             }
             // Simple words such as `key` are more likely text.
             _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())

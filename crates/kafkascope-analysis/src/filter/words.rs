@@ -35,8 +35,10 @@ pub(super) fn misplaced(after: After<'_>) -> Option<String> {
 pub(super) fn objection(word: &str, after: After<'_>, is_alone: bool) -> Option<String> {
     const PROTOCOLS: [&str; 10] = ["_ws", "eth", "frame", "ip", "ipv6", "kafka", "ssl", "tcp", "tls", "udp"];
     const CAPTURE_FILTER: [&str; 8] = ["dst", "host", "ip6", "net", "port", "portrange", "src", "vlan"];
-    const OPERATORS: [&str; 10] =
-        ["between", "equals", "exists", "false", "is", "like", "null", "true", "where", "xor"];
+    const OPERATORS: [&str; 13] = [
+        "between", "but", "equals", "except", "exists", "false", "is", "like", "null", "true", "where", "without",
+        "xor",
+    ];
     let is_number = word.bytes().all(|digit| digit.is_ascii_digit());
     let problem = match after {
         After::Field(_) => return misplaced(after),

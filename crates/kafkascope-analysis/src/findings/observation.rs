@@ -64,6 +64,8 @@ pub(crate) enum Field {
     Batches,
     /// Number of batches with a wrong checksum; not 0.
     WrongCrcs,
+    /// Number of batches with an unknown codec or a wrong number of records; not 0.
+    InvalidContents,
     /// The batches end at one with an invalid length or magic byte: 1.
     InvalidBatch,
     /// The batches are compressed: 0 or 1.
@@ -571,8 +573,12 @@ impl<'p> Collector<'_, '_, 'p> {
         add(Field::RecordBytes, overview.bytes);
         add(Field::Batches, overview.batches.into());
         add(Field::Compressed, is_compressed.into());
-        let (wrong_crcs, is_invalid) = BatchInfo::verify(records, self.message.side());
-        for (field, count) in [(Field::WrongCrcs, wrong_crcs), (Field::InvalidBatch, is_invalid.into())] {
+        let found = BatchInfo::verify(records, self.message.side());
+        for (field, count) in [
+            (Field::WrongCrcs, found.wrong_crcs),
+            (Field::InvalidContents, found.invalid_contents),
+            (Field::InvalidBatch, found.has_invalid_header.into()),
+        ] {
             if count > 0 {
                 self.observation.has_corrupt_batch = true;
                 self.add(field, member, FactValue::Int(count.into()), span);

@@ -16,7 +16,7 @@ use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
 use framing::{LENGTH_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 
-pub use batch_info::BatchInfo;
+pub use batch_info::{BatchInfo, Corruption};
 pub use plain::PlainRecord;
 
 /// How data is compressed.

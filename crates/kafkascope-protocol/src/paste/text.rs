@@ -19,11 +19,14 @@ pub fn decode(input: &[u8]) -> Option<String> {
     (!is_binary && is_text(&text)).then(|| without_decoration(&text))
 }
 
-/// Replaces code fences and the names of containers with spaces, so that positions stay the same.
+/// Replaces code fences, and the names and times that container logs add, with spaces, so that positions stay the same.
 fn without_decoration(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for line in text.split_inclusive('\n') {
-        let length = fence(line).or_else(|| container_name(line)).unwrap_or(0);
+        let length = fence(line).unwrap_or_else(|| {
+            let name = container_name(line).unwrap_or(0);
+            name + container_time(suffix(line, name)).unwrap_or(0)
+        });
         plain.extend(slice(line, 0..length).chars().map(|_| ' '));
         plain.push_str(suffix(line, length));
     }
@@ -43,6 +46,15 @@ fn container_name(line: &str) -> Option<usize> {
     let is_name = name.starts_with(char::is_alphabetic) && !name.bytes().all(|byte| byte.is_ascii_hexdigit());
     let after = rest.strip_prefix(' ')?.trim_start_matches(' ').strip_prefix('|')?;
     (is_name && after.chars().next().is_none_or(is_space)).then_some(line.len() - after.len())
+}
+
+/// The length of the prefix of `docker logs -t` and `kubectl logs --timestamps`: `2026-11-29T18:00:00.123456789Z`.
+fn container_time(line: &str) -> Option<usize> {
+    const PATTERN: &[u8] = b"0000-00-00T00:00:00.000000000Z";
+    let start = usize::from(line.starts_with(' '));
+    let time = line.as_bytes().get(start..start + PATTERN.len())?;
+    let matches = |(byte, pattern): (&u8, &u8)| byte == pattern || *pattern == b'0' && byte.is_ascii_digit();
+    time.iter().zip(PATTERN).all(matches).then_some(start + PATTERN.len())
 }
 
 fn is_text(text: &str) -> bool {

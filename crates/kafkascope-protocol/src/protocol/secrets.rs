@@ -82,3 +82,22 @@ fn without_listener(name: &[u8]) -> &[u8] {
     let base = name.strip_prefix(b"listener.name.").and_then(|rest| rest.splitn(2, |byte| *byte == b'.').nth(1));
     base.map_or(name, |base| OF_MECHANISMS.into_iter().find(|known| base.ends_with(known)).unwrap_or(base))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_of_plug_ins_are_sensitive_by_name() {
+        let secrets = Secrets::builtin();
+        for (name, expected) in [
+            ("rsm.config.storage.azure.account.key", Sensitivity::Sensitive),
+            ("rsm.config.storage.azure.sas.token", Sensitivity::Sensitive),
+            ("rsm.config.storage.s3.bucket.name", Sensitivity::Unknown),
+            // Kafka defines it as a number.
+            ("delegation.token.max.lifetime.ms", Sensitivity::Public),
+        ] {
+            assert_eq!(secrets.configuration(name.as_bytes()), expected, "{name}");
+        }
+    }
+}

@@ -31,7 +31,7 @@ pub(super) fn skip_before_header<R: Read>(window: &mut Window<R>) -> io::Result<
     Ok(())
 }
 
-/// Skips a message of tcpdump or dumpcap in the place of a record. Other text is damage: it may be part of a packet.
+/// Skips a message of tcpdump, dumpcap or kubectl in the place of a record. Other text is damage: it may be part of a packet.
 pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> {
     const TCPDUMP: [&str; 7] = [
         "tcpdump: ",
@@ -43,6 +43,7 @@ pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> 
         "packets dropped by ",
     ];
     const DUMPCAP: [&str; 3] = ["File: -", "Packets captured: ", "Packets received/dropped "];
+    const KUBECTL: &str = "command terminated with exit code ";
 
     // Byte by byte, because a pipe may have nothing more for a long time.
     for length in 1..=MAX_MESSAGE {
@@ -51,7 +52,7 @@ pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> 
             Some(b'\n') if !line.trim_ascii().is_empty() => {
                 let line = String::from_utf8_lossy(line);
                 let words = line.trim_start_matches(|c: char| c.is_ascii_digit() || c.is_ascii_whitespace());
-                let is_message = TCPDUMP.iter().chain(&DUMPCAP).any(|start| words.starts_with(start));
+                let is_message = TCPDUMP.iter().chain(&DUMPCAP).chain([&KUBECTL]).any(|start| words.starts_with(start));
                 window.consume(if is_message { length } else { 0 });
                 return Ok(is_message);
             }

@@ -93,6 +93,7 @@ fn means_what_was_meant() {
     };
     for (typed, meant) in [
         ("tcp.port==9092 && kafka", "address=:9092"),
+        ("127.0.0.1:9192", "address=127.0.0.1:9192"),
         ("size > 500 bytes", "size>500"),
         ("latency ≥ 1 min 30 s", "latency>=90s"),
         ("group=“a b”", "group='a b'"),
@@ -123,6 +124,7 @@ fn other_languages_are_not_searched_as_text() {
         ("topic not 'orders'", "'orders'"),
         ("topic LIKE 'a%'", "LIKE"),
         ("error is null", "is"),
+        ("api=Produce but not error", "but"),
         ("error 3", "3"),
         ("topic=orders or payments", "payments"),
         ("error ^^ gap", "^^"),

@@ -45,9 +45,15 @@ struct Case {
     cited: Cited,
     /// The last cited message, which can have several partitions.
     last: u64,
-    wrong_crcs: u64,
-    invalid_headers: u64,
+    /// Number of batches for each of [`KINDS`].
+    counts: [u64; KINDS.len()],
 }
+
+const KINDS: [(Field, &str); 3] = [
+    (Field::WrongCrcs, "a wrong CRC"),
+    (Field::InvalidContents, "an unknown codec or a wrong record count"),
+    (Field::InvalidBatch, "an invalid length or magic byte"),
+];
 
 impl Default for CorruptBatch {
     fn default() -> Self {
@@ -60,10 +66,11 @@ impl CorruptBatch {
         if !message.has_corrupt_batch {
             return;
         }
-        for (row, fact) in message.rows_with(Field::WrongCrcs).chain(message.rows_with(Field::InvalidBatch)) {
+        for (row, fact) in KINDS.iter().flat_map(|(field, _)| message.rows_with(*field)) {
             let case = self.cases.row((sender, row.name(Field::Topic))).1;
-            let count = if fact.field == Field::WrongCrcs { &mut case.wrong_crcs } else { &mut case.invalid_headers };
-            *count += fact.int().unsigned_abs();
+            if let Some((count, _)) = case.counts.iter_mut().zip(KINDS).find(|(_, (field, _))| *field == fact.field) {
+                *count += fact.int().unsigned_abs();
+            }
             if std::mem::replace(&mut case.last, message.index) != message.index {
                 case.cited.add(message, Some(fact));
             }
@@ -102,10 +109,10 @@ impl<'p> Detector<'p> for CorruptBatch {
             let topic =
                 topic.map_or_else(String::new, |topic| format!(" {preposition} {}", draft.name("topic", topic)));
             draft.filter("fault");
-            let kinds = [(case.wrong_crcs, "a wrong CRC"), (case.invalid_headers, "an invalid length or magic byte")];
-            let kinds = kinds.iter().filter(|(count, _)| *count > 0);
-            let kinds: Vec<String> =
-                kinds.map(|(count, what)| format!("{} with {what}", counted(*count, "batch", "batches"))).collect();
+            let kinds = case.counts.iter().zip(KINDS).filter(|(count, _)| **count > 0);
+            let kinds: Vec<String> = kinds
+                .map(|(count, (_, what))| format!("{} with {what}", counted(*count, "batch", "batches")))
+                .collect();
             draft.finish(format!("{subject} {}{topic}", kinds.join(" and ")));
         }
     }
@@ -151,6 +158,21 @@ mod tests {
                 "Broker 10.0.0.1:9092 returned 2 batches with a wrong CRC from orders",
             ];
             assert_eq!(findings(&[&*batch, &changed, &batch, &changed].concat()), expected);
+        }
+    }
+
+    #[test]
+    fn checks_codec_and_count_under_a_valid_checksum() {
+        // Codec, stated number of records, actual number.
+        for (codec, count, records, is_valid) in
+            [(0, 2, 2, true), (4, 2, 1, true), (7, 1, 1, false), (0, 3, 2, false), (0, 1, 2, false), (1, -1, 1, false)]
+        {
+            let record = [32, 0, 0, 0, 1, 20, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 0];
+            let covered = [&[0, codec][..], &[0; 34], &i32::to_be_bytes(count), &record.repeat(records)].concat();
+            let start = [&[0; 11][..], &[covered.len() as u8 + 9, 0, 0, 0, 0, 2]].concat();
+            let found = findings(&[&*start, &crc32c::crc32c(&covered).to_be_bytes(), &covered].concat());
+            let expected = "shop sent 1 batch with an unknown codec or a wrong record count to orders";
+            assert_eq!(found.first().map(String::as_str), (!is_valid).then_some(expected), "{codec} {count}");
         }
     }
 

@@ -1,13 +1,12 @@
 //! Header information of record batches and legacy messages.
 
-use nom::Parser;
-
 use super::Compression;
 use super::framing::{ATTRIBUTES_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 use crate::dissect::Codec;
 use crate::protocol::Side;
 use crate::wire::batch::{
-    BatchHeader, LOG_OVERHEAD, batch_header, length_and_magic, message_header, offset_and_length,
+    BatchHeader, LOG_OVERHEAD, MessageHeader, batch_header, length_and_magic, message_header, offset_and_length,
+    record_bytes,
 };
 use crate::wire::{self, Bytes};
 
@@ -26,6 +25,17 @@ pub struct BatchInfo {
     pub base_timestamp: i64,
     /// Latest timestamp of the records, or the time when the broker appended the batch.
     pub max_timestamp: i64,
+}
+
+/// What is wrong with the batches of a records field.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Corruption {
+    /// Number of batches with a wrong checksum.
+    pub wrong_crcs: u32,
+    /// Number of other batches with an unknown codec or a wrong number of records.
+    pub invalid_contents: u32,
+    /// The batches end at one with an invalid length or magic byte.
+    pub has_invalid_header: bool,
 }
 
 impl From<BatchHeader> for BatchInfo {
@@ -52,23 +62,16 @@ impl BatchInfo {
 
     #[inline]
     fn with_checksum(bytes: &[u8]) -> Option<(Self, u32)> {
-        let batch = batch_header.map(|header| (Self::from(header), header.crc));
-        let message = message_header.map(|header| {
-            let (base_offset, timestamp) = (header.offset, header.timestamp.unwrap_or(-1));
-            let (magic, attributes) = (header.magic, header.attributes.into());
-            (
-                Self {
-                    magic,
-                    crc_valid: false,
-                    attributes,
-                    base_offset,
-                    base_timestamp: timestamp,
-                    max_timestamp: timestamp,
-                },
-                header.crc,
-            )
-        });
-        wire::read(bytes, batch.or(message))
+        if let Some(header) = wire::read(bytes, batch_header) {
+            return Some((header.into(), header.crc));
+        }
+        let MessageHeader { offset: base_offset, crc, magic, attributes, timestamp, .. } =
+            wire::read(bytes, message_header)?;
+        let (attributes, time) = (attributes.into(), timestamp.unwrap_or(-1));
+        Some((
+            Self { magic, crc_valid: false, attributes, base_offset, base_timestamp: time, max_timestamp: time },
+            crc,
+        ))
     }
 
     /// Size of a batch or legacy message, as stated in its header.
@@ -97,21 +100,37 @@ impl BatchInfo {
         })
     }
 
-    /// Verifies the batches of a records field without decompressing them. Returns the number of wrong checksums, and
-    /// whether they end at an invalid header. Only responses may end with a partial batch.
-    pub fn verify(mut records: &[u8], side: Side) -> (u32, bool) {
-        let mut wrong = 0;
+    /// Verifies the batches of a records field without decompressing them. Only responses may end with a partial batch.
+    pub fn verify(mut records: &[u8], side: Side) -> Corruption {
+        let mut found = Corruption::default();
         loop {
             match next_batch(records) {
                 NextBatch::Complete { total, .. } => {
                     let (batch, rest) = records.split_at(total);
-                    wrong += u32::from(Self::read(batch).is_none_or(|info| !info.crc_valid));
+                    match Self::read(batch).filter(|info| info.crc_valid) {
+                        Some(info) => found.invalid_contents += u32::from(!info.has_valid_contents(batch)),
+                        None => found.wrong_crcs += 1,
+                    }
                     records = rest;
                 }
-                NextBatch::Partial => return (wrong, side == Side::Request && !records.is_empty()),
-                NextBatch::UnknownMagic(_) | NextBatch::InvalidLength { .. } => return (wrong, true),
+                NextBatch::Partial => {
+                    return Corruption { has_invalid_header: side == Side::Request && !records.is_empty(), ..found };
+                }
+                NextBatch::UnknownMagic(_) | NextBatch::InvalidLength { .. } => {
+                    return Corruption { has_invalid_header: true, ..found };
+                }
             }
         }
+    }
+
+    /// Whether the codec exists, and the lengths of uncompressed records add up to their number.
+    fn has_valid_contents(self, batch: &[u8]) -> bool {
+        let Ok((records, header)) = batch_header(Bytes::new(batch)) else { return self.codec().is_known() };
+        let Ok(count) = usize::try_from(header.records_count) else { return false };
+        if self.codec() != Codec::NONE {
+            return self.codec().is_known();
+        }
+        (0..count).try_fold(records, |rest, _| Some(record_bytes(rest).ok()?.0)).is_some_and(Bytes::is_empty)
     }
 
     /// Whether the bytes start with a complete batch that has a valid checksum.

@@ -32,6 +32,7 @@ fn skips_messages_around_packets() {
         for parts in [
             [LISTENING, &header, &packets, STATISTICS],
             [&header, LISTENING, &packets, STATISTICS],
+            [&header, &packets, STATISTICS, b"command terminated with exit code 130\n"],
             ["Grüße\r\n\n".as_bytes(), &header, DUMPCAP, &packets],
         ] {
             let (found, error) = read_all(Trickle(&parts.concat()));
