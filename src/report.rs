@@ -13,6 +13,7 @@ pub(crate) mod rows;
 pub(crate) mod sheet;
 pub(crate) mod stats;
 pub(crate) mod tables;
+pub(crate) mod time_format;
 pub(crate) mod tls_notes;
 pub mod tree_json;
 pub(crate) mod tree_text;

@@ -8,6 +8,7 @@ use super::args::{Common, ExportArgs, ExportFormat};
 use super::common::{self, End};
 use super::filter::FormatTraits;
 use super::input;
+use crate::report::exchanges;
 use crate::report::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End> {
@@ -34,5 +35,6 @@ pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End
     if format.is_binary() && common.output.is_none() && io::stdout().is_terminal() {
         bail!("not writing binary data to a terminal; use -o FILE");
     }
-    input::read_as(traits, numbers, &|input, options, out| tables::write(input, layout.clone(), options, out), common)
+    let write = if traits.has_exchanges { exchanges::write_table } else { tables::write };
+    input::read_as(traits, numbers, &|input, options, out| write(input, layout.clone(), options, out), common)
 }

@@ -18,7 +18,6 @@ use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_traffic::conversation::{AnsweredRequest, Event, Message, Unanswered, waited};
 
 use self::table::ExchangeTable;
-pub(crate) use self::table::OUTCOME_COLUMNS;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
 use super::list::{Line, ListOptions, Table};
@@ -39,11 +38,12 @@ pub(crate) static FORMAT: Format = Format {
 /// Writes one row per request and response.
 pub(crate) fn write_table<'p>(
     input: Input<'_, 'p>,
-    layout: &Arc<TableLayout>,
+    layout: TableLayout,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    write(input, Destination::Table(ExchangeTable::new(Arc::clone(layout))?), options, out)
+    let table = ExchangeTable::new(layout.for_input(&input))?;
+    write(input, Destination::Table(table), options, out)
 }
 
 fn write<'p>(

@@ -7,7 +7,7 @@ use kafkascope_analysis::pipeline::{self, Input, Renderer, Report, Summary};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::DecodeOptions;
 
-use super::list::time::TimeFormat;
+use super::time_format::TimeFormat;
 
 /// An output format for messages.
 pub(crate) struct Format {

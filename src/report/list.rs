@@ -1,7 +1,6 @@
 //! One line per message.
 
 pub(crate) mod layout;
-pub(crate) mod time;
 
 use std::io::{self, Write};
 
@@ -17,8 +16,8 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::Message;
 
 use self::layout::{Canvas, Column, Ink, Layout, Widths};
-pub use self::time::TimeFormat;
 use super::format::{Format, FormatOptions};
+pub use super::time_format::TimeFormat;
 
 /// One line per message.
 pub(crate) static FORMAT: Format = Format {

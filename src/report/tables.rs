@@ -23,7 +23,7 @@ pub(crate) use self::field::FieldColumn;
 pub(crate) use self::reader::RowReader;
 pub(crate) use self::schema::Table;
 use super::format::FormatOptions;
-use super::{exchanges, rows};
+use super::rows;
 pub(crate) use kafkascope_analysis::sheet::{Cell, ColumnType};
 
 /// File formats of tables.
@@ -55,30 +55,35 @@ pub(crate) struct TableLayout {
     pub(crate) sources: Vec<Arc<str>>,
 }
 
+/// The last columns of exchanges, whose values are in neither message.
+static OUTCOME_COLUMNS: [(&str, ColumnType); 2] = [("outcome", ColumnType::Text), ("resends", ColumnType::Int)];
+
 impl TableLayout {
+    /// The layout with the names of the captures that are read.
+    pub(super) fn for_input(mut self, input: &Input<'_, '_>) -> Arc<Self> {
+        if let Input::Captures(input) = input {
+            self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
+        }
+        Arc::new(self)
+    }
+
     /// Names and types of all columns.
     fn columns(&self) -> impl Iterator<Item = (&str, ColumnType)> + Clone {
         let columns = self.table.columns().iter().map(|column| (column.name, column.ty));
-        let outcome: &[_] = if self.table == Table::Exchanges { &exchanges::OUTCOME_COLUMNS } else { &[] };
+        let outcome: &[_] = if self.table == Table::Exchanges { &OUTCOME_COLUMNS } else { &[] };
         let fields = self.fields.iter().map(|field| (field.name.as_str(), ColumnType::Text));
         columns.chain(outcome.iter().copied()).chain(fields)
     }
 }
 
-/// Writes a table.
+/// Writes a table with rows of single messages, unlike that of exchanges.
 pub(crate) fn write<'p>(
     input: Input<'_, 'p>,
-    mut layout: TableLayout,
+    layout: TableLayout,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    if let Input::Captures(input) = &input {
-        layout.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
-    }
-    let layout = Arc::new(layout);
-    if layout.table == Table::Exchanges {
-        return exchanges::write_table(input, &layout, options, out);
-    }
+    let layout = layout.for_input(&input);
     let writer = TableWriter::new(Arc::clone(&layout))?;
     pipeline::run(input, &mut TableReport { layout, decoding: options.decoding, writer, out })
 }

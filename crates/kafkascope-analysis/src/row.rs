@@ -111,11 +111,6 @@ impl Row {
         self.text.get(self.range(cell)).unwrap_or_default()
     }
 
-    /// The texts of all cells.
-    pub fn text(&self) -> &str {
-        &self.text
-    }
-
     /// Id and address of the client, as shown.
     pub fn client(&self) -> (&str, &str) {
         (self.get(Cell::ClientId), self.text.get(self.address_range()).unwrap_or_default())
@@ -125,12 +120,6 @@ impl Row {
     #[inline]
     pub fn address_range(&self) -> Range<usize> {
         usize::from(self.address_start)..self.range(Cell::Client).end
-    }
-
-    /// Like [`Row::get`], without checking character boundaries.
-    #[inline]
-    pub fn bytes(&self, cell: Cell) -> &[u8] {
-        self.text.as_bytes().get(self.range(cell)).unwrap_or_default()
     }
 
     /// Where a cell is in the text of the row.

@@ -1,12 +1,11 @@
 //! One-line summaries of messages: `1 broker, orders (3 partitions)`.
 //!
-//! What a summary contains is defined by rules in `schemas/summaries.tsv`. A rule is compiled once for each version of
+//! What a summary contains is defined by rules in `data/summaries.tsv`. A rule is compiled once for each version of
 //! a message; after that, only the fields that it needs are read. Error codes, throttling and faults are added to every
 //! summary.
 
 mod collector;
 mod errors;
-mod payload;
 mod program;
 mod rule;
 mod slot;
@@ -24,8 +23,8 @@ use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::Message;
 
 use super::repeated::RepeatedMessages;
+use collector::payload::PayloadSummarizer;
 use collector::{Anomalies, Collected, Collector, PayloadStyle};
-use payload::PayloadSummarizer;
 use program::Program;
 use rule::Rule;
 pub use slot::write_text;

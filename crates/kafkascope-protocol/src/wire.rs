@@ -3,6 +3,9 @@
 //!
 //! A parser takes [`Bytes`] and returns the remaining input and the value, or a [`WireError`] with the offset of the
 //! invalid value. Lengths are checked against the available bytes.
+//!
+//! Parsers that run for each value or record call others directly. nom's adapter for functions isn't inlined, so passing
+//! them to a combinator would cost more than the parsing.
 
 pub mod batch;
 mod bytes;
@@ -10,11 +13,9 @@ pub mod frame;
 
 pub use bytes::Bytes;
 
-use nom::branch::alt;
-use nom::bytes::streaming::{self, take_while_m_n};
-use nom::combinator::verify;
+use nom::bytes::take_while_m_n;
 use nom::error::{ErrorKind, ParseError};
-use nom::number::streaming::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u64};
+use nom::number::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u64};
 use nom::{Err, IResult, Needed, Parser};
 
 /// The result of a parser.
@@ -77,7 +78,7 @@ fn failed<T>(input: Bytes<'_>, kind: WireErrorKind) -> Parsed<'_, T> {
     Err(Err::Error(WireError { offset: input.offset(), kind }))
 }
 
-/// Runs one of nom's streaming parsers, which know how many bytes are missing, on input that won't grow.
+/// Runs a parser in nom's streaming mode, which says how many bytes are missing, on input that won't grow.
 #[inline]
 fn complete<'a, T>(
     input: Bytes<'a>,
@@ -95,14 +96,14 @@ fn complete<'a, T>(
 
 /// Runs a parser on the start of some bytes, for callers that needn't know why it fails.
 #[inline]
-pub fn read<'a, T>(bytes: &'a [u8], mut parser: impl Parser<Bytes<'a>, Output = T, Error = WireError>) -> Option<T> {
-    parser.parse(Bytes::new(bytes)).ok().map(|(_, value)| value)
+pub fn read<'a, T>(bytes: &'a [u8], parser: impl FnOnce(Bytes<'a>) -> Parsed<'a, T>) -> Option<T> {
+    parser(Bytes::new(bytes)).ok().map(|(_, value)| value)
 }
 
 /// Takes `count` bytes.
 #[inline]
 pub fn take(input: Bytes<'_>, count: usize) -> Parsed<'_, &[u8]> {
-    complete(input, streaming::take(count).map(Bytes::as_slice))
+    complete(input, nom::bytes::take(count).map(Bytes::as_slice))
 }
 
 macro_rules! fixed_width {
@@ -117,43 +118,46 @@ macro_rules! fixed_width {
 
 fixed_width! {
     /// Signed 8-bit integer.
-    int8: i8 = be_i8;
+    int8: i8 = be_i8();
     /// Unsigned 8-bit integer.
-    uint8: u8 = be_u8;
+    uint8: u8 = be_u8();
     /// Signed 16-bit integer.
-    int16: i16 = be_i16;
+    int16: i16 = be_i16();
     /// Unsigned 16-bit integer.
-    uint16: u16 = be_u16;
+    uint16: u16 = be_u16();
     /// Signed 32-bit integer.
-    int32: i32 = be_i32;
+    int32: i32 = be_i32();
     /// Unsigned 32-bit integer.
-    uint32: u32 = be_u32;
+    uint32: u32 = be_u32();
     /// Signed 64-bit integer.
-    int64: i64 = be_i64;
+    int64: i64 = be_i64();
     /// IEEE 754 double.
-    float64: f64 = be_f64;
+    float64: f64 = be_f64();
     /// UUID: 16 bytes, most significant first.
-    uuid: [u8; 16] = be_u128.map(u128::to_be_bytes);
+    uuid: [u8; 16] = be_u128().map(u128::to_be_bytes);
     /// Little-endian 64-bit integer, as in Protocol Buffers.
-    fixed64: u64 = le_u64;
+    fixed64: u64 = le_u64();
 }
 
 /// Unsigned variable-length integer of up to 5 bytes (KIP-482). Like Kafka, ignores bits beyond the 32nd.
 #[inline]
 pub fn uvarint(input: Bytes<'_>) -> Parsed<'_, u32> {
-    base_128::<5>.map(|number| number as u32).parse(input)
+    let (rest, number) = base_128::<5>(input)?;
+    Ok((rest, number as u32))
 }
 
 /// Zigzag-encoded signed integer of up to 5 bytes, as in record format 2.
 #[inline]
 pub fn varint(input: Bytes<'_>) -> Parsed<'_, i32> {
-    uvarint.map(|raw| (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()).parse(input)
+    let (rest, raw) = uvarint(input)?;
+    Ok((rest, (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()))
 }
 
 /// Zigzag-encoded signed integer of up to 10 bytes, as in record format 2.
 #[inline]
 pub fn varlong(input: Bytes<'_>) -> Parsed<'_, i64> {
-    uvarlong.map(|raw| (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()).parse(input)
+    let (rest, raw) = uvarlong(input)?;
+    Ok((rest, (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()))
 }
 
 /// Unsigned variable-length integer of up to 10 bytes, as in Protocol Buffers. Ignores bits beyond the 64th.
@@ -165,13 +169,15 @@ pub fn uvarlong(input: Bytes<'_>) -> Parsed<'_, u64> {
 /// Up to `LIMIT` groups of seven bits, the least significant first. The high bit of a byte says that another follows.
 #[inline]
 fn base_128<const LIMIT: u8>(input: Bytes<'_>) -> Parsed<'_, u64> {
-    // Most numbers have one byte.
-    alt((verify(nom::number::complete::be_u8, |byte| *byte < 0x80).map(u64::from), long_base_128::<LIMIT>)).parse(input)
+    match uint8(input) {
+        Ok((rest, byte @ ..0x80)) => Ok((rest, byte.into())),
+        _ => long_base_128::<LIMIT>(input),
+    }
 }
 
 fn long_base_128<const LIMIT: u8>(input: Bytes<'_>) -> Parsed<'_, u64> {
     let leading = take_while_m_n(0, usize::from(LIMIT) - 1, |byte| byte >= 0x80);
-    match complete(input, (leading, be_u8))? {
+    match complete(input, (leading, be_u8()))? {
         (_, (_, 0x80..)) => failed(input, WireErrorKind::VarintTooLong { limit: LIMIT }),
         (rest, (leading, last)) => {
             let add = |number: u64, byte: &u8| number << 7 | u64::from(byte & 0x7f);
@@ -186,19 +192,20 @@ pub type Length = Option<u32>;
 /// Length as an int16, with -1 for null.
 #[inline]
 pub fn length16(input: Bytes<'_>) -> Parsed<'_, Length> {
-    signed_length(input, int16.map(i32::from))
+    signed_length(input, be_i16().map(i32::from))
 }
 
 /// Length as an int32, with -1 for null.
 #[inline]
 pub fn length32(input: Bytes<'_>) -> Parsed<'_, Length> {
-    signed_length(input, int32)
+    signed_length(input, be_i32())
 }
 
 /// Compact length: the length plus one as a uvarint, with 0 for null (KIP-482).
 #[inline]
 pub fn length_compact(input: Bytes<'_>) -> Parsed<'_, Length> {
-    uvarint.map(|plus_one| plus_one.checked_sub(1)).parse(input)
+    let (rest, plus_one) = uvarint(input)?;
+    Ok((rest, plus_one.checked_sub(1)))
 }
 
 /// Length as a uvarint of up to 10 bytes, as in Protocol Buffers. Never null.
@@ -215,9 +222,9 @@ pub fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
 #[inline]
 fn signed_length<'a>(
     input: Bytes<'a>,
-    mut number: impl Parser<Bytes<'a>, Output = i32, Error = WireError>,
+    number: impl Parser<Bytes<'a>, Output = i32, Error = WireError>,
 ) -> Parsed<'a, Length> {
-    match number.parse(input)? {
+    match complete(input, number)? {
         (rest, length @ -1..) => Ok((rest, u32::try_from(length).ok())),
         (_, length) => failed(input, WireErrorKind::LengthNegative { length: length.into() }),
     }
@@ -228,7 +235,7 @@ fn signed_length<'a>(
 pub fn sized<'a>(input: Bytes<'a>, length: impl Fn(Bytes<'a>) -> Parsed<'a, Length>) -> Parsed<'a, Option<&'a [u8]>> {
     match length(input)? {
         (rest, None) => Ok((rest, None)),
-        (rest, Some(length)) => streaming::take(length).map(|bytes| Some(Bytes::as_slice(bytes))).parse(rest).or_else(
+        (rest, Some(length)) => nom::bytes::take(length).map(|bytes| Some(Bytes::as_slice(bytes))).parse(rest).or_else(
             |_: Err<WireError>| {
                 failed(input, WireErrorKind::LengthTooLarge { length: length.into(), available: rest.len() as u32 })
             },

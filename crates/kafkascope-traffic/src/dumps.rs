@@ -11,6 +11,7 @@ use kafkascope_protocol::paste::Traffic;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::api_and_version;
 use kafkascope_protocol::wire::{self, int16, int32};
+use nom::Parser;
 
 use crate::conversation::{Envelope, Message, MessageKind, MessageSink};
 
@@ -94,7 +95,8 @@ fn hinted(catalog: &Catalog, frame: &[u8], hint: &Hint) -> Option<(ApiKey, i16)>
 
 /// API, version and correlation id of a frame that starts like a request, as far as its client id is there.
 fn request_start(catalog: &Catalog, frame: &[u8]) -> Option<(ApiKey, i16, i32)> {
-    let (size, (key, version), correlation, length) = wire::read(frame, (int32, api_and_version, int32, int16))?;
+    let (size, (key, version), correlation, length) =
+        wire::read(frame, |input| (int32, api_and_version, int32, int16).parse(input))?;
     catalog.api_plan(key, Side::Request, version)?;
     let mut client_id = frame.iter().skip(14).take(usize::try_from(length).unwrap_or(0));
     let fits = length >= -1 && (10 + i32::from(length)..=100 << 20).contains(&size);

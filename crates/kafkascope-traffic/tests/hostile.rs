@@ -119,8 +119,7 @@ fn run_separately(test: &str, run: fn()) {
     const MAX_KIB: u64 = 500 << 10;
     if std::env::var_os("KAFKASCOPE_ALONE").is_none() {
         let mut process = std::process::Command::new(std::env::current_exe().unwrap());
-        let name = format!("{}::{test}", module_path!().split_once("::").unwrap().1);
-        let output = process.args([&name, "--exact"]).env("KAFKASCOPE_ALONE", "1").output().unwrap();
+        let output = process.args([test, "--exact"]).env("KAFKASCOPE_ALONE", "1").output().unwrap();
         let printed = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
         return;

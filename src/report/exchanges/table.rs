@@ -7,11 +7,7 @@ use kafkascope_analysis::exchange::pairing::{Exchange, Half, Item, Outcome};
 use kafkascope_analysis::pipeline::{LARGE, Part};
 use kafkascope_traffic::conversation::Unanswered;
 
-use crate::report::tables::{Cell, ColumnType, Rows, TableLayout, TableWriter};
-
-/// The last columns, whose values are in neither message.
-pub(crate) static OUTCOME_COLUMNS: [(&str, ColumnType); 2] =
-    [("outcome", ColumnType::Text), ("resends", ColumnType::Int)];
+use crate::report::tables::{Cell, Rows, TableLayout, TableWriter};
 
 pub(super) struct ExchangeTable {
     pub(super) layout: Arc<TableLayout>,

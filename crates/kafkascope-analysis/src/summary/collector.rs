@@ -1,12 +1,15 @@
 //! Collects the values that a rule needs, and writes the summary.
+
 #![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
+
+pub(super) mod payload;
 
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value, value_of};
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
+use self::payload::{PayloadSummarizer, side_of};
 use super::errors::{Errors, Role, StructLabels};
-use super::payload::{PayloadSummarizer, side_of};
 use super::program::{Action, FramePlan, Op, Program, Target};
 use super::slot::{Names, Slot};
 

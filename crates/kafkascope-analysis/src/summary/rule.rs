@@ -1,4 +1,4 @@
-//! Parser for the rules in `schemas/summaries.tsv`. `schemas/README.md` describes the language.
+//! Parser for the rules in `data/summaries.tsv`. `data/README.md` describes the language.
 
 use kafkascope_protocol::select::FieldPath;
 use thiserror::Error;

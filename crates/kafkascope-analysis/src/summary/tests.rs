@@ -90,7 +90,7 @@ fn every_rule_fits_its_schema() {
     for api in catalog.apis() {
         for side in [Side::Request, Side::Response] {
             let name = catalog.api_schema_name(api.key, side).unwrap();
-            assert!(names.contains(name), "{name} has no line in schemas/summaries.tsv");
+            assert!(names.contains(name), "{name} has no line in data/summaries.tsv");
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Decoding of primitive values.
 
-use nom::{Err, Parser};
+use nom::Err;
 
 use super::Value;
 use crate::protocol::{Primitive, Type};
-use crate::wire::{self, Bytes, Length, Parsed, WireError, WireErrorKind};
+use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
 /// Reads an integer of fixed size. Returns `None` for other types, and if the input is too short.
 #[inline]
@@ -25,29 +25,32 @@ pub(super) fn integer(ty: Type, input: Bytes<'_>) -> Option<(Bytes<'_>, i64)> {
 #[allow(clippy::inline_always, reason = "its result goes through memory otherwise, which costs a third of a walk")]
 #[inline(always)]
 pub(super) fn primitive(ty: Type, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
-    let sized = |length: fn(Bytes<'_>) -> Parsed<'_, Length>| move |input| wire::sized(input, length);
-    let rest = |input| wire::take(input, Bytes::len(input));
+    fn map<'b, T>(parsed: Parsed<'b, T>, value: impl Fn(T) -> Value<'b>) -> Parsed<'b, Value<'b>> {
+        parsed.map(|(rest, read)| (rest, value(read)))
+    }
     match ty {
-        Type::Bool => wire::uint8.map(|byte| Value::Bool(byte != 0)).parse(input),
-        Type::Int8 => wire::int8.map(|number| Value::Int(number.into())).parse(input),
-        Type::Int16 => wire::int16.map(|number| Value::Int(number.into())).parse(input),
-        Type::Uint16 => wire::uint16.map(|number| Value::Int(number.into())).parse(input),
-        Type::Int32 => wire::int32.map(|number| Value::Int(number.into())).parse(input),
-        Type::Uint32 => wire::uint32.map(|number| Value::Int(number.into())).parse(input),
-        Type::Int64 => wire::int64.map(Value::Int).parse(input),
-        Type::Float64 => wire::float64.map(Value::Float).parse(input),
-        Type::Uuid => wire::uuid.map(Value::Uuid).parse(input),
-        Type::String => sized(wire::length16).map(Value::String).parse(input),
-        Type::CompactString => sized(wire::length_compact).map(Value::String).parse(input),
-        Type::Bytes => sized(wire::length32).map(Value::Bytes).parse(input),
-        Type::CompactBytes => sized(wire::length_compact).map(Value::Bytes).parse(input),
-        Type::Records => sized(wire::length32).map(Value::Records).parse(input),
-        Type::CompactRecords => sized(wire::length_compact).map(Value::Records).parse(input),
-        Type::Varint => wire::varint.map(|number| Value::Int(number.into())).parse(input),
-        Type::Varlong => wire::varlong.map(Value::Int).parse(input),
-        Type::Raw => rest.map(|bytes| Value::Bytes(Some(bytes))).parse(input),
+        Type::Bool => map(wire::uint8(input), |byte| Value::Bool(byte != 0)),
+        Type::Int8 => map(wire::int8(input), |number| Value::Int(number.into())),
+        Type::Int16 => map(wire::int16(input), |number| Value::Int(number.into())),
+        Type::Uint16 => map(wire::uint16(input), |number| Value::Int(number.into())),
+        Type::Int32 => map(wire::int32(input), |number| Value::Int(number.into())),
+        Type::Uint32 => map(wire::uint32(input), |number| Value::Int(number.into())),
+        Type::Int64 => map(wire::int64(input), Value::Int),
+        Type::Float64 => map(wire::float64(input), Value::Float),
+        Type::Uuid => map(wire::uuid(input), Value::Uuid),
+        Type::String => map(wire::sized(input, wire::length16), Value::String),
+        Type::CompactString => map(wire::sized(input, wire::length_compact), Value::String),
+        Type::Bytes => map(wire::sized(input, wire::length32), Value::Bytes),
+        Type::CompactBytes => map(wire::sized(input, wire::length_compact), Value::Bytes),
+        Type::Records => map(wire::sized(input, wire::length32), Value::Records),
+        Type::CompactRecords => map(wire::sized(input, wire::length_compact), Value::Records),
+        Type::Varint => map(wire::varint(input), |number| Value::Int(number.into())),
+        Type::Varlong => map(wire::varlong(input), Value::Int),
+        Type::Raw => map(wire::take(input, input.len()), |bytes| Value::Bytes(Some(bytes))),
         Type::Protobuf(primitive) => protobuf(primitive, input),
-        Type::Text | Type::SaslName | Type::Json | Type::Jwt => rest.map(|text| Value::String(Some(text))).parse(input),
+        Type::Text | Type::SaslName | Type::Json | Type::Jwt => {
+            map(wire::take(input, input.len()), |text| Value::String(Some(text)))
+        }
         Type::Decimal => decimal(input),
         Type::Struct(_) | Type::Array(_) | Type::CompactArray(_) => Ok((input, Value::NullStruct)),
     }

@@ -1,11 +1,8 @@
 //! Parser for hex and octal dumps with offsets: xxd, hexdump, od, tcpdump, Wireshark, GDB, Netty, hexyl.
 
-use super::{
-    MAX_EXPANDED, PasteError, PasteFormat, PastedBytes,
-    log::may_hold_zeros,
-    row::{Group, MAX_GROUPS, Offset, Row, is_ascii_column, is_border, is_log_line, margin},
-    text::{Line, is_space, lines, slice, unexpected, unexpected_word},
-};
+use super::row::{Group, MAX_GROUPS, Offset, Row, is_ascii_column, is_border, is_log_line, margin, may_hold_zeros};
+use super::text::{Line, is_space, lines, slice, unexpected, unexpected_word};
+use super::{MAX_EXPANDED, PasteError, PasteFormat, PastedBytes};
 
 const NOTATION: &str = "dump";
 

@@ -1,12 +1,13 @@
 //! Splits text that contains several dumps, such as a log.
 
+use super::row::may_hold_zeros;
 use super::{
     PasteError, PasteFormat, PastedBytes,
     array::json_values,
     base64,
     escapes::starts_with_bytes,
     hex, parse, parse_text,
-    row::{Row, is_border, margin, may_be_log_line, timestamps_len},
+    row::{Row, is_border, margin, may_be_log_line},
     text::{decode, is_space, lines, slice, suffix},
 };
 use crate::other_protocols::identify_protocol;
@@ -146,19 +147,6 @@ fn may_be_message(part: &PastedBytes) -> bool {
                 PasteFormat::DecimalArray => zeros > 1,
                 PasteFormat::Hex | PasteFormat::Escapes | PasteFormat::Base64 => zeros > 0,
             }
-}
-
-/// Whether a line of a log may contain zero bytes in any notation. All messages start with some, and all dumps with an
-/// offset of zeros. Passes over timestamps.
-pub(super) fn may_hold_zeros(line: &str) -> bool {
-    let line = suffix(line, margin(line));
-    let bytes = suffix(line, timestamps_len(line)).as_bytes();
-    bytes.starts_with(b"0")
-        || bytes.array_windows().any(|window| match window {
-            [before, b'0', b'0' | b',' | b' ' | b'x'] => !before.is_ascii_alphanumeric(),
-            [_, b'\\', b'0' | b'x' | b'u'] | [_, b'A', b'A'] => true,
-            _ => false,
-        })
 }
 
 /// Splits a log into dumps. A new one starts after prose, with a log prefix, a comment or a quote, or when offsets

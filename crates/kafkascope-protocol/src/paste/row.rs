@@ -257,6 +257,19 @@ pub(super) fn is_log_line(rest: &str) -> bool {
     rest.starts_with(['[', '%']) || timestamps_len(rest) > 0
 }
 
+/// Whether a line of a log may contain zero bytes in any notation. All messages start with some, and all dumps with an
+/// offset of zeros. Passes over timestamps.
+pub(super) fn may_hold_zeros(line: &str) -> bool {
+    let line = suffix(line, margin(line));
+    let bytes = suffix(line, timestamps_len(line)).as_bytes();
+    bytes.starts_with(b"0")
+        || bytes.array_windows().any(|window| match window {
+            [before, b'0', b'0' | b',' | b' ' | b'x'] => !before.is_ascii_alphanumeric(),
+            [_, b'\\', b'0' | b'x' | b'u'] | [_, b'A', b'A'] => true,
+            _ => false,
+        })
+}
+
 /// The length of the timestamps at the start of a line, including brackets.
 pub(super) fn timestamps_len(rest: &str) -> usize {
     fn digits(input: &str) -> IResult<&str, &str> {

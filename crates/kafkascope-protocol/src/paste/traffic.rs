@@ -2,15 +2,10 @@
 
 use std::net::SocketAddr;
 
-use super::{
-    PasteError,
-    dump::row_bytes,
-    follow,
-    log::may_hold_zeros,
-    row::Row,
-    strace,
-    text::{decode, lines},
-};
+use super::dump::row_bytes;
+use super::row::{Row, may_hold_zeros};
+use super::text::{decode, lines};
+use super::{PasteError, follow, strace};
 
 /// What a text contains if it is a dump of traffic.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -448,8 +448,8 @@ impl FieldTraits for Catalog {
         self.enumerations().of_field(path, name, ty)
     }
 
-    fn enumeration_name(&self, id: EnumerationId) -> Option<&str> {
-        self.enumerations().get(id).map(|enumeration| &*enumeration.name)
+    fn errors(&self) -> Option<EnumerationId> {
+        self.enumerations().errors()
     }
 
     fn secret(&self, path: &str) -> Secret {

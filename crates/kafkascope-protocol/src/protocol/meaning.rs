@@ -51,10 +51,10 @@ static ROWS: LazyLock<Vec<(&str, &str, Meaning)>> = LazyLock::new(|| {
 
 impl Meaning {
     /// Looks up a field. `path` is `Message.Field.Field`, and `ty` is written as in a schema.
-    pub(super) fn of(path: &str, ty: &str, entity: Option<&str>, enumeration: Option<&str>) -> Option<Self> {
+    pub(super) fn of(path: &str, ty: &str, entity: Option<&str>, has_error_codes: bool) -> Option<Self> {
         let is_field = |field: &str| match field.split_at_checked(1) {
             Some(("@", name)) => entity == Some(name),
-            Some(("=", name)) => enumeration == Some(name),
+            Some(("=", "ErrorCode")) => has_error_codes,
             _ => {
                 let end = path.len().checked_sub(field.len()).and_then(|start| path.split_at_checked(start));
                 end.is_some_and(|(start, end)| start.ends_with('.') && end.eq_ignore_ascii_case(field))

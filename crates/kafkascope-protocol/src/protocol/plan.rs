@@ -450,8 +450,8 @@ impl<T: FieldTraits> Builder<'_, T> {
         let enumeration = self.traits.enumeration(&path, &field.name, &field.ty);
         let ty = self.resolve(field, &field.ty, compact, &path, enumeration, depth);
         let type_name = field.ty.to_string();
-        let codes = enumeration.and_then(|id| self.traits.enumeration_name(id));
-        let meaning = Meaning::of(&path, &type_name, field.entity.as_deref(), codes);
+        let has_error_codes = enumeration.is_some() && enumeration == self.traits.errors();
+        let meaning = Meaning::of(&path, &type_name, field.entity.as_deref(), has_error_codes);
         Field {
             name: field.name.clone(),
             json_key: format!("\"{}\":", field.json.as_deref().unwrap_or(&json_name(&field.name))).into(),

@@ -28,8 +28,8 @@ pub(super) trait FieldTraits {
         None
     }
 
-    /// The name of an enumeration.
-    fn enumeration_name(&self, _id: EnumerationId) -> Option<&str> {
+    /// The enumeration of error codes.
+    fn errors(&self) -> Option<EnumerationId> {
         None
     }
 

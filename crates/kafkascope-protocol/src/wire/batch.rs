@@ -1,12 +1,15 @@
 //! Record batches (format 2), and the messages of formats 0 and 1. Names are those of Kafka's documentation.
 #![allow(missing_docs, reason = "fields are named as in Kafka's documentation")]
 
-use nom::Parser;
-use nom::combinator::{all_consuming, cond, map_opt, peek, rest, verify};
-use nom::multi::{fold_many_m_n, length_data};
-use nom::sequence::{preceded, terminated};
+use std::ops::RangeInclusive;
 
-use super::{Bytes, Length, Parsed, int8, int16, int32, int64, sized, uint8, uint32, varint, varlong};
+use nom::Parser;
+use nom::bytes::take;
+use nom::combinator::{cond, eof, verify};
+use nom::number::{be_i16, be_i32, be_i64, be_u8, be_u32};
+use nom::sequence::preceded;
+
+use super::{Bytes, Parsed, WireError, WireErrorKind, complete, failed, int8, int16, int32, sized, varint, varlong};
 
 /// Size of the offset and length that all formats start with.
 pub const LOG_OVERHEAD: usize = 12;
@@ -16,13 +19,13 @@ pub const RECORD_BATCH_OVERHEAD: usize = 61;
 /// The offset of a batch or message, and the length of what follows.
 #[inline]
 pub fn offset_and_length(input: Bytes<'_>) -> Parsed<'_, (i64, i32)> {
-    (int64, int32).parse(input)
+    complete(input, (be_i64(), be_i32()))
 }
 
 /// The length and the format, which is at the same position in all formats.
 #[inline]
 pub fn length_and_magic(input: Bytes<'_>) -> Parsed<'_, (i32, u8)> {
-    (preceded(int64, int32), preceded(int32, uint8)).parse(input)
+    complete(input, (preceded(be_i64(), be_i32()), preceded(be_i32(), be_u8())))
 }
 
 /// The header of a record batch.
@@ -48,12 +51,11 @@ pub struct BatchHeader {
 #[inline]
 pub fn batch_header(input: Bytes<'_>) -> Parsed<'_, BatchHeader> {
     let (input, (base_offset, batch_length)) = offset_and_length(input)?;
-    let (input, (partition_leader_epoch, _magic, crc)) =
-        (int32, verify(uint8, |magic| *magic == 2), uint32).parse(input)?;
-    let (input, (attributes, last_offset_delta, base_timestamp, max_timestamp)) =
-        (int16, int32, int64, int64).parse(input)?;
-    let (input, (producer_id, producer_epoch, base_sequence, records_count)) =
-        (int64, int16, int32, int32).parse(input)?;
+    let (input, (partition_leader_epoch, _magic, crc)) = complete(input, (be_i32(), magic(2..=2), be_u32()))?;
+    let (input, (attributes, last_offset_delta)) = complete(input, (be_i16(), be_i32()))?;
+    let (input, (base_timestamp, max_timestamp)) = complete(input, (be_i64(), be_i64()))?;
+    let (input, (producer_id, producer_epoch, base_sequence)) = complete(input, (be_i64(), be_i16(), be_i32()))?;
+    let (input, records_count) = int32(input)?;
     let header = BatchHeader {
         base_offset,
         batch_length,
@@ -88,9 +90,14 @@ pub struct MessageHeader {
 #[inline]
 pub fn message_header(input: Bytes<'_>) -> Parsed<'_, MessageHeader> {
     let (input, (offset, message_size)) = offset_and_length(input)?;
-    let (input, (crc, magic, attributes)) = (uint32, verify(uint8, |magic| *magic < 2), uint8).parse(input)?;
-    let (input, timestamp) = cond(magic == 1, int64).parse(input)?;
+    let (input, (crc, magic, attributes)) = complete(input, (be_u32(), magic(0..=1), be_u8()))?;
+    let (input, timestamp) = complete(input, cond(magic == 1, be_i64()))?;
     Ok((input, MessageHeader { offset, message_size, crc, magic, attributes, timestamp }))
+}
+
+#[inline]
+fn magic<'a>(formats: RangeInclusive<u8>) -> impl Parser<Bytes<'a>, Output = u8, Error = WireError> {
+    verify(be_u8(), move |magic| formats.contains(magic))
 }
 
 /// A record of format 2.
@@ -107,23 +114,30 @@ pub struct Record<'b> {
 /// The length of a record, and the bytes that it covers.
 #[inline]
 pub fn record_bytes(input: Bytes<'_>) -> Parsed<'_, Bytes<'_>> {
-    length_data(count).parse_complete(input)
+    let (input, length) = count(input)?;
+    complete(input, take(length))
 }
 
 /// The fields of a record, which have to fill its [bytes](record_bytes).
 #[inline]
 pub fn record(input: Bytes<'_>) -> Parsed<'_, Record<'_>> {
-    let (input, (_attributes, timestamp_delta, offset_delta)) = (int8, varlong, varint).parse(input)?;
-    let (input, (key, value, count)) = (nullable_bytes, nullable_bytes, count).parse(input)?;
-    let all_headers = all_consuming(fold_many_m_n(count, count, header, || (), |(), _| ()));
-    let (input, headers) = terminated(peek(rest), all_headers).parse(input)?;
+    let (input, _attributes) = int8(input)?;
+    let (input, timestamp_delta) = varlong(input)?;
+    let (input, offset_delta) = varint(input)?;
+    let (input, key) = nullable_bytes(input)?;
+    let (input, value) = nullable_bytes(input)?;
+    let (headers, count) = count(input)?;
+    let (input, _) = eof((0..count).try_fold(headers, |input, _| Ok(header(input)?.0))?)?;
     Ok((input, Record { timestamp_delta, offset_delta, key, value, headers: headers.as_slice() }))
 }
 
 /// Key and value of a record header. The key can't be null.
 #[inline]
 pub fn header(input: Bytes<'_>) -> Parsed<'_, (&[u8], Option<&[u8]>)> {
-    (map_opt(nullable_bytes, |key| key), nullable_bytes).parse(input)
+    let (input, length) = count(input)?;
+    let (input, key) = complete(input, take(length))?;
+    let (input, value) = nullable_bytes(input)?;
+    Ok((input, (key.as_slice(), value)))
 }
 
 /// The type in the key of a control record, after its version (KIP-98).
@@ -139,11 +153,15 @@ pub fn control_type(input: Bytes<'_>) -> Parsed<'_, i16> {
 
 #[inline]
 fn count(input: Bytes<'_>) -> Parsed<'_, usize> {
-    map_opt(varint, |number| usize::try_from(number).ok()).parse(input)
+    let (rest, number) = varint(input)?;
+    match usize::try_from(number) {
+        Ok(count) => Ok((rest, count)),
+        Err(_) => failed(input, WireErrorKind::LengthNegative { length: number.into() }),
+    }
 }
 
 /// A varint and that many bytes. Any negative length means null.
 #[inline]
 fn nullable_bytes(input: Bytes<'_>) -> Parsed<'_, Option<&[u8]>> {
-    sized(input, |input| varint.map(|length| -> Length { u32::try_from(length).ok() }).parse(input))
+    sized(input, |input| varint(input).map(|(rest, length)| (rest, u32::try_from(length).ok())))
 }

@@ -7,10 +7,10 @@
 //! ```
 
 use nom::Parser;
-use nom::combinator::cond;
+use nom::number::{be_i16, be_i32, be_u32};
 use nom::sequence::preceded;
 
-use super::{Bytes, Parsed, int16, int32, length16, read, sized, uint32};
+use super::{Bytes, Parsed, complete, int32, length16, read, sized, uint32};
 use crate::protocol::ApiKey;
 
 /// The size field of a frame. Negative sizes are too large for any limit.
@@ -22,13 +22,13 @@ pub fn frame_size(frame: &[u8]) -> Option<u32> {
 /// The correlation id in the frame of a response.
 #[inline]
 pub fn correlation_id(frame: &[u8]) -> Option<i32> {
-    read(frame, preceded(uint32, int32))
+    read(frame, |input| complete(input, preceded(be_u32(), be_i32())))
 }
 
 /// The API and version that a request starts with, after its size.
 #[inline]
 pub fn api_and_version(input: Bytes<'_>) -> Parsed<'_, (ApiKey, i16)> {
-    (int16.map(ApiKey), int16).parse(input)
+    complete(input, (be_i16().map(ApiKey), be_i16()))
 }
 
 /// The fields that all versions of the request header start with.
@@ -53,10 +53,11 @@ impl<'b> RequestHead<'b> {
 
     #[inline]
     fn parse(input: Bytes<'b>) -> Parsed<'b, Self> {
-        let (input, ((key, version), correlation)) = (api_and_version, int32).parse(input)?;
+        let (input, (key, version)) = api_and_version(input)?;
+        let (input, correlation) = int32(input)?;
         let has_client_id = (key, version) != (ApiKey::CONTROLLED_SHUTDOWN, 0);
-        let (input, client_id) = cond(has_client_id, |input| sized(input, length16)).parse(input)?;
-        Ok((input, Self { key, version, correlation, client_id: client_id.flatten() }))
+        let (input, client_id) = if has_client_id { sized(input, length16)? } else { (input, None) };
+        Ok((input, Self { key, version, correlation, client_id }))
     }
 
     /// Whether the client id is printable text. Nearly all are.

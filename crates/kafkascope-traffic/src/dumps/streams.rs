@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::other_protocols::identify_protocol;
 use kafkascope_protocol::paste::{Stream, Streams, Transfer};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
-use kafkascope_protocol::wire::{self, int32};
+use kafkascope_protocol::wire::{self};
 
 use super::packets::Pieces;
 use super::{Collector, Conversations, counted, request_start};
@@ -100,7 +100,11 @@ fn is_client(catalog: &Catalog, sent: &Start, received: &Start) -> bool {
     let Some((key, _, request)) = request_start(catalog, &sent.bytes) else { return false };
     // A response with a small correlation id starts like a Produce request.
     let is_produce = key == ApiKey::PRODUCE;
-    let Some((size, response)) = wire::read(&received.bytes, (int32, int32)) else { return !is_produce };
+    let Some((size, response)) =
+        wire::read(&received.bytes, wire::int32).zip(wire::frame::correlation_id(&received.bytes))
+    else {
+        return !is_produce;
+    };
     let has_size = u32::try_from(size).is_ok_and(|size| (4..=Options::default().max_frame).contains(&size));
     has_size && (0..=IN_FLIGHT).contains(&request.wrapping_sub(response))
 }

@@ -103,5 +103,7 @@ fn forwarded_requests_are_not_resent() {
 
 #[test]
 fn responses_without_a_request_have_lines() {
-    assert_eq!(run(Pairing::new(true), vec![response(5, 1), Input::Message(half(6, None, None))]), ["- 5", "- 6"]);
+    let mut unmatched = half(6, None, None);
+    unmatched.row.side = Some(Side::Response);
+    assert_eq!(run(Pairing::new(true), vec![response(5, 1), Input::Message(unmatched)]), ["- 5", "- 6"]);
 }

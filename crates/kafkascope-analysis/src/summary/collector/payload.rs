@@ -4,13 +4,13 @@ use kafkascope_protocol::dissect::{DecodeContext, MessageLayout, TopicNames, dis
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
-use super::collector::{Collected, Collector, PayloadStyle};
-use super::program::Program;
-use super::{RULES, rule_of, write_outcome};
+use super::{Collected, Collector, PayloadStyle};
+use crate::summary::program::Program;
+use crate::summary::{RULES, rule_of, write_outcome};
 
 /// Summarizes payloads whose schema has a rule.
 #[derive(Debug, Default)]
-pub(super) struct PayloadSummarizer<'p> {
+pub(crate) struct PayloadSummarizer<'p> {
     /// Compiled rules.
     programs: PlanMap<'p, Option<Program<'p>>>,
     collected: Collected,
@@ -18,7 +18,7 @@ pub(super) struct PayloadSummarizer<'p> {
 
 impl<'p> PayloadSummarizer<'p> {
     /// Returns `None` if there is no rule.
-    pub(super) fn summarize(
+    pub(crate) fn summarize(
         &mut self,
         catalog: &'p Catalog,
         topics: &TopicNames,
@@ -57,7 +57,7 @@ impl<'p> PayloadSummarizer<'p> {
 }
 
 /// The direction of an enclosed message; `None` for other payloads.
-pub(super) fn side_of(plan: &Plan) -> Option<Side> {
+pub(crate) fn side_of(plan: &Plan) -> Option<Side> {
     match plan.kind {
         SchemaKind::Request => Some(Side::Request),
         SchemaKind::Response => Some(Side::Response),
