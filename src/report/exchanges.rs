@@ -87,7 +87,7 @@ struct ExchangeReport<'o, 'p> {
 impl ExchangeReport<'_, '_> {
     /// Writes the exchanges that are complete.
     fn write(&mut self) -> io::Result<()> {
-        while let Some(item) = self.pairing.next() {
+        while let Some(item) = self.pairing.pop() {
             if self.left > 0 && self.filter.as_mut().is_none_or(|filter| filter.matches(&item)) {
                 match &mut self.destination {
                     Destination::Lines(writer) => writer.item(&mut self.text, &item),

@@ -58,7 +58,7 @@ struct RepeatedJson {
 impl<'p> NdjsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, scratch: JsonScratch::default(), repeated: RepeatedMessages::new() }
+        Self { decoding, scratch: JsonScratch::default(), repeated: RepeatedMessages::default() }
     }
 
     /// Appends a message as a line.

@@ -38,11 +38,13 @@ const MAX_RESULTS: usize = 1024;
 /// Larger messages that may contain records aren't repeated: they do contain some.
 const MAX_WITH_RECORDS: usize = 512;
 
-impl<T> RepeatedMessages<T> {
-    pub fn new() -> Self {
+impl<T> Default for RepeatedMessages<T> {
+    fn default() -> Self {
         Self { hasher: RandomState::default(), seen: Box::new([0; 1024]), results: HashMap::new(), size: 0 }
     }
+}
 
+impl<T> RepeatedMessages<T> {
     /// `None` if the message is unlikely to be repeated, or depends on earlier messages.
     #[inline]
     pub fn key<'m>(&self, message: &Message<'m, '_>) -> Option<Key<'m>> {
@@ -96,7 +98,8 @@ mod tests {
 
     #[test]
     fn equal_hashes_are_not_enough() {
-        let (mut repeated, key) = (RepeatedMessages::new(), Key { hash: 7, context: (1, Some(1), 1), contents: b"a" });
+        let (mut repeated, key) =
+            (RepeatedMessages::default(), Key { hash: 7, context: (1, Some(1), 1), contents: b"a" });
         repeated.insert(key, "result", 0);
         assert_eq!(repeated.get(Some(key)), Some(&"result"));
         assert_eq!(repeated.get(Some(Key { contents: b"b", ..key })), None);

@@ -75,7 +75,7 @@ impl<'p> Summarizer<'p> {
             errors: String::new(),
             text: String::new(),
             notes: String::new(),
-            repeated: RepeatedMessages::new(),
+            repeated: RepeatedMessages::default(),
         }
     }
 

@@ -26,7 +26,7 @@
 //!   only a SYN: the latest 65,536 of both.
 //! - **A SYN without an answer** is reported ([`StreamSink::unreachable`]) when it is refused, or after 2 s: at the
 //!   next SYN of the connection, or when the connection is forgotten. If only one direction was captured, later packets
-//! show that there was an answer.
+//!   show that there was an answer.
 //! - **Connections** are numbered once both sides have sent a SYN, or at the first data, so scans get no numbers.
 //!   The sink learns of them when there is data or a gap ([`StreamSink::open`]).
 //! - **A connection before and after NAT** is one connection, with the endpoints that its client sees.

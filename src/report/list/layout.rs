@@ -1,7 +1,6 @@
 //! The columns of the message list, on any kind of display.
 #![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
 
-
 use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_base::width::{end, start, width};
 use kafkascope_protocol::protocol::Side;

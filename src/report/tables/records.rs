@@ -134,7 +134,7 @@ impl Reader<'_, '_, '_> {
         match (field.meaning, value) {
             (Some(Meaning::TopicId), Value::Uuid(id)) => self.batch.topic = Some(topic_name(self.message.topics, id)),
             (Some(Meaning::Topic), Value::String(Some(name))) => {
-                self.batch.topic = Some(String::from_utf8_lossy(name).into())
+                self.batch.topic = Some(String::from_utf8_lossy(name).into());
             }
             (Some(Meaning::Partition), Value::Int(number)) => self.batch.partition = i32::try_from(number).ok(),
             _ => {}

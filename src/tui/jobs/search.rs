@@ -183,7 +183,7 @@ impl<'a, 'p> Searcher<'a, 'p> {
             searcher: self,
             rows: RowBuilder::new(self.index.catalog()),
             row: Row::default(),
-            repeated: RepeatedMessages::new(),
+            repeated: RepeatedMessages::default(),
         }
     }
 }

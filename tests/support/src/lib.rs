@@ -7,7 +7,7 @@
     clippy::missing_panics_doc,
     reason = "a test fails by panicking"
 )]
-#![allow(missing_docs, reason = "only tests use it")]
+#![allow(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
 
 pub mod json;
 pub mod metrics;

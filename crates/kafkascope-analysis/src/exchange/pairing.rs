@@ -160,7 +160,7 @@ impl Pairing {
         self.ready.extend(std::mem::take(&mut self.late).into_values().map(Item::Exchange));
     }
 
-    pub fn next(&mut self) -> Option<Item> {
+    pub fn pop(&mut self) -> Option<Item> {
         loop {
             if let Some(item) = self.ready.pop_front() {
                 return Some(item);

@@ -74,6 +74,7 @@ impl<'p> Matcher<'p> {
     }
 
     /// Creates a matcher for another thread.
+    #[must_use]
     pub fn for_thread(&self) -> Self {
         Self { findings: Arc::clone(&self.findings), ..Self::new(Arc::clone(&self.filter), self.decoding) }
     }

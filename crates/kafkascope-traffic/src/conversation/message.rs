@@ -1,4 +1,5 @@
 //! Decoded messages.
+#![allow(clippy::disallowed_fields, reason = "this is where the client id is wrapped")]
 
 use std::net::SocketAddr;
 use std::ops::Deref;
@@ -165,7 +166,6 @@ impl<'a> Framed<'a> for Message<'a, '_> {
 impl<'a> Message<'a, '_> {
     /// The client id; for a response, that of its request.
     #[inline]
-    #[allow(clippy::disallowed_fields, reason = "this is its only reader")]
     pub fn client_id(&self) -> Option<ClientId<'a>> {
         self.client_id.map(ClientId::new)
     }

@@ -41,7 +41,7 @@ fn unanswered(request: u64, reason: Unanswered) -> Input {
 fn run(mut pairing: Pairing, events: Vec<Input>) -> Vec<String> {
     let mut lines = Vec::new();
     let mut add = |pairing: &mut Pairing| {
-        while let Some(item) = pairing.next() {
+        while let Some(item) = pairing.pop() {
             let Item::Exchange(exchange) = item else {
                 lines.push("comment".to_owned());
                 continue;
