@@ -11,8 +11,7 @@ use clap_complete::Shell;
 use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_analysis::zone::Zone;
-use kafkascope_base::quantity::duration;
-use kafkascope_base::quantity::{DURATIONS, SIZES};
+use kafkascope_base::quantity::{DURATIONS, SIZES, duration};
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
 use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
@@ -535,8 +534,8 @@ pub(crate) struct CheckArgs {
     pub(crate) format: CheckFormat,
     /// Exit with code 1 if a finding has this severity: note, warning or error
     ///
-    /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no Kafka messages, or only one
-    /// direction.
+    /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no Kafka messages, only one
+    /// direction, or half of the messages can't be decoded.
     #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity())]
     pub(crate) fail_on: Option<Severity>,
     /// Ignore known findings: FILE has the output of `check --format json`

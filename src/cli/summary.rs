@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kafkascope_analysis::pipeline::{Summary, UNKNOWN_PROTOCOL};
+use kafkascope_base::units::plural;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 
@@ -116,9 +117,5 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 20] {
 
 /// Describes counts other than 0: `1 gap` or `2 gaps` for `gap(s)`.
 fn counted(counts: &[Count<'_>]) -> Vec<String> {
-    let describe = |(_, count, text): &Count<'_>| {
-        let text = text.replace("(s)", if *count == 1 { "" } else { "s" });
-        format!("{count} {text}")
-    };
-    counts.iter().filter(|(_, count, _)| *count > 0).map(describe).collect()
+    counts.iter().filter(|(_, count, _)| *count > 0).map(|(_, count, text)| plural(*count, text)).collect()
 }

@@ -60,7 +60,8 @@ impl<W: Write> Write for WholeMessages<W> {
     }
 }
 
-/// Ends the process on a signal, after the current message and `clean_up`. With `stop`, the first signal only sets that.
+/// Ends the process on a signal, after the current message and `clean_up`. With `stop`, the first signal only sets
+/// that.
 pub(crate) fn listen(stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> anyhow::Result<()> {
     imp::listen(stop, clean_up).context("cannot handle signals")
 }

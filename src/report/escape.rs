@@ -1,4 +1,5 @@
-//! Keeps text from the wire text: one escaper for each output format. That of JSON is in [`kafkascope_protocol::render::json`].
+//! Keeps text from the wire text: one escaper for each output format. That of JSON is in
+//! [`kafkascope_protocol::render::json`].
 //!
 //! In all formats, control and invisible characters are spelled out as in JSON: `\n`, `\u001b`.
 

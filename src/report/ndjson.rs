@@ -335,7 +335,6 @@ fn endpoint(out: &mut Vec<u8>, key: &[u8], endpoint: SocketAddr) {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::dissect::{FaultKind, Span};
 
     use super::*;

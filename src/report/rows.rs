@@ -102,7 +102,6 @@ fn write_json(out: &mut Vec<u8>, cell: &Cell) {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_analysis::sheet::Contents;
 
     use super::*;

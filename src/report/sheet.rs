@@ -81,8 +81,8 @@ impl Shown {
     }
 }
 
-/// Formats at most `limit` rows as lines that fit into `room` columns. If there are more rows, the first title has their
-/// number.
+/// Formats at most `limit` rows as lines that fit into `room` columns. If there are more rows, the first title has
+/// their number.
 pub(crate) fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
     let rows = || sheet.rows.iter().take(limit).chain(sheet.others.as_ref().filter(|_| limit > sheet.rows.len()));
     let mut shown = Vec::new();

@@ -238,7 +238,6 @@ fn zstd(data: &[u8], size: usize) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::dissect::inflate;
 
     use super::*;

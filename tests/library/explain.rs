@@ -181,6 +181,8 @@ fn names_mistakes_and_doubts() {
         ("0000001b 00000009 00 0000 03 0000 0003 0009 00 0003 0000 000c 00 00000000 00", "header version 1"),
         // A subscription that says version 1, but has no owned partitions.
         ("0001 00000001 0006 6f7264657273 ffffffff", "ConsumerProtocolSubscription v0"),
+        // What a member without partitions is assigned.
+        ("0000 00000000 ffffffff", "ConsumerProtocolAssignment v0"),
         // An InitProducerId response, which is also a valid Produce request.
         ("00000016 00000005 00 00000000 0000 0000000000000000 0000 00", "--response-of"),
     ] {

@@ -14,7 +14,7 @@ pub mod index;
 pub mod log_messages;
 pub mod names;
 pub mod pipeline;
-pub mod pool;
+mod pool;
 pub mod repeated;
 pub mod row;
 pub mod sheet;

@@ -20,7 +20,7 @@ pub(crate) enum Feeder {
 
 /// The position of a batch among all batches.
 #[derive(Debug, Clone, Copy)]
-pub struct Turn(u64);
+pub(crate) struct Turn(u64);
 
 /// Batches of type `B` on their way to the workers, and results of type `P` on their way back.
 #[derive(Debug)]

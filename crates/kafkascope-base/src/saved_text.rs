@@ -90,7 +90,6 @@ fn normalize(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_testing::variants;
 
     use super::*;

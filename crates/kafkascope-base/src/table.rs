@@ -2,6 +2,7 @@
 
 use textwrap::{Options, WordSplitter};
 
+use crate::width::start;
 pub use crate::width::width as columns;
 
 /// Alignment of a column.
@@ -72,7 +73,8 @@ pub fn truncate(text: &str, width: usize) -> String {
     if columns(text) <= width {
         return text.to_owned();
     }
-    let kept: String = text.chars().take(width.saturating_sub(3)).collect();
+    let mut kept = start(text, width.saturating_sub(2)).into_owned();
+    kept.pop();
     format!("{}...", kept.trim_end())
 }
 

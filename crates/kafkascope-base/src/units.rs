@@ -14,6 +14,11 @@ pub fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { many })
 }
 
+/// Like [`counted`], for a text with `(s)` where the plural differs: `gap(s) in the data`.
+pub fn plural(count: u64, text: &str) -> String {
+    format!("{count} {}", text.replace("(s)", if count == 1 { "" } else { "s" }))
+}
+
 /// Returns an exact number of bytes: `1 byte`, `2048 bytes`.
 pub fn byte_count(bytes: impl Into<u64>) -> String {
     counted(bytes.into(), "byte", "bytes")

@@ -32,8 +32,6 @@ pub use decode::leading_ints;
 pub use decode::{dissect, dissect_payload, dissect_records};
 pub use decoders::{Decoded, DecodedValue, DecoderError, Decoders, Format};
 pub use fault::{Fault, FaultKind, FaultSummary};
-#[cfg(debug_assertions)]
-pub use fit::WORK;
 pub use fit::{
     DecodeBudget, LayoutMatch, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response, is_convincing,
 };

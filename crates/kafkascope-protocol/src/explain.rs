@@ -291,10 +291,10 @@ fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
         _ if is_cut_request(best) => return true,
         _ if reading.is_request() => score.is_exact || score.names > 0 || reading.form == Form::Complete,
         Finding::Payload(plan) => {
-            // Much other data starts with zeros, such as the id of a schema.
+            // The zeros before the id of a schema are no version.
             let has_version = plan.kind != SchemaKind::CoordinatorKey
                 && matches!(payload_version(plan, bytes), PayloadVersion::Version(_))
-                && !bytes.starts_with(&[0; 4]);
+                && !matches!(bytes, [0, 0, 0, 0, 1..=255, ..]);
             // Payloads have no size, so nearly anything could be a truncated one.
             let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
             is_cut || score.is_exact && (has_names || has_version && !score.is_odd)

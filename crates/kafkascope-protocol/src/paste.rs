@@ -40,7 +40,6 @@ mod row;
 mod strace;
 mod text;
 mod traffic;
-mod work;
 
 #[cfg(test)]
 mod tests;

@@ -4,8 +4,8 @@
 //! A parser takes [`Bytes`] and returns the remaining input and the value, or a [`WireError`] with the offset of the
 //! invalid value. Lengths are checked against the available bytes.
 //!
-//! Parsers that run for each value or record call others directly. nom's adapter for functions isn't inlined, so passing
-//! them to a combinator would cost more than the parsing.
+//! Parsers that run for each value or record call others directly. nom's adapter for functions isn't inlined, so
+//! passing them to a combinator would cost more than the parsing.
 
 pub mod batch;
 mod bytes;

@@ -30,8 +30,6 @@ mod segment;
 mod segments;
 mod source;
 mod window;
-#[cfg(test)]
-mod work;
 
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};

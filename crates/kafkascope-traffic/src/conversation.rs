@@ -20,8 +20,8 @@
 //! - **Topic ids** are learned from messages that have both id and name, and from fetched records of the metadata log
 //!   ([`TopicNames`](kafkascope_protocol::dissect::TopicNames)).
 //! - **Opaque bytes** are decoded with facts from earlier messages on the connection
-//!   ([`DecodeContext`](kafkascope_protocol::dissect::DecodeContext)): the SASL mechanism, the request in an envelope, a group's
-//!   protocol type. After a gap among the requests this is forgotten.
+//!   ([`DecodeContext`](kafkascope_protocol::dissect::DecodeContext)): the SASL mechanism, the request in an envelope,
+//!   a group's protocol type. After a gap among the requests this is forgotten.
 //! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request.
 
 mod assembler;

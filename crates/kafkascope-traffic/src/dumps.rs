@@ -5,6 +5,7 @@ mod streams;
 
 use std::collections::HashMap;
 
+use kafkascope_base::units::plural;
 use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, TopicNames, fit_request, fit_response};
 use kafkascope_protocol::explain::Hint;
 use kafkascope_protocol::paste::Traffic;
@@ -129,14 +130,10 @@ impl Collector<'_> {
         let skipped = if self.messages.is_empty() { 0 } else { total.saturating_sub(self.used) };
         let remedy = remedy.map(|remedy| format!(": {remedy}")).unwrap_or_default();
         let notes = [
-            (gaps > 0).then(|| format!("{} in the data{remedy}", counted(gaps, "gap"))),
-            (truncated > 0).then(|| counted(truncated, "truncated message")),
-            (skipped > 0).then(|| format!("skipped {} outside of recognized messages", counted(skipped, "byte"))),
+            (gaps > 0).then(|| format!("{} in the data{remedy}", plural(gaps, "gap(s)"))),
+            (truncated > 0).then(|| plural(truncated, "truncated message(s)")),
+            (skipped > 0).then(|| format!("skipped {} outside of recognized messages", plural(skipped, "byte(s)"))),
         ];
         notes.into_iter().flatten().collect()
     }
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

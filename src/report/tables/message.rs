@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, dissect, uuid_text};
-use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::protocol::Meaning;
+use kafkascope_protocol::protocol::{Catalog, Meaning};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_traffic::conversation::Message;
 

@@ -65,24 +65,18 @@ impl<'scope, 'env> Threads<'scope, 'env> {
     ) -> Worker<J, R> {
         let next = Arc::new(Mutex::new(None));
         let (jobs, notifier) = (Arc::clone(&next), self.notifier);
-        let wake = self.spawn_loop(Box::new(move || {
-            let Some((job, link)) = lock(&jobs).take() else { return };
-            let context = JobContext::new(link, notifier);
-            if !context.is_cancelled() {
-                run(job, &context);
+        let (wake, wakeups) = channel();
+        self.handles.push(self.scope.spawn(move || {
+            for (job, link) in wakeups.iter().filter_map(|()| lock(&jobs).take()) {
+                let context = JobContext::new(link, notifier);
+                if !context.is_cancelled() {
+                    run(job, &context);
+                }
+                lock(&context.outbox).is_done = true;
+                notifier.notify();
             }
-            lock(&context.outbox).is_done = true;
-            notifier.notify();
         }));
         Worker { next, wake, current: None }
-    }
-
-    /// Starts a thread that calls a function whenever it is woken. Not generic: threads and channels are slow to
-    /// compile.
-    fn spawn_loop(&mut self, mut on_wake: Box<dyn FnMut() + Send + 'scope>) -> Sender<()> {
-        let (wake, wakeups) = channel();
-        self.handles.push(self.scope.spawn(move || wakeups.iter().for_each(|()| on_wake())));
-        wake
     }
 }
 

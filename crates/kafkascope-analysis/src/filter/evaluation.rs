@@ -4,8 +4,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Member, RecordsOverview, Span, TopicNames, Value, producer_ids, uuid_text,
 };
-use kafkascope_protocol::protocol::Meaning;
-use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Type};
+use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan, Type};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
 use super::Condition;

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use kafkascope_protocol::protocol::Meaning;
-use kafkascope_protocol::protocol::{self, Catalog, Primitive, Schema, SchemaField, SchemaKind, TypeName, json_name};
+use kafkascope_protocol::protocol::{
+    self, Catalog, Meaning, Primitive, Schema, SchemaField, SchemaKind, TypeName, json_name,
+};
 use kafkascope_protocol::select::FieldPath;
 
 /// A property of messages.

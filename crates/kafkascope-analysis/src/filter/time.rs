@@ -176,7 +176,6 @@ fn with_precision(number: &str, unit: i64) -> Option<(i64, i64)> {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::Catalog;
 
     use super::*;

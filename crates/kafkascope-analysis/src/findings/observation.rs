@@ -12,8 +12,7 @@ use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
     dissect, uuid_text,
 };
-use kafkascope_protocol::protocol::Meaning;
-use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Plan, Side, json_name};
+use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side, json_name};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, batch_header};

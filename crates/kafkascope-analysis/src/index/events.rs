@@ -40,7 +40,6 @@ impl EventLog {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_base::time::Time;
     use kafkascope_traffic::conversation::Unanswered;
 

@@ -307,7 +307,6 @@ impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::Catalog;
 
     use super::*;

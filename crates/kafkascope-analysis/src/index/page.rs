@@ -107,7 +107,6 @@ pub(super) struct Packer {
 
 impl Packer {
     pub(super) fn new() -> Self {
-        // The fastest level is the only one that every build has, see `.cargo/config.toml`.
         Self { encoder: Encoder(Vec::new()), compressor: Compressor::new(1).unwrap_or_default() }
     }
 

@@ -76,7 +76,8 @@ pub(super) struct IndexedMessage<'p> {
 }
 
 impl<'p> IndexedMessage<'p> {
-    /// Reads the message. Tests verify that the result equals what [`conversation`](kafkascope_traffic::conversation) emitted.
+    /// Reads the message. Tests verify that the result equals what [`conversation`](kafkascope_traffic::conversation)
+    /// emitted.
     pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
         let Record { entry, stream_offset, .. } = self.record;
         read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame)?;

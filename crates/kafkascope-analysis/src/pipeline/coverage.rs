@@ -1,6 +1,6 @@
 //! What a capture can't show. That no problem was found is only evidence for the rest.
 
-use kafkascope_base::units::counted;
+use kafkascope_base::units::plural;
 
 use super::Summary;
 
@@ -42,8 +42,7 @@ impl Summary {
 
     /// Describes the losses that occurred: `2 gaps`.
     pub fn missing(&self) -> Vec<String> {
-        let describe = |Loss { count, text, .. }| counted(count, &text.replace("(s)", ""), &text.replace("(s)", "s"));
-        let losses = self.losses().filter(|loss| loss.count > 0).map(describe);
+        let losses = self.losses().filter(|loss| loss.count > 0).map(|loss| plural(loss.count, loss.text));
         losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).collect()
     }
 

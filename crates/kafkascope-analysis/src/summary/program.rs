@@ -1,8 +1,7 @@
 //! A summary rule compiled for one version of a message.
 
 use kafkascope_protocol::dissect::Interest;
-use kafkascope_protocol::protocol::Meaning;
-use kafkascope_protocol::protocol::{Field, Plan, TopicField, Type};
+use kafkascope_protocol::protocol::{Field, Meaning, Plan, TopicField, Type};
 use kafkascope_protocol::select::{ScopeId, Selection};
 
 use super::errors::Role;

@@ -2,6 +2,8 @@
 
 use std::sync::OnceLock;
 
+use kafkascope_base::work;
+
 use super::decode::dissect;
 use super::{DecodeOutcome, Member, MessageLayout, Part, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
@@ -185,12 +187,6 @@ pub const VALUES_PER_BYTE: u64 = 64;
 /// Initial budget of a stream, so that its first few bytes can be identified.
 const FIRST_VALUES: u64 = 4096;
 
-#[cfg(debug_assertions)]
-thread_local! {
-    /// Total cost, including what exceeded the budget. Tests of detection read it.
-    pub static WORK: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
-}
-
 impl Default for DecodeBudget {
     fn default() -> Self {
         Self(FIRST_VALUES)
@@ -211,8 +207,7 @@ impl DecodeBudget {
     #[inline]
     pub fn spend(&mut self, values: u64) {
         self.0 = self.0.saturating_sub(values);
-        #[cfg(debug_assertions)]
-        WORK.set(WORK.get().saturating_add(values));
+        work::add(values as usize);
     }
 
     /// Decodes a frame up to its first fault. Returns `None` if the budget is exhausted.

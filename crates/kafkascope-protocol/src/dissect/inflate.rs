@@ -6,6 +6,7 @@ mod snappy;
 use std::cell::RefCell;
 
 use flate2::{Decompress, FlushDecompress, Status};
+use kafkascope_base::work;
 use zstd::zstd_safe::{DCtx, InBuffer, OutBuffer, ResetDirective};
 
 /// Compression codec, as encoded in the attributes of a batch.
@@ -88,8 +89,7 @@ fn repeat(distance: usize, length: usize, out: &mut Vec<u8>) {
 
 /// Appends zeros for a decoder to overwrite.
 fn grow(out: &mut Vec<u8>, length: usize) {
-    #[cfg(test)]
-    tests::WORK.set(tests::WORK.get() + length);
+    work::add(length);
     out.resize(out.len() + length, 0);
 }
 

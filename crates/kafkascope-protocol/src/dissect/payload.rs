@@ -1,6 +1,5 @@
 //! Payloads in fields and records. Their schema is determined by the API, the topic or the record key, never guessed.
 
-use super::RequestHead;
 use super::context::short_name;
 use super::decode::dissect_payload;
 use super::decoders::Format;
@@ -10,7 +9,7 @@ use super::records::Compression;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
 use super::walk::{Halt, Walker};
-use super::{DecodeOptions, Member, NullVisitor, Part, Scope, Span, Value, Visitor};
+use super::{DecodeOptions, Member, NullVisitor, Part, RequestHead, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, SchemaKind, Side, TopicFormat, Type};
 use crate::wire::{self, Bytes};
 

@@ -1,5 +1,6 @@
 //! Parser for lists of numbers, as in source code and debug output.
 
+use kafkascope_base::work;
 use nom::{
     IResult, Parser,
     branch::alt,
@@ -9,13 +10,9 @@ use nom::{
     sequence::{delimited, preceded},
 };
 
-use super::{
-    PasteError, PasteFormat, PastedBytes,
-    dump::is_annotated,
-    escapes,
-    text::{is_space, lines, slice, suffix, unexpected_word},
-    work,
-};
+use super::dump::is_annotated;
+use super::text::{is_space, lines, slice, suffix, unexpected_word};
+use super::{PasteError, PasteFormat, PastedBytes, escapes};
 
 const WHAT: &str = "array";
 

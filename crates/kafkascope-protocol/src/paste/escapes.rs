@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use kafkascope_base::work;
 use nom::{
     IResult, Parser,
     branch::alt,
@@ -12,12 +13,9 @@ use nom::{
     sequence::{delimited, preceded},
 };
 
-use super::{
-    PasteError, PasteFormat, PastedBytes,
-    row::margin,
-    text::{Line, is_space, lines, slice, suffix, unexpected},
-    work,
-};
+use super::row::margin;
+use super::text::{Line, is_space, lines, slice, suffix, unexpected};
+use super::{PasteError, PasteFormat, PastedBytes};
 
 const WHAT: &str = "string";
 

@@ -2,6 +2,8 @@
 
 mod surroundings;
 
+use kafkascope_base::work;
+
 use super::*;
 
 /// An `ApiVersions` v3 request with client id `rdkafka`, followed by text that looks like hex.

@@ -3,8 +3,9 @@
 use std::ops::Range;
 
 use kafkascope_base::saved_text::Encoding;
+use kafkascope_base::work;
 
-use super::{PasteError, work};
+use super::PasteError;
 
 /// Decodes the input as text, without what terminals and Markdown add. `None` if it is binary.
 pub fn decode(input: &[u8]) -> Option<String> {

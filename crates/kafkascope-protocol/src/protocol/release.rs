@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use memchr::memchr;
-
 use super::schema::{SchemaKind, VersionRange};
 
 /// Supported versions: one row per message, one column per release.
@@ -58,10 +56,9 @@ pub struct ReleaseCell {
 }
 
 impl Releases {
-    /// Parses the table. The embedded text is checked by tests, so invalid or unterminated lines are ignored here.
+    /// Parses the table. The embedded text is checked by tests, so invalid lines are ignored here.
     pub(super) fn parse(text: &'static str) -> Self {
-        let mut rest = text;
-        let mut lines = std::iter::from_fn(|| split_off(&mut rest, b'\n').map(|line| line.trim_end_matches('\r')));
+        let mut lines = text.lines();
         let names = lines.next().unwrap_or_default().split('\t').skip(7).collect();
         Self { names, rows: lines.filter_map(row).collect() }
     }
@@ -109,25 +106,17 @@ impl ReleaseRow {
     }
 }
 
-/// Removes the text up to a separator. This runs for each message at start-up; `str::split` takes three times as long.
-fn split_off(text: &mut &'static str, separator: u8) -> Option<&'static str> {
-    let (first, rest) = text.split_at_checked(memchr(separator, text.as_bytes())?)?;
-    *text = rest.get(1..)?;
-    Some(first)
-}
-
 fn row(line: &'static str) -> Option<ReleaseRow> {
-    let mut rest = line;
-    let mut next = || split_off(&mut rest, b'\t');
-    let (module, kind, key, name, all, flexible) = (next()?, next()?, next()?, next()?, next()?, next());
-    let since = next();
+    let mut columns = line.splitn(8, '\t');
+    let mut next = || columns.next();
+    let (module, kind, key, name, all, _flexible) = (next()?, next()?, next()?, next()?, next()?, next());
     Some(ReleaseRow {
         module,
         kind: SchemaKind::parse(kind)?,
         api_key: key.parse().ok(),
         name,
         all: VersionRange::parse(all)?,
-        since: since.unwrap_or_default(),
-        cells: flexible.and(since).map_or("", |_| rest),
+        since: next().unwrap_or_default(),
+        cells: next().unwrap_or_default(),
     })
 }

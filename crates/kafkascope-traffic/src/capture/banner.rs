@@ -31,7 +31,8 @@ pub(super) fn skip_before_header<R: Read>(window: &mut Window<R>) -> io::Result<
     Ok(())
 }
 
-/// Skips a message of tcpdump, dumpcap or kubectl in the place of a record. Other text is damage: it may be part of a packet.
+/// Skips a message of tcpdump, dumpcap or kubectl in the place of a record. Other text is damage: it may be part of a
+/// packet.
 pub(super) fn skip_message<R: Read>(window: &mut Window<R>) -> io::Result<bool> {
     const TCPDUMP: [&str; 7] = [
         "tcpdump: ",

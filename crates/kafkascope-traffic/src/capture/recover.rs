@@ -8,6 +8,8 @@
 
 use std::io::{self, Read};
 
+use kafkascope_base::work;
+
 use super::window::Window;
 
 /// Number of bytes looked at from each position. Longer records and blocks are not found.
@@ -28,8 +30,7 @@ pub(super) fn find_next<R: Read>(window: &mut Window<R>, is_start: impl Fn(&[u8]
             let rest = bytes.get(at..).unwrap_or_default();
             is_start(rest.get(..LOOK_AHEAD).unwrap_or(rest))
         });
-        #[cfg(test)]
-        super::work::add(found.unwrap_or(end));
+        work::add(found.unwrap_or(end));
         window.consume(found.unwrap_or(end));
         if found.is_some() || is_end {
             return Ok(found.is_some());

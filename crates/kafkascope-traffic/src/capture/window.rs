@@ -2,6 +2,8 @@
 
 use std::io::{self, Read};
 
+use kafkascope_base::work;
+
 /// Large enough to make reads cheap, small enough for the CPU cache.
 const DEFAULT_SIZE: usize = 512 * 1024;
 
@@ -63,8 +65,7 @@ impl<R: Read> Window<R> {
             let kept = self.end - self.start;
             // Moves at most four times as many bytes as were consumed, even if little is consumed at a time.
             if self.start > kept / 4 {
-                #[cfg(test)]
-                super::work::add(kept);
+                work::add(kept);
                 self.buffer.copy_within(self.start..self.end, 0);
                 (self.start, self.end) = (0, kept);
             } else {

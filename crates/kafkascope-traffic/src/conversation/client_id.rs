@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 /// The client id of a request in flight.
 #[derive(Debug, Clone)]
-pub(super) enum ClientId {
+pub(super) enum StoredId {
     Null,
     /// The connection's first client id. This common case needs no atomic reference count.
     First,
@@ -21,21 +21,21 @@ pub(super) struct ClientIds {
 
 impl ClientIds {
     #[inline]
-    pub(super) fn store(&mut self, id: Option<&[u8]>) -> ClientId {
-        let Some(id) = id else { return ClientId::Null };
+    pub(super) fn store(&mut self, id: Option<&[u8]>) -> StoredId {
+        let Some(id) = id else { return StoredId::Null };
         if **self.first.get_or_insert_with(|| id.into()) == *id {
-            return ClientId::First;
+            return StoredId::First;
         }
         self.other.take_if(|other| **other != *id);
-        ClientId::Other(self.other.get_or_insert_with(|| id.into()).clone())
+        StoredId::Other(self.other.get_or_insert_with(|| id.into()).clone())
     }
 
     #[inline]
-    pub(super) fn get<'a>(&'a self, id: &'a ClientId) -> Option<&'a [u8]> {
+    pub(super) fn get<'a>(&'a self, id: &'a StoredId) -> Option<&'a [u8]> {
         match id {
-            ClientId::Null => None,
-            ClientId::First => self.first.as_deref(),
-            ClientId::Other(id) => Some(id),
+            StoredId::Null => None,
+            StoredId::First => self.first.as_deref(),
+            StoredId::Other(id) => Some(id),
         }
     }
 }

@@ -10,7 +10,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::responses::EarlyResponse;
-use super::client_id::{ClientId, ClientIds};
+use super::client_id::{ClientIds, StoredId};
 use super::context::{ConnectionContext, leading_int};
 use super::detect::Detection;
 use super::in_flight::{Call, InFlightRequest, InFlightRequests};
@@ -613,7 +613,7 @@ impl KafkaConnection {
             time: frame.time,
             capture: shared.origins.capture(),
             call: Call::SaslToken,
-            client_id: ClientId::Null,
+            client_id: StoredId::Null,
             known,
             tag: shared.sink.request_tag(),
             wait: None,

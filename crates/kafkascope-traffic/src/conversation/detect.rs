@@ -12,8 +12,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::wire;
-use kafkascope_protocol::wire::frame::correlation_id;
-use kafkascope_protocol::wire::frame::{api_and_version, frame_size};
+use kafkascope_protocol::wire::frame::{api_and_version, correlation_id, frame_size};
 
 use super::in_flight::InFlightRequests;
 use super::stream::BufferedStream;

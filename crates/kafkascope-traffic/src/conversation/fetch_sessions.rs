@@ -154,8 +154,7 @@ impl<'p> Visitor<'p> for Changes<'_> {
 #[cfg(test)]
 mod tests {
     use kafkascope_protocol::encode::{self, Header, from_json};
-    use kafkascope_protocol::protocol::ApiKey;
-    use kafkascope_protocol::protocol::Side;
+    use kafkascope_protocol::protocol::{ApiKey, Side};
     use serde_json::json;
 
     use super::*;

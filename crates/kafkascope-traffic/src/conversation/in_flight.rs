@@ -8,7 +8,7 @@ use kafkascope_protocol::dissect::DecodeContext;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::frame::correlation_id;
 
-use super::client_id::ClientId;
+use super::client_id::StoredId;
 use super::message::{Unanswered, Wait};
 use super::pool::Pool;
 
@@ -61,7 +61,7 @@ pub(super) struct InFlightRequest {
     /// Index of the capture that the time is from.
     pub(super) capture: u16,
     pub(super) call: Call,
-    pub(super) client_id: ClientId,
+    pub(super) client_id: StoredId,
     /// Facts from earlier messages that determine how the response is decoded.
     pub(super) known: DecodeContext,
     /// The sink's note for the response.

@@ -3,9 +3,10 @@
 use std::collections::HashMap;
 
 use kafkascope_base::time::Time;
+use kafkascope_base::units::plural;
 use kafkascope_protocol::protocol::Catalog;
 
-use super::{Collector, Conversations, counted};
+use super::{Collector, Conversations};
 use crate::capture::{CaptureReader, LinkType, Packet, segment};
 use crate::conversation::{MessageReader, Options};
 use crate::pcapng::{self, Resolution, WrittenPacket};
@@ -39,15 +40,15 @@ pub(super) fn read<'p>(catalog: &'p Catalog, dumps: &[Vec<u8>]) -> Option<Conver
     reader.finish();
     let collector = std::mem::take(reader.sink());
     let counts = reader.packets();
-    let mut notes = vec![format!("read as a dump of {}", counted(counts.packets, "packet"))];
+    let mut notes = vec![format!("read as a dump of {}", plural(counts.packets, "packet(s)"))];
     notes.extend(collector.losses(reader.streams().delivered_bytes, reader.streams().gaps, None));
     let others = counts.not_tcp + counts.tunnels + counts.invalid_headers + counts.lost_fragments;
     if others > 0 {
-        notes.push(format!("skipped {} without a TCP segment", counted(others, "packet")));
+        notes.push(format!("skipped {} without a TCP segment", plural(others, "packet(s)")));
     }
     let encrypted = reader.tls().undecrypted();
     if encrypted > 0 {
-        let count = counted(encrypted, "TLS connection");
+        let count = plural(encrypted, "TLS connection(s)");
         notes.push(format!("{count} not decrypted: save a capture and use `kafkascope show --keylog`"));
     }
     let pieces = if collector.messages.is_empty() && encrypted == 0 { pieces(packets) } else { Vec::new() };

@@ -3,13 +3,14 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use kafkascope_base::time::Time;
+use kafkascope_base::units::plural;
 use kafkascope_protocol::other_protocols::identify_protocol;
 use kafkascope_protocol::paste::{Stream, Streams, Transfer};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::wire::{self};
 
 use super::packets::Pieces;
-use super::{Collector, Conversations, counted, request_start};
+use super::{Collector, Conversations, request_start};
 use crate::conversation::{MessageAssembler, Options};
 use crate::stream::{Close, Connection, ConnectionId, Direction, End, Extent, Gap, GapCause, Origin, StreamSink};
 
@@ -42,11 +43,11 @@ pub(super) fn read<'p>(catalog: &'p Catalog, dump: &Streams) -> Conversations<'p
     let transfers = || dump.transfers.iter().filter(|transfer| is_kafka.get(transfer.stream) == Some(&true));
     let total = transfers().map(|transfer| transfer.bytes.len() as u64).sum();
     let gaps = transfers().filter(|transfer| transfer.missing != Some(0)).count() as u64;
-    let mut notes = vec![format!("read as {}: {}", dump.format, counted(connections.len() as u64, "stream"))];
+    let mut notes = vec![format!("read as {}: {}", dump.format, plural(connections.len() as u64, "stream(s)"))];
     notes.extend(collector.losses(total, gaps, dump.remedy));
     let others = is_kafka.iter().filter(|is_kafka| !**is_kafka).count() as u64;
     if others > 0 {
-        notes.push(format!("skipped {} without recognized messages", counted(others, "stream")));
+        notes.push(format!("skipped {} without recognized messages", plural(others, "stream(s)")));
     }
     let mut pieces = Pieces::default();
     if collector.messages.is_empty() {

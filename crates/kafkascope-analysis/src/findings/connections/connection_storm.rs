@@ -102,7 +102,6 @@ impl<'p> Detector<'p> for ConnectionStorm {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
     use crate::findings::tests::{Link, Scenario, summaries};

@@ -84,7 +84,6 @@ impl<'p> Detector<'p> for MetadataStorm {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::tests::{Link, Scenario, summaries};

@@ -128,7 +128,6 @@ impl<'p> Detector<'p> for NotKafka {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
     use crate::findings::tests::{Link, Scenario, check_file, summaries};

@@ -85,7 +85,6 @@ impl<'p> Detector<'p> for RemovedVersions {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::tests::{Link, Scenario, summaries};

@@ -150,7 +150,6 @@ impl<'p> Detector<'p> for UnreachableBroker {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::Side;
 
     use super::*;

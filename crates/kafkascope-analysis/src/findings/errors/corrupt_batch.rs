@@ -120,7 +120,6 @@ impl<'p> Detector<'p> for CorruptBatch {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::Datum;
     use kafkascope_protocol::protocol::ApiKey;
 

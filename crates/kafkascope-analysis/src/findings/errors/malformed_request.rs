@@ -131,7 +131,6 @@ impl<'p> Detector<'p> for MalformedRequest {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::Datum;
     use kafkascope_protocol::protocol::ApiKey;
 

@@ -102,7 +102,6 @@ impl<'p> Detector<'p> for MessageTooLarge {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
     use kafkascope_protocol::protocol::ApiKey;
 

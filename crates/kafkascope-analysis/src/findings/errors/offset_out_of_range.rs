@@ -153,7 +153,6 @@ impl<'p> Detector<'p> for OffsetOutOfRange {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::Finding;

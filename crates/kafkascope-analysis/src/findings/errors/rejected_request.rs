@@ -25,7 +25,6 @@ pub(super) fn detector() -> RepeatedError {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::tests::{Link, Scenario, int, summaries, text};

@@ -86,7 +86,6 @@ pub(super) fn is_other(code: i64) -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::Finding;

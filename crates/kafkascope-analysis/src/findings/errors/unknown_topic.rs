@@ -34,7 +34,6 @@ pub(super) fn detector() -> RepeatedError {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::codes::UNKNOWN_TOPIC_OR_PARTITION;

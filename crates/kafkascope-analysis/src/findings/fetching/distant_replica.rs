@@ -203,7 +203,6 @@ impl<'p> Detector<'p> for DistantReplica {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
     use kafkascope_protocol::protocol::ApiKey;
 

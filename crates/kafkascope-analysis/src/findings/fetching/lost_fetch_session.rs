@@ -100,7 +100,6 @@ impl<'p> Detector<'p> for LostFetchSession {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::Finding;

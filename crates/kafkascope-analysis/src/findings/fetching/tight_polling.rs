@@ -101,7 +101,6 @@ impl<'p> Detector<'p> for TightPolling {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::Datum;
     use kafkascope_protocol::protocol::ApiKey;
 

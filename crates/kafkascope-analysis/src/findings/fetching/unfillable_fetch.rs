@@ -134,7 +134,6 @@ impl<'p> Detector<'p> for UnfillableFetch {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
     use kafkascope_protocol::protocol::ApiKey;
 

@@ -131,7 +131,6 @@ fn supports(name: &[u8], version: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use super::supports;

@@ -113,7 +113,6 @@ impl<'p> Detector<'p> for FencedMember {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::codes::FENCED_INSTANCE_ID;

@@ -174,7 +174,6 @@ struct Topic<'c> {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::tests::{Link, Scenario, int, summaries, text};

@@ -176,7 +176,6 @@ impl<'p> Detector<'p> for PollTimeout {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::groups::tests::Member;

@@ -124,7 +124,6 @@ const SECOND: i64 = 1000 * Time::MILLISECOND;
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::groups::tests::Member;

@@ -111,7 +111,6 @@ impl<'p> Detector<'p> for FencedProducer {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::codes::PRODUCER_FENCED;

@@ -146,7 +146,6 @@ impl<'p> Detector<'p> for OpenTransaction {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
     use crate::findings::tests::{Link, Scenario, summaries, text};

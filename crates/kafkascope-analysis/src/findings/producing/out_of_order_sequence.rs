@@ -101,7 +101,6 @@ impl<'p> Detector<'p> for OutOfOrderSequence {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::codes::{NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER};

@@ -114,7 +114,6 @@ impl<'p> Detector<'p> for ProducerPerRecord {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
     use crate::findings::tests::{Link, Scenario, summaries};

@@ -150,7 +150,6 @@ impl<'p> Detector<'p> for ResentBatches {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
     use crate::findings::codes::NOT_LEADER_OR_FOLLOWER;

@@ -119,7 +119,6 @@ impl<'p> Detector<'p> for SmallRequests {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
     use kafkascope_protocol::protocol::ApiKey;
 

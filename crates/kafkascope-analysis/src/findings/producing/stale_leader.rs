@@ -93,7 +93,6 @@ impl<'p> Detector<'p> for StaleLeader {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::codes::NOT_LEADER_OR_FOLLOWER;

@@ -83,7 +83,6 @@ impl<'p> Detector<'p> for UncompressedText {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
     use kafkascope_protocol::protocol::ApiKey;
 

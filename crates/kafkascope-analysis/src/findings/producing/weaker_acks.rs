@@ -77,7 +77,6 @@ impl<'p> Detector<'p> for WeakerAcks {
 
 #[cfg(test)]
 mod tests {
-
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::tests::{Link, Scenario, int, summaries, text};

@@ -1,14 +1,8 @@
-use std::cell::Cell;
 use std::io::Write;
 
 use super::*;
 
 const ALL: u32 = 1 << 30;
-
-thread_local! {
-    /// Number of bytes zeroed for decoders.
-    pub(super) static WORK: Cell<usize> = const { Cell::new(0) };
-}
 
 /// Decompresses input and returns the output even if it is incomplete.
 fn inflated(codec: u8, magic: u8, input: &[u8], limit: u32) -> (Vec<u8>, Result<(), InflateError>) {
@@ -320,8 +314,9 @@ fn work_is_linear_in_input_and_output() {
     ];
     for (codec, first, empty) in cases {
         let input = [first, empty.repeat(20_000)].concat();
-        WORK.set(0);
+        work::take();
         whole(codec, &input, &content);
-        assert!(WORK.get() <= 4 * content.len() + 255 * input.len(), "codec {codec}: {}", WORK.get());
+        let work = work::take();
+        assert!(work <= 4 * content.len() + 255 * input.len(), "codec {codec}: {work}");
     }
 }

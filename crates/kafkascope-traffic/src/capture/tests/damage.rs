@@ -1,5 +1,7 @@
 //! Damaged files: reading continues after the damage, and finds only packets of the original file.
 
+use kafkascope_base::work;
+
 use super::*;
 
 struct File {
@@ -267,7 +269,7 @@ fn rejects_interfaces_described_after_damage() {
 fn work_per_byte(bytes: &[u8]) -> (usize, u64) {
     work::take();
     let (packets, _) = read_on(bytes);
-    (packets.len(), work::take() / bytes.len() as u64)
+    (packets.len(), (work::take() / bytes.len()) as u64)
 }
 
 #[test]

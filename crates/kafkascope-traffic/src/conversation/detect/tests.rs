@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{VALUES_PER_BYTE, WORK};
+use kafkascope_base::work;
+use kafkascope_protocol::dissect::VALUES_PER_BYTE;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::super::{Message, MessageAssembler, MessageSink, Options};
@@ -142,10 +143,10 @@ fn work_is_linear_in_the_input() {
     for (name, port, handshake, scenario) in SCENARIOS {
         for length in [shortest, shortest * 4] {
             let mut attack = Attack::new(&catalog, port, handshake);
-            WORK.set(0);
+            work::take();
             scenario(&mut attack, length);
             attack.conversations.close(&attack.connection, Close::EndOfCapture.into());
-            let (work, bytes) = (WORK.get(), attack.received);
+            let (work, bytes) = (work::take() as u64, attack.received);
             assert!(work > 0, "{name}: nothing was looked at");
             assert!(work <= MAX_WORK * bytes + 20_000, "{name}: {work} values for {bytes} bytes");
         }
