@@ -67,28 +67,22 @@ impl Names {
     }
 }
 
-/// Rows by key, in the order in which keys appeared. Keys that no longer fit share one row.
+/// Rows by key, in the order in which keys appeared. Keys beyond `LIMIT` share one row.
 #[derive(Debug)]
-pub struct Table<K, V> {
+pub struct Table<K, V, const LIMIT: usize = MAX_ROWS> {
     rows: IndexMap<K, V, RandomState>,
     /// Total length of the names.
     bytes: usize,
-    max_rows: usize,
     others: Option<Box<V>>,
 }
 
-impl<K, V> Default for Table<K, V> {
+impl<K, V, const LIMIT: usize> Default for Table<K, V, LIMIT> {
     fn default() -> Self {
-        Self::with_limit(MAX_ROWS)
+        Self { rows: IndexMap::default(), bytes: 0, others: None }
     }
 }
 
-impl<K, V> Table<K, V> {
-    /// For rows that need more memory than others.
-    pub(crate) fn with_limit(max_rows: usize) -> Self {
-        Self { rows: IndexMap::default(), bytes: 0, max_rows, others: None }
-    }
-
+impl<K, V, const LIMIT: usize> Table<K, V, LIMIT> {
     /// The rows, in the order in which their keys appeared.
     pub fn rows(&self) -> impl ExactSizeIterator<Item = (&K, &V)> {
         self.rows.iter()
@@ -108,7 +102,7 @@ impl<K, V> Table<K, V> {
 /// Number of the row for keys that didn't fit.
 const OTHERS: u32 = u32::MAX;
 
-impl<K: Hash + Eq, V: Default> Table<K, V> {
+impl<K: Hash + Eq, V: Default, const LIMIT: usize> Table<K, V, LIMIT> {
     /// The row of a key, and its number.
     pub fn row(&mut self, key: K) -> (u32, &mut V) {
         let number = self
@@ -140,7 +134,7 @@ impl<K: Hash + Eq, V: Default> Table<K, V> {
     }
 
     fn has_room(&self, bytes: usize) -> bool {
-        self.rows.len() < self.max_rows && self.bytes + bytes <= MAX_BYTES
+        self.rows.len() < LIMIT && self.bytes + bytes <= MAX_BYTES
     }
 
     fn numbered(&mut self, number: Option<usize>) -> (u32, &mut V) {
@@ -151,7 +145,7 @@ impl<K: Hash + Eq, V: Default> Table<K, V> {
     }
 }
 
-impl<V: Default> Table<Name, V> {
+impl<V: Default, const LIMIT: usize> Table<Name, V, LIMIT> {
     /// The row of a name, and its number.
     pub fn named(&mut self, name: NameRef<'_>) -> (u32, &mut V) {
         let mut number = self.rows.get_index_of(&name);
@@ -194,7 +188,7 @@ mod tests {
 
     #[test]
     fn keys_beyond_the_limit_are_summed_up() {
-        let mut table = Table::<u64, u64>::with_limit(2);
+        let mut table = Table::<u64, u64, 2>::default();
         for key in [7, 5, 7, 6, 4, 5] {
             *table.row(key).1 += 1;
         }

@@ -83,6 +83,7 @@ pub(crate) enum Interest {
 
 /// Maximum number of cases that a detector tracks: clients with topics, groups and so on.
 const MAX_CASES: usize = 1 << 12;
+type Cases<K, V> = Table<K, V, MAX_CASES>;
 /// Maximum total size of requests that wait for their responses, in bytes.
 const MAX_PENDING: usize = 64 << 20;
 

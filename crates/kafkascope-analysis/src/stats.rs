@@ -40,7 +40,7 @@ pub struct Statistics<'p> {
     pub errors: Table<i64, ErrorStats>,
     /// By number.
     pub connections: Table<u64, ConnectionStats>,
-    pub brokers: Table<SocketAddr, ApiStats>,
+    pub brokers: Table<SocketAddr, ApiStats, MAX_BROKERS>,
     /// By number, counted from 1970.
     pub intervals: Table<i64, Interval>,
     /// Groups and member ids.
@@ -127,7 +127,7 @@ impl<'p> Statistics<'p> {
             groups: Table::default(),
             errors: Table::default(),
             connections: Table::default(),
-            brokers: Table::with_limit(MAX_BROKERS),
+            brokers: Table::default(),
             intervals: Table::default(),
             members: Table::default(),
             pending: PendingRequests::default(),

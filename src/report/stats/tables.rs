@@ -305,7 +305,11 @@ fn traffic_cells(traffic: &Traffic) -> [Cell; 4] {
     ]
 }
 
-fn by_traffic<K>(columns: &'static [Column], table: &Table<K, ApiStats>, key: fn(&K) -> Cell) -> Sheet {
+fn by_traffic<K, const LIMIT: usize>(
+    columns: &'static [Column],
+    table: &Table<K, ApiStats, LIMIT>,
+    key: fn(&K) -> Cell,
+) -> Sheet {
     let row = |key: Cell, ApiStats { traffic, latency }: &ApiStats| {
         let quantile = |quantile| latency.quantile(quantile).map_or(Cell::Null, Cell::Duration);
         let mut row = vec![key];
@@ -318,9 +322,9 @@ fn by_traffic<K>(columns: &'static [Column], table: &Table<K, ApiStats>, key: fn
 }
 
 /// A sheet with the rows with the highest weight first.
-fn sheet<K, V>(
+fn sheet<K, V, const LIMIT: usize>(
     columns: &'static [Column],
-    table: &Table<K, V>,
+    table: &Table<K, V, LIMIT>,
     weight: impl Fn(&V) -> u64,
     row: impl Fn(Option<&K>, &V) -> Vec<Cell>,
 ) -> Sheet {

@@ -150,10 +150,10 @@ impl<'c> Findings<'c> {
     }
 
     /// The cases of a detector, without those beyond the limit.
-    pub(crate) fn cases<'t, K, V>(
+    pub(crate) fn cases<'t, K, V, const LIMIT: usize>(
         &mut self,
-        cases: &'t Table<K, V>,
-    ) -> impl Iterator<Item = (&'t K, &'t V)> + use<'t, K, V> {
+        cases: &'t Table<K, V, LIMIT>,
+    ) -> impl Iterator<Item = (&'t K, &'t V)> + use<'t, K, V, LIMIT> {
         self.is_limited |= cases.others().is_some();
         cases.rows()
     }

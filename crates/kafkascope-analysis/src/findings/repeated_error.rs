@@ -10,8 +10,7 @@ use super::info::{Info, Severity, Threshold};
 use super::observation::{Client, Field, Observation, Row};
 use super::series::Series;
 use super::symbols::Symbol;
-use super::{Detector, MAX_CASES};
-use crate::bounded::Table;
+use super::{Cases, Detector};
 use crate::findings::codes::{
     COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_AUTHORIZATION_FAILED, NOT_COORDINATOR,
     TRANSACTIONAL_ID_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION,
@@ -35,7 +34,7 @@ pub(super) struct RepeatedError {
     pub(super) single: bool,
     /// Say what the error means.
     pub(super) explains: bool,
-    cases: Table<(Client, Option<Subject>, i64), Case>,
+    cases: Cases<(Client, Option<Subject>, i64), Case>,
 }
 
 /// What an error is about.
@@ -101,7 +100,7 @@ impl RepeatedError {
         subject: Field,
         count: &'static Threshold,
     ) -> Self {
-        let cases = Table::with_limit(MAX_CASES);
+        let cases = Cases::default();
         Self {
             info,
             is_relevant,

@@ -7,12 +7,11 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use super::{Open, SECOND, is_storm};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Observation};
 use crate::findings::series::Series;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "connection-storm",
@@ -37,12 +36,12 @@ static PER_SECOND: Threshold =
 /// Connections that last longer aren't short, in nanoseconds.
 const MAX_AGE: i64 = 10 * SECOND;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ConnectionStorm {
     /// First request of each connection.
     connections: Open<(Option<Client>, Cited)>,
     /// By client address, because applications may choose a new client id for each client.
-    cases: Table<IpAddr, Storm>,
+    cases: Cases<IpAddr, Storm>,
 }
 
 #[derive(Debug, Default)]
@@ -50,12 +49,6 @@ struct Storm {
     series: Series,
     client: Option<Client>,
     has_other_clients: bool,
-}
-
-impl Default for ConnectionStorm {
-    fn default() -> Self {
-        Self { connections: Open::default(), cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for ConnectionStorm {

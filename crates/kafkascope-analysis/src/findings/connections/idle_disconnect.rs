@@ -8,11 +8,10 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 use super::{Open, SECOND};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "idle-disconnect",
@@ -30,12 +29,12 @@ const NEEDED: [ApiKey; 4] = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::OFFSET_COMM
 /// Brokers close connections for other reasons, too. In nanoseconds.
 const MIN_IDLE: i64 = 3 * SECOND;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct IdleDisconnect {
     connections: Open<Option<Activity>>,
     /// When a broker last closed a connection that wasn't idle, or refused one: it is stopping.
-    stopped: Table<SocketAddr, Option<Time>>,
-    cases: Table<(Client, SocketAddr), Case>,
+    stopped: Cases<SocketAddr, Option<Time>>,
+    cases: Cases<(Client, SocketAddr), Case>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -53,16 +52,6 @@ struct Case {
     /// The first requests on new connections that needed one.
     cited: Cited,
     shortest: Option<i64>,
-}
-
-impl Default for IdleDisconnect {
-    fn default() -> Self {
-        Self {
-            connections: Open::default(),
-            stopped: Table::with_limit(MAX_CASES),
-            cases: Table::with_limit(MAX_CASES),
-        }
-    }
 }
 
 impl<'p> Detector<'p> for IdleDisconnect {

@@ -5,12 +5,11 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use super::{Open, SECOND, is_storm};
-use crate::bounded::Table;
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::series::Series;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "metadata-storm",
@@ -31,17 +30,11 @@ static COUNT: Threshold =
 static PER_SECOND: Threshold =
     Threshold { name: "metadata-storm.per-second", default: 15, about: "average number of requests per second" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MetadataStorm {
     /// Connections that have asked for metadata. Once is normal for each.
     connections: Open<bool>,
-    cases: Table<Client, Series>,
-}
-
-impl Default for MetadataStorm {
-    fn default() -> Self {
-        Self { connections: Open::default(), cases: Table::with_limit(MAX_CASES) }
-    }
+    cases: Cases<Client, Series>,
 }
 
 impl<'p> Detector<'p> for MetadataStorm {

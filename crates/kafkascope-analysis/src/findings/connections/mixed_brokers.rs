@@ -4,12 +4,11 @@ use std::net::SocketAddr;
 
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "mixed-brokers",
@@ -23,9 +22,9 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MixedBrokers {
-    brokers: Table<SocketAddr, Broker>,
+    brokers: Cases<SocketAddr, Broker>,
 }
 
 #[derive(Debug, Default)]
@@ -34,12 +33,6 @@ struct Broker {
     /// API keys with their latest versions, sorted.
     versions: Vec<(i64, i64)>,
     cited: Cited,
-}
-
-impl Default for MixedBrokers {
-    fn default() -> Self {
-        Self { brokers: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for MixedBrokers {
@@ -72,7 +65,7 @@ impl<'p> Detector<'p> for MixedBrokers {
     }
 
     fn report(&self, findings: &mut Findings<'_>) {
-        let mut clusters = Table::<Symbol, Vec<(&SocketAddr, &Broker)>>::with_limit(MAX_CASES);
+        let mut clusters = Cases::<Symbol, Vec<(&SocketAddr, &Broker)>>::default();
         // Clients ask some brokers only for versions. If there is just one cluster, they belong to it.
         let mut known = self.brokers.rows().filter_map(|(_, broker)| broker.cluster);
         let only = known.next().filter(|first| known.all(|cluster| cluster == *first));

@@ -8,11 +8,10 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS, Unanswered};
 
 use super::Open;
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::Observation;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "not-kafka",
@@ -31,13 +30,13 @@ static INFO: Info = Info {
 /// The default port of brokers.
 const KAFKA_PORT: u16 = 9092;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct NotKafka {
     /// Servers that speak Kafka without TLS.
-    brokers: Table<SocketAddr, ()>,
+    brokers: Cases<SocketAddr, ()>,
     /// Connections to servers that answered in another protocol.
     answered: Open<Option<&'static str>>,
-    cases: Table<(IpAddr, SocketAddr, Mismatch), Case>,
+    cases: Cases<(IpAddr, SocketAddr, Mismatch), Case>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -53,12 +52,6 @@ struct Case {
     connections: u64,
     times: Option<(Time, Time)>,
     requests: Cited,
-}
-
-impl Default for NotKafka {
-    fn default() -> Self {
-        Self { brokers: Table::with_limit(MAX_CASES), answered: Open::default(), cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for NotKafka {

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "removed-versions",
@@ -24,9 +23,9 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct RemovedVersions {
-    cases: Table<Client, Old>,
+    cases: Cases<Client, Old>,
 }
 
 #[derive(Debug, Default)]
@@ -34,12 +33,6 @@ struct Old {
     cited: Cited,
     /// The oldest version by API.
     versions: BTreeMap<i16, i16>,
-}
-
-impl Default for RemovedVersions {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for RemovedVersions {

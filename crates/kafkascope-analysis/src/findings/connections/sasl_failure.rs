@@ -5,13 +5,12 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use super::Open;
-use crate::bounded::Table;
 use crate::findings::codes::{ILLEGAL_SASL_STATE, SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "sasl-failure",
@@ -26,17 +25,11 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct SaslFailure {
     /// The mechanisms that clients chose.
     mechanisms: Open<Option<Symbol>>,
-    cases: Table<(Client, Option<Symbol>, i64), Cited>,
-}
-
-impl Default for SaslFailure {
-    fn default() -> Self {
-        Self { mechanisms: Open::default(), cases: Table::with_limit(MAX_CASES) }
-    }
+    cases: Cases<(Client, Option<Symbol>, i64), Cited>,
 }
 
 impl<'p> Detector<'p> for SaslFailure {

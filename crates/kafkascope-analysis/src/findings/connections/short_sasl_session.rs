@@ -4,11 +4,10 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "short-sasl-session",
@@ -27,9 +26,9 @@ static INFO: Info = Info {
 static SECONDS: Threshold =
     Threshold { name: "short-sasl-session.seconds", default: 60, about: "session lifetime that isn't reported" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ShortSaslSession {
-    cases: Table<Client, Sessions>,
+    cases: Cases<Client, Sessions>,
 }
 
 #[derive(Debug, Default)]
@@ -37,12 +36,6 @@ struct Sessions {
     cited: Cited,
     /// The shortest lifetime, in milliseconds.
     shortest: Option<i64>,
-}
-
-impl Default for ShortSaslSession {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for ShortSaslSession {

@@ -3,11 +3,10 @@
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "throttling",
@@ -27,9 +26,9 @@ static PERCENT: Threshold =
 static MILLISECONDS: Threshold =
     Threshold { name: "throttling.milliseconds", default: 1000, about: "total of the pauses" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Throttling {
-    cases: Table<Client, Pauses>,
+    cases: Cases<Client, Pauses>,
 }
 
 #[derive(Debug, Default)]
@@ -39,12 +38,6 @@ struct Pauses {
     total: i64,
     /// End of the latest pause.
     until: Option<Time>,
-}
-
-impl Default for Throttling {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for Throttling {

@@ -6,11 +6,10 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 use super::{Open, SECOND};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 use std::collections::BTreeSet;
 
 static INFO: Info = Info {
@@ -33,10 +32,10 @@ static COUNT: Threshold =
 /// Clients that close a connection earlier are stopping, and don't wait for responses, in nanoseconds.
 const MIN_WAIT: i64 = SECOND / 2;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct UnansweredRequests {
     connections: Open<Pending>,
-    cases: Table<Client, Case>,
+    cases: Cases<Client, Case>,
 }
 
 /// Unanswered requests of a connection that is being closed.
@@ -57,12 +56,6 @@ struct Case {
     skipped: u64,
     by_client: u64,
     by_broker: u64,
-}
-
-impl Default for UnansweredRequests {
-    fn default() -> Self {
-        Self { connections: Open::default(), cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for UnansweredRequests {

@@ -7,12 +7,11 @@ use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "unreachable-broker",
@@ -38,14 +37,14 @@ static SECONDS: Threshold = Threshold {
     about: "outage of a broker that was reachable at other times",
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct UnreachableBroker {
     /// Host and port of brokers in Metadata responses.
-    listed: Table<(Symbol, i64), Cited>,
+    listed: Cases<(Symbol, i64), Cited>,
     /// When each broker was last reachable.
-    reachable: Table<SocketAddr, Time>,
+    reachable: Cases<SocketAddr, Time>,
     /// The latest series of failed attempts and the longest earlier one, by client and broker.
-    failed: Table<(IpAddr, SocketAddr), [Attempts; 2]>,
+    failed: Cases<(IpAddr, SocketAddr), [Attempts; 2]>,
 }
 
 #[derive(Debug, Default)]
@@ -58,16 +57,6 @@ struct Attempts {
 impl Attempts {
     fn duration(&self) -> i64 {
         self.times.map_or(0, |(first, last)| last.since(first))
-    }
-}
-
-impl Default for UnreachableBroker {
-    fn default() -> Self {
-        Self {
-            listed: Table::with_limit(MAX_CASES),
-            reachable: Table::with_limit(MAX_CASES),
-            failed: Table::with_limit(MAX_CASES),
-        }
     }
 }
 

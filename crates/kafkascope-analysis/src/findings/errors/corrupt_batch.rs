@@ -5,12 +5,11 @@ use std::net::SocketAddr;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "corrupt-batch",
@@ -28,10 +27,10 @@ static INFO: Info = Info {
 const FETCHED_REMEDY: &str = "Verify the partition's segments on that broker with kafka-dump-log.sh. If they are \
                               intact, look for a proxy or faulty hardware between broker and client.";
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct CorruptBatch {
     /// By sender and topic.
-    cases: Table<(Sender, Option<Symbol>), Case>,
+    cases: Cases<(Sender, Option<Symbol>), Case>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -54,12 +53,6 @@ const KINDS: [(Field, &str); 3] = [
     (Field::InvalidContents, "an unknown codec or a wrong record count"),
     (Field::InvalidBatch, "an invalid length or magic byte"),
 ];
-
-impl Default for CorruptBatch {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
-}
 
 impl CorruptBatch {
     fn add(&mut self, message: &Observation<'_>, sender: Sender) {

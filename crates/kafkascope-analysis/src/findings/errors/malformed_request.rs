@@ -6,12 +6,11 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::Unanswered;
 
-use crate::bounded::Table;
 use crate::findings::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "malformed-request",
@@ -26,9 +25,9 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MalformedRequest {
-    cases: Table<(Client, Option<ApiKey>), Case>,
+    cases: Cases<(Client, Option<ApiKey>), Case>,
 }
 
 #[derive(Debug, Default)]
@@ -46,12 +45,6 @@ enum Outcome {
     Unknown,
     Rejected,
     Closed,
-}
-
-impl Default for MalformedRequest {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl MalformedRequest {

@@ -3,13 +3,12 @@
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "message-too-large",
@@ -25,9 +24,9 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MessageTooLarge {
-    cases: Table<(Client, Symbol), Case>,
+    cases: Cases<(Client, Symbol), Case>,
 }
 
 #[derive(Debug, Default)]
@@ -37,12 +36,6 @@ struct Case {
     smallest: Option<(i64, i64)>,
     /// A single record was refused, which can't be divided.
     is_record: bool,
-}
-
-impl Default for MessageTooLarge {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for MessageTooLarge {

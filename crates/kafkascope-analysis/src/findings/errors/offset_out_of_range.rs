@@ -3,13 +3,12 @@
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::codes::OFFSET_OUT_OF_RANGE;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation, Row};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "offset-out-of-range",
@@ -25,10 +24,10 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct OffsetOutOfRange {
     /// By client, topic and partition.
-    cases: Table<(Client, Symbol, i64), Case>,
+    cases: Cases<(Client, Symbol, i64), Case>,
 }
 
 #[derive(Debug, Default)]
@@ -44,12 +43,6 @@ struct Case {
     next: Option<i64>,
     /// The log's first offset, and the one after the last.
     log: Option<(i64, i64)>,
-}
-
-impl Default for OffsetOutOfRange {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl OffsetOutOfRange {

@@ -12,7 +12,7 @@ use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Fact, Field, Observation, Row};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "distant-replica",
@@ -35,17 +35,17 @@ const MAX_PARTITIONS: usize = 1 << 16;
 /// Consumers ask the leader for the nearest replica every 5 minutes (`metadata.max.age.ms`). In nanoseconds.
 const MAX_AGE: i64 = 330 * Time::SECOND;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct DistantReplica {
-    brokers: Table<i64, Broker>,
+    brokers: Cases<i64, Broker>,
     /// Leader and in-sync replicas by topic and partition. Only known if brokers are in different racks.
-    partitions: Table<(Symbol, i64), Replicas>,
+    partitions: Table<(Symbol, i64), Replicas, MAX_PARTITIONS>,
     /// By client and broker. Each starts with records that a nearer broker has, too.
-    cases: Table<(Client, SocketAddr), Case>,
+    cases: Cases<(Client, SocketAddr), Case>,
     /// Clients that were told to read from a nearer replica.
-    redirected: Table<Client, ()>,
+    redirected: Cases<Client, ()>,
     /// Connections that were opened since the first message.
-    opened: Table<u64, ()>,
+    opened: Table<u64, (), MAX_PARTITIONS>,
     start: Option<Time>,
 }
 
@@ -73,19 +73,6 @@ struct Case {
     /// Whether the connection was opened during the capture. Consumers go to the leader first, so it is the leader
     /// unless there was an answer that named another replica.
     is_new: bool,
-}
-
-impl Default for DistantReplica {
-    fn default() -> Self {
-        Self {
-            brokers: Table::with_limit(MAX_CASES),
-            partitions: Table::with_limit(MAX_PARTITIONS),
-            cases: Table::with_limit(MAX_CASES),
-            redirected: Table::with_limit(MAX_CASES),
-            opened: Table::with_limit(MAX_PARTITIONS),
-            start: None,
-        }
-    }
 }
 
 impl DistantReplica {

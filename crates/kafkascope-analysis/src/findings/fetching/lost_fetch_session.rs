@@ -3,12 +3,11 @@
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::codes::{FETCH_SESSION_ID_NOT_FOUND, FETCH_SESSION_TOPIC_ID_ERROR, INVALID_FETCH_SESSION_EPOCH};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "lost-fetch-session",
@@ -32,9 +31,9 @@ static COUNT: Threshold =
 static PERCENT: Threshold =
     Threshold { name: "lost-fetch-session.percent", default: 5, about: "share of the client's fetches that fail" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct LostFetchSession {
-    clients: Table<Client, Case>,
+    clients: Cases<Client, Case>,
 }
 
 #[derive(Debug, Default)]
@@ -44,12 +43,6 @@ struct Case {
     successful: u64,
     /// The first error.
     code: i64,
-}
-
-impl Default for LostFetchSession {
-    fn default() -> Self {
-        Self { clients: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for LostFetchSession {

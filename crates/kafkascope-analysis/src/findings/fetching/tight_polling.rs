@@ -3,11 +3,10 @@
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "tight-polling",
@@ -27,9 +26,9 @@ static PER_SECOND: Threshold =
 /// Longest time that such fetches wait, in milliseconds.
 const MAX_WAIT: i64 = 10;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct TightPolling {
-    clients: Table<Client, Case>,
+    clients: Cases<Client, Case>,
 }
 
 #[derive(Debug, Default)]
@@ -41,12 +40,6 @@ struct Case {
     busiest: i64,
     max_wait: i64,
     min_bytes: i64,
-}
-
-impl Default for TightPolling {
-    fn default() -> Self {
-        Self { clients: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for TightPolling {

@@ -6,12 +6,11 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "unfillable-fetch",
@@ -30,10 +29,10 @@ static INFO: Info = Info {
 static COUNT: Threshold =
     Threshold { name: "unfillable-fetch.count", default: 3, about: "fetches with records that waited in vain" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct UnfillableFetch {
     /// By client and connection: each has its own fetch session.
-    cases: Table<(Client, u64), Case>,
+    cases: Cases<(Client, u64), Case>,
 }
 
 #[derive(Debug, Default)]
@@ -47,12 +46,6 @@ struct Case {
     max_wait: i64,
     /// Number of partitions and their limit at the last fetch that waited in vain.
     last: (u64, i64),
-}
-
-impl Default for UnfillableFetch {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for UnfillableFetch {

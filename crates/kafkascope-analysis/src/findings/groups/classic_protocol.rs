@@ -4,12 +4,11 @@ use std::net::SocketAddr;
 
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Fact, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "classic-protocol",
@@ -27,13 +26,13 @@ static INFO: Info = Info {
 /// Kafka 3.7 had version 0 as a preview that is switched off by default.
 const STABLE_VERSION: i64 = 1;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ClassicProtocol {
     /// Brokers that have the new protocol.
-    brokers: Table<SocketAddr, bool>,
+    brokers: Cases<SocketAddr, bool>,
     /// Name and version of the client libraries.
-    software: Table<Client, Option<(Symbol, Symbol)>>,
-    groups: Table<Symbol, Group>,
+    software: Cases<Client, Option<(Symbol, Symbol)>>,
+    groups: Cases<Symbol, Group>,
 }
 
 #[derive(Debug, Default)]
@@ -43,16 +42,6 @@ struct Group {
     client: Option<Client>,
     protocol: Option<Symbol>,
     assignor: Option<Symbol>,
-}
-
-impl Default for ClassicProtocol {
-    fn default() -> Self {
-        Self {
-            brokers: Table::with_limit(MAX_CASES),
-            software: Table::with_limit(MAX_CASES),
-            groups: Table::with_limit(MAX_CASES),
-        }
-    }
 }
 
 impl<'p> Detector<'p> for ClassicProtocol {

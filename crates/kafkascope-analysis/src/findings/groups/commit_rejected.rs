@@ -5,13 +5,12 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::repeatedly;
-use crate::bounded::Table;
 use crate::findings::codes::{ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, STALE_MEMBER_EPOCH, UNKNOWN_MEMBER_ID};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "commit-rejected",
@@ -37,9 +36,9 @@ const SECOND: i64 = 1000 * Time::MILLISECOND;
 
 const CODES: [i64; 4] = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, STALE_MEMBER_EPOCH];
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct CommitRejected {
-    cases: Table<(Symbol, Client), Rejected>,
+    cases: Cases<(Symbol, Client), Rejected>,
 }
 
 #[derive(Debug, Default)]
@@ -51,12 +50,6 @@ struct Rejected {
     last: Option<Time>,
     /// The client didn't say which member it is.
     is_stranger: bool,
-}
-
-impl Default for CommitRejected {
-    fn default() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for CommitRejected {

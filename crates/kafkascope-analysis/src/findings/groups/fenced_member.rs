@@ -6,13 +6,12 @@ use arrayvec::ArrayVec;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::repeatedly;
-use crate::bounded::Table;
 use crate::findings::codes::{FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "fenced-member",
@@ -28,10 +27,10 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct FencedMember {
     /// By group and `group.instance.id`.
-    instances: Table<(Symbol, Symbol), Instance>,
+    instances: Cases<(Symbol, Symbol), Instance>,
 }
 
 #[derive(Debug, Default)]
@@ -39,12 +38,6 @@ struct Instance {
     errors: Cited,
     /// The clients that used it.
     clients: ArrayVec<(Client, IpAddr), 4>,
-}
-
-impl Default for FencedMember {
-    fn default() -> Self {
-        Self { instances: Table::with_limit(MAX_CASES) }
-    }
 }
 
 impl<'p> Detector<'p> for FencedMember {

@@ -9,7 +9,7 @@ use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "growing-lag",
@@ -130,7 +130,7 @@ impl<'p> Detector<'p> for GrowingLag {
 
     fn report(&self, findings: &mut Findings<'_>) {
         let min_duration = findings.threshold(&SECONDS).saturating_mul(1000 * Time::MILLISECOND);
-        let mut topics = Table::<(Client, Symbol), Topic<'_>>::with_limit(MAX_CASES);
+        let mut topics = Cases::<(Client, Symbol), Topic<'_>>::default();
         for ((_, topic, _), partition) in findings.cases(&self.partitions) {
             if let Some((first, last, duration)) = partition.lags.growth()
                 && let Some(client) = partition.client

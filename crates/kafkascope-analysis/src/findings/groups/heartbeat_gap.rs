@@ -10,7 +10,7 @@ use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "heartbeat-gap",
@@ -35,11 +35,11 @@ static PERCENT: Threshold = Threshold {
 /// Shorter gaps are never cited, whatever the threshold.
 const MIN_PERCENT: i64 = 50;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct HeartbeatGap {
     /// By member id.
     sessions: Table<Symbol, Session>,
-    cases: Table<(Symbol, Client), Gaps>,
+    cases: Cases<(Symbol, Client), Gaps>,
     has_heartbeats: bool,
 }
 
@@ -59,12 +59,6 @@ struct Gaps {
     longest: i64,
     timeout: i64,
     removals: u64,
-}
-
-impl Default for HeartbeatGap {
-    fn default() -> Self {
-        Self { sessions: Table::default(), cases: Table::with_limit(MAX_CASES), has_heartbeats: false }
-    }
 }
 
 impl<'p> Detector<'p> for HeartbeatGap {

@@ -14,7 +14,7 @@ use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Info, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 /// A group without a rebalance for so long, in nanoseconds, has recovered.
 const QUIET: i64 = 15 * 60 * 1_000_000_000;
@@ -27,7 +27,7 @@ pub(super) struct Rebalances {
     count: &'static Threshold,
     /// Whether to report groups with cooperative assignors, or those with others.
     is_cooperative: bool,
-    groups: Table<Symbol, Group>,
+    groups: Cases<Symbol, Group>,
     /// Clients on a host, by group.
     participants: Table<(Symbol, Client, IpAddr), Participant>,
     /// Member ids that joined.
@@ -74,7 +74,7 @@ impl Rebalances {
             info,
             count,
             is_cooperative,
-            groups: Table::with_limit(MAX_CASES),
+            groups: Cases::default(),
             participants: Table::default(),
             members: Table::default(),
         }

@@ -9,7 +9,7 @@ use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "slow-rebalance",
@@ -29,9 +29,9 @@ static INFO: Info = Info {
 static SECONDS: Threshold =
     Threshold { name: "slow-rebalance.seconds", default: 10, about: "seconds that members waited in a rebalance" };
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct SlowRebalance {
-    groups: Table<Symbol, Group>,
+    groups: Cases<Symbol, Group>,
     /// Whether a member has joined a rebalance before, by member id.
     members: Table<Symbol, bool>,
 }
@@ -46,12 +46,6 @@ struct Group {
     longest: i64,
     /// The client that the group waited for. `None` if it never joined.
     culprit: Option<Client>,
-}
-
-impl Default for SlowRebalance {
-    fn default() -> Self {
-        Self { groups: Table::with_limit(MAX_CASES), members: Table::default() }
-    }
 }
 
 impl<'p> Detector<'p> for SlowRebalance {

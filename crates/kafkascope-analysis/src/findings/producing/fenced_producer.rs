@@ -5,13 +5,12 @@ use std::collections::HashMap;
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::codes::{INVALID_PRODUCER_EPOCH, PRODUCER_FENCED};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest, MAX_CASES};
 
 static INFO: Info = Info {
     name: "fenced-producer",
@@ -31,7 +30,7 @@ pub(super) struct FencedProducer {
     /// The latest producer of each transactional id, and the connection on which it registered.
     latest: HashMap<Symbol, (Client, u64)>,
     /// Errors by client and transactional id.
-    cases: Table<(Client, Symbol), Case>,
+    cases: Cases<(Client, Symbol), Case>,
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +44,7 @@ struct Case {
 
 impl FencedProducer {
     pub(super) fn new() -> Self {
-        Self { latest: HashMap::new(), cases: Table::with_limit(MAX_CASES) }
+        Self { latest: HashMap::new(), cases: Cases::default() }
     }
 }
 

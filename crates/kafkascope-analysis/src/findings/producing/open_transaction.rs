@@ -7,12 +7,11 @@ use kafkascope_base::units;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "open-transaction",
@@ -36,7 +35,7 @@ const MAX_CONNECTIONS: usize = 1 << 16;
 #[derive(Debug)]
 pub(super) struct OpenTransaction {
     /// By transactional id.
-    cases: Table<Symbol, Case>,
+    cases: Cases<Symbol, Case>,
     /// The transactional ids that connections are used for.
     connections: HashMap<u64, Symbol>,
 }
@@ -60,7 +59,7 @@ struct Transaction {
 
 impl OpenTransaction {
     pub(super) fn new() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES), connections: HashMap::new() }
+        Self { cases: Cases::default(), connections: HashMap::new() }
     }
 }
 

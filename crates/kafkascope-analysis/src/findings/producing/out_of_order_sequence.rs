@@ -7,13 +7,12 @@ use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::batch_id::{BatchId, batches};
-use crate::bounded::Table;
 use crate::findings::codes::{OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID};
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, MAX_CASES};
+use crate::findings::{Cases, Detector, MAX_CASES};
 
 static INFO: Info = Info {
     name: "out-of-order-sequence",
@@ -43,12 +42,12 @@ pub(super) struct OutOfOrderSequence {
     /// The last batch of each partition that the broker rejected, identified by its `first: 0`, and its number and
     /// time.
     rejected: HashMap<BatchId, (i64, Time)>,
-    cases: Table<(Client, Symbol, i64), Cited>,
+    cases: Cases<(Client, Symbol, i64), Cited>,
 }
 
 impl OutOfOrderSequence {
     pub(super) fn new() -> Self {
-        Self { rejected: HashMap::new(), cases: Table::with_limit(MAX_CASES) }
+        Self { rejected: HashMap::new(), cases: Cases::default() }
     }
 
     /// Remembers a rejected batch. Returns whether an earlier one was rejected before, which explains it.

@@ -8,11 +8,10 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use super::{Link, largest};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::Observation;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "producer-per-record",
@@ -40,7 +39,7 @@ const MAX_CONNECTIONS: usize = 1 << 16;
 
 #[derive(Debug)]
 pub(super) struct ProducerPerRecord {
-    cases: Table<Link, Case>,
+    cases: Cases<Link, Case>,
     /// Producers by connection.
     connections: HashMap<u64, Link>,
 }
@@ -58,7 +57,7 @@ struct Case {
 
 impl ProducerPerRecord {
     pub(super) fn new() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES), connections: HashMap::new() }
+        Self { cases: Cases::default(), connections: HashMap::new() }
     }
 }
 

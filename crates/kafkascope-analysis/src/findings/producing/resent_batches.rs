@@ -9,12 +9,11 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 use super::batch_id::{BatchId, batches};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "resent-batches",
@@ -48,18 +47,13 @@ pub(super) struct ResentBatches {
     /// Batches in flight on the connection that is being closed, with its number.
     lost: Vec<(u64, BatchId)>,
     /// Repeated requests by client and topic, and the longest wait.
-    cases: Table<(Client, Symbol), (Cited, i64)>,
+    cases: Cases<(Client, Symbol), (Cited, i64)>,
     has_responses: bool,
 }
 
 impl ResentBatches {
     pub(super) fn new() -> Self {
-        Self {
-            waiting: HashMap::default(),
-            lost: Vec::new(),
-            cases: Table::with_limit(MAX_CASES),
-            has_responses: false,
-        }
+        Self { waiting: HashMap::default(), lost: Vec::new(), cases: Cases::default(), has_responses: false }
     }
 
     fn forget(&mut self, request: &Observation<'_>) {

@@ -5,11 +5,10 @@ use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Link, largest};
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Info, Threshold};
 use crate::findings::observation::{Field, Observation};
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 /// Finds producers that send small requests at a high rate.
 #[derive(Debug)]
@@ -19,7 +18,7 @@ pub(super) struct SmallRequests {
     pub(super) rate: &'static Threshold,
     /// Look for requests with one record, instead of other small batches.
     pub(super) is_single: bool,
-    pub(super) cases: Table<Link, [Burst; 2]>,
+    pub(super) cases: Cases<Link, [Burst; 2]>,
 }
 
 /// Requests in quick succession.
@@ -41,7 +40,7 @@ const SMALL: u64 = 2048;
 
 impl SmallRequests {
     pub(super) fn new(info: &'static Info, rate: &'static Threshold, is_single: bool) -> Self {
-        Self { info, rate, is_single, cases: Table::with_limit(MAX_CASES) }
+        Self { info, rate, is_single, cases: Cases::default() }
     }
 }
 

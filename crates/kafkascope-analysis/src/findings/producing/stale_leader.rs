@@ -5,14 +5,13 @@ use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Link, largest};
-use crate::bounded::Table;
 use crate::findings::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Field, Observation};
 use crate::findings::series::Series;
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, MAX_CASES};
+use crate::findings::{Cases, Detector};
 
 static INFO: Info = Info {
     name: "stale-leader",
@@ -42,12 +41,12 @@ const MIN_ERRORS: u64 = 5;
 #[derive(Debug)]
 pub(super) struct StaleLeader {
     /// By partition and error.
-    cases: Table<(Link, Symbol, i64, i64), Series>,
+    cases: Cases<(Link, Symbol, i64, i64), Series>,
 }
 
 impl StaleLeader {
     pub(super) fn new() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
+        Self { cases: Cases::default() }
     }
 }
 

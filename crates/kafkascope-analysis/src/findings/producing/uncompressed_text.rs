@@ -4,12 +4,11 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity, Threshold};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "uncompressed-text",
@@ -35,12 +34,12 @@ const PRINTABLE: i64 = 80;
 #[derive(Debug)]
 pub(super) struct UncompressedText {
     /// Requests and bytes by client and topic.
-    cases: Table<(Client, Symbol), (Cited, u64)>,
+    cases: Cases<(Client, Symbol), (Cited, u64)>,
 }
 
 impl UncompressedText {
     pub(super) fn new() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
+        Self { cases: Cases::default() }
     }
 }
 

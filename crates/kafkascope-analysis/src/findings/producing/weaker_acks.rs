@@ -4,12 +4,11 @@ use std::collections::HashMap;
 
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::findings::finding::{Cited, Findings};
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::observation::{Client, Field, Observation};
 use crate::findings::symbols::Symbol;
-use crate::findings::{Detector, Interest, MAX_CASES};
+use crate::findings::{Cases, Detector, Interest};
 
 static INFO: Info = Info {
     name: "weaker-acks",
@@ -31,12 +30,12 @@ const ALL: i64 = -1;
 #[derive(Debug)]
 pub(super) struct WeakerAcks {
     /// Requests by topic, client and `acks`.
-    cases: Table<(Symbol, Client, i64), Cited>,
+    cases: Cases<(Symbol, Client, i64), Cited>,
 }
 
 impl WeakerAcks {
     pub(super) fn new() -> Self {
-        Self { cases: Table::with_limit(MAX_CASES) }
+        Self { cases: Cases::default() }
     }
 }
 
