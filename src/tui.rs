@@ -1,7 +1,7 @@
 //! The terminal UI: a list of messages above a tree of fields and their bytes.
 //!
-//! [`App`](app::App) is the state. Keys change it through one table of [actions](action), and drawing shows it.
-//! Everything that can take long runs on [worker threads](worker), so the UI always responds.
+//! [`App`](app::App) is the state. Keys change it through one table of [actions](crate::config::action), and drawing
+//! shows it. Everything that can take long runs as [`jobs`] on other threads, so the UI always responds.
 
 use std::path::PathBuf;
 

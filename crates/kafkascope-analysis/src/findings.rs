@@ -1,7 +1,7 @@
 //! Finds problems in captures, and the messages that prove them.
 //!
-//! Worker threads reduce each message to an [`Observation`]: its envelope and selected values with their positions.
-//! [`Checker`] pairs responses with requests in capture order and passes them to [`Detector`]s. There is one file for
+//! Worker threads reduce each message to an `Observation`: its envelope and selected values with their positions.
+//! [`Checker`] pairs responses with requests in capture order and passes them to `Detector`s. There is one file for
 //! each kind of finding, with its texts, thresholds and state machine.
 
 mod codes;
