@@ -14,7 +14,6 @@ use kafkascope_protocol::protocol::{Catalog, SchemaError};
 use kafkascope_protocol::render::tree_text::TreeOptions;
 
 use super::args::{Color, Common};
-use crate::live;
 use crate::os::files::{self, Output, find_same};
 use crate::os::signals;
 use crate::report::colors::Colors;
@@ -142,7 +141,8 @@ pub(super) fn output(common: &Common, grows: bool) -> anyhow::Result<Output> {
 pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()> {
     signals::listen(stop, || {
         files::remove_unpublished();
-        live::stop_all();
+        #[cfg(unix)]
+        crate::live::stop_all();
     })
 }
 
