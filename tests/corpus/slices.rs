@@ -245,7 +245,10 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
             }
             if name == "Name" {
                 let text = String::from_utf8_lossy(bytes);
-                self.is_sensitive = ["password", "secret", "jaas"].iter().any(|part| text.contains(part));
+                // Brokers return the other settings of `password.encoder` as they are.
+                let is_encoder = text.starts_with("password.encoder.") && !text.ends_with(".secret");
+                self.is_sensitive =
+                    !is_encoder && ["password", "secret", "jaas"].iter().any(|part| text.contains(part));
             }
             // Only the ends are the same if keys and values are decoded in one of them.
             writeln!(self.events, "{name} {}+{}", span.end(), bytes.len()).unwrap();
