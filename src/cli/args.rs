@@ -1,5 +1,7 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
+mod schema;
+
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -23,6 +25,7 @@ use crate::report::stats::{StatsFormat, StatsTable};
 use crate::report::tables::{Table, TableFormat};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
+pub(crate) use schema::SchemaCommand;
 
 /// Maximum width of the help, in columns.
 pub(super) const HELP_WIDTH: usize = 100;
@@ -695,49 +698,6 @@ pub(crate) enum LayoutFormat {
     /// Only the bytes of the example, in hex
     Hex,
 }
-
-/// The `schema` commands.
-#[derive(Debug, Subcommand)]
-pub(crate) enum SchemaCommand {
-    /// List all known messages
-    List {
-        /// Show only matching names, modules, kinds and keys
-        word: Option<String>,
-    },
-    /// Show a message schema or the codes of an enumeration
-    ///
-    /// Also shows which Kafka releases support each version.
-    Show {
-        /// Message (`MetadataRequest`), API (`Metadata`), enumeration (`ErrorCode`) or error code
-        name: String,
-        /// Show only the fields of this version
-        #[arg(long, value_name = "N", allow_negative_numbers = true)]
-        version: Option<i16>,
-        /// Print the schema in Kafka's JSON notation
-        #[arg(long)]
-        json: bool,
-    },
-    /// Compare two versions, drafts or releases
-    #[command(after_help = DIFF_EXAMPLES)]
-    Diff {
-        /// Messages or APIs (NAME or NAME:VERSION), schema files or folders
-        ///
-        /// A single file or folder is compared with the built-in schemas.
-        #[arg(required = true, num_args = 1..=3, value_name = "WHAT")]
-        what: Vec<String>,
-        /// Also compare the descriptions of fields
-        #[arg(long)]
-        descriptions: bool,
-    },
-}
-
-const DIFF_EXAMPLES: &str = "Examples:
-  kafkascope schema diff Metadata 11 12                        two versions, request and response
-  kafkascope schema diff MetadataRequest:9 MetadataRequest:12  two versions of the request
-  kafkascope schema diff draft.json DescribeClusterResponse    a draft and the released message
-  kafkascope schema diff revision-9.json revision-10.json      two drafts
-  kafkascope schema diff kafka/clients/src/main/resources/common/message
-                                                               the latest known and a newer release";
 
 fn severity() -> impl TypedValueParser<Value = Severity> {
     PossibleValuesParser::new(Severity::ALL.map(Severity::name))

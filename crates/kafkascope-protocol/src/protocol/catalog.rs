@@ -296,6 +296,11 @@ impl Catalog {
         schemas.into_iter().find(|schema| schema.valid.contains(version))
     }
 
+    /// The embedded schema of a message, even if the user's replace it.
+    pub(super) fn embedded_schema(&self, name: &str) -> Option<&Schema> {
+        self.entry(name)?.layers.last().filter(|layer| matches!(layer.text, Cow::Borrowed(_)))?.schema()
+    }
+
     /// The Kafka module that defines a message, such as `clients` or `group-coordinator`.
     pub fn module(&self, name: &str) -> Option<&str> {
         self.entry(name)?.module

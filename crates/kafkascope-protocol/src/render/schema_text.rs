@@ -2,11 +2,22 @@
 
 use std::fmt::Write;
 
+use kafkascope_base::table::wrap;
+use kafkascope_base::text::sanitize;
+
 use super::json::string;
-use crate::protocol::{Schema, SchemaField, VersionRange};
+use crate::protocol::{Schema, SchemaField, VersionNote, VersionRange};
+
+/// Maximum width of the text of a comment, in columns.
+const COMMENT_WIDTH: usize = 95;
 
 /// Writes a schema, one line per field, followed by its description.
 pub fn write_schema(out: &mut String, schema: &Schema) {
+    write_annotated_schema(out, schema, &[]);
+}
+
+/// Writes a schema with its history in `//` comments before `validVersions`, as in Kafka's own files.
+pub fn write_annotated_schema(out: &mut String, schema: &Schema, history: &[VersionNote]) {
     out.push_str("{\n");
     let mut lines = Vec::new();
     if let Some(key) = schema.api_key {
@@ -18,7 +29,7 @@ pub fn write_schema(out: &mut String, schema: &Schema) {
         lines.push(format!("  \"listeners\": [{}]", listeners.join(", ")));
     }
     lines.push(format!("  \"name\": {}", quoted(&schema.name)));
-    lines.push(format!("  \"validVersions\": \"{}\"", schema.valid));
+    lines.push(format!("{}  \"validVersions\": \"{}\"", comments(history), schema.valid));
     if schema.latest_unstable {
         lines.push("  \"latestVersionUnstable\": true".to_owned());
     }
@@ -36,6 +47,26 @@ pub fn write_schema(out: &mut String, schema: &Schema) {
     }
     out.push_str(&lines.join(",\n"));
     out.push_str("\n}\n");
+}
+
+/// A sentence for each version that has a text, then the versions that were removed.
+fn comments(history: &[VersionNote]) -> String {
+    let changes = history.iter().filter_map(|note| {
+        let text = note.text_with_kips();
+        let mut letters = text.chars();
+        Some(format!("Version {} {}{}", note.version, letters.next()?.to_lowercase(), letters.as_str()))
+    });
+    let is_same_removal = |one: &VersionNote, next: &VersionNote| {
+        one.removed == next.removed && one.version.checked_add(1) == Some(next.version)
+    };
+    let removals = history.chunk_by(is_same_removal).filter_map(|notes| {
+        let (first, last) = (notes.first()?, notes.last()?);
+        let (subject, verb) = if notes.len() == 1 { ("Version", "was") } else { ("Versions", "were") };
+        let versions = VersionRange { first: first.version, last: last.version };
+        Some(format!("{subject} {versions} {verb} removed in Kafka {}.", first.removed.as_ref()?))
+    });
+    let lines = changes.chain(removals).flat_map(|sentence| wrap(&sanitize(&sentence), COMMENT_WIDTH, 0));
+    lines.fold(String::new(), |text, line| text + "  // " + &line + "\n")
 }
 
 fn common_structs(schema: &Schema) -> String {
