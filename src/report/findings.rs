@@ -127,7 +127,7 @@ pub(crate) fn write<'p>(
     let decoding = options.decoding;
     let is_filtered = input.is_filtered();
     let mut checker = Checker::new(decoding.catalog, check.thresholds.clone(), decoding.show_secrets, is_filtered);
-    let summary = pipeline::run(input, &mut checker)?;
+    let summary = pipeline::run_relayed(input, &mut checker)?;
     let (all, is_limited) = checker.findings();
     let count = all.len();
     let findings: Vec<Finding> = check.baseline.remove_from(&all);

@@ -63,7 +63,7 @@ impl Detector<'_> for Rule {
 }
 
 /// Finds one kind of problem.
-pub(crate) trait Detector<'p>: Debug {
+pub(crate) trait Detector<'p>: Debug + Send {
     fn info(&self) -> &'static Info;
 
     /// The messages that this detector needs.

@@ -9,6 +9,7 @@ mod batch;
 mod collector;
 mod coverage;
 mod filtering;
+mod relay;
 mod selection;
 
 use std::io;
@@ -27,6 +28,7 @@ use crate::filter::{Matcher, RowFilter};
 use crate::history::{History, Patience};
 use crate::pool::{Feeder, Pool};
 use collector::{Collector, PoolOf};
+pub use relay::run_relayed;
 pub use selection::{Numbers, Selection};
 
 /// What a command does with the messages of a capture.
@@ -169,6 +171,14 @@ impl<'p> Input<'_, 'p> {
     /// Removes the limit on the number of messages, for reports that count something else.
     pub fn take_count(&mut self) -> u64 {
         if let Self::Captures(input) = self { input.selection.take_count() } else { u64::MAX }
+    }
+
+    /// Threads that render.
+    fn jobs(&self) -> NonZeroUsize {
+        match self {
+            Self::Captures(input) => input.jobs,
+            Self::Messages(input) => input.jobs,
+        }
     }
 
     /// Only messages that match a filter are processed.
