@@ -93,38 +93,21 @@ fn headings_match_documents() {
     });
 }
 
-/// The documents contain Kafka's schema files. Ours don't have comments and redundant attributes (`"ignorable": false`,
-/// and nullable versions without the field).
+/// The documents contain Kafka's schema files. Only the comments differ.
 #[test]
 fn schemas_match_documents() {
-    fn remove_redundant(value: &mut Value) {
-        match value {
-            Value::Object(object) => {
-                object.retain(|key, value| key != "ignorable" || value != &Value::Bool(false));
-                let versions = object.get("versions").cloned();
-                if let (Some(nullable), Some(versions)) = (object.get_mut("nullableVersions"), versions)
-                    && nullable == "0+"
-                {
-                    *nullable = versions;
-                }
-                object.values_mut().for_each(remove_redundant);
-            }
-            Value::Array(list) => list.iter_mut().for_each(remove_redundant),
-            _ => {}
-        }
+    fn value(text: &str) -> Value {
+        let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        serde_json::from_str(&lines.collect::<String>()).unwrap()
     }
-    with_page(|folder, _, page| {
-        for (side, message) in messages(page) {
-            let mut ours = String::new();
-            write_schema(&mut ours, &message.schema);
-            let ours: Value = serde_json::from_str(&ours).unwrap();
-            let text = seed(folder, &format!("{side}.schema.json"));
-            let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-            let mut document: Value = serde_json::from_str(&lines.collect::<String>()).unwrap();
-            remove_redundant(&mut document);
+    for (folder, name, _) in DOCUMENTS {
+        for side in ["request", "response"] {
+            let page = stdout(&["layout", name, side]);
+            let ours = value(&page[page.find("\n{\n").unwrap()..page.rfind("\n}\n").unwrap() + 2]);
+            let document = value(&seed(folder, &format!("{side}.schema.json")));
             assert_eq!(format!("{ours:#}"), format!("{document:#}"), "{folder} {side}");
         }
-    });
+    }
 }
 
 #[test]

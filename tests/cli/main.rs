@@ -29,6 +29,8 @@ mod live;
 mod manual;
 mod order;
 mod records;
+mod schema_codes;
+mod schema_history;
 mod schemas;
 mod secrets;
 mod slice;

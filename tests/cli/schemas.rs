@@ -547,17 +547,6 @@ fn shows_messages() {
     );
 }
 
-#[test]
-fn shows_enumerations() {
-    let text = stdout(&["schema", "show", "errors"]);
-    assert_eq!(text, stdout(&["schema", "show", "ErrorCode"]));
-    let line = text.lines().find(|line| line.contains("UNKNOWN_TOPIC_OR_PARTITION")).unwrap();
-    assert_eq!(line.split_whitespace().take(3).collect::<Vec<_>>(), ["3", "UNKNOWN_TOPIC_OR_PARTITION", "yes"]);
-    stderr_of_usage_error(&["schema", "show", "ErrorCode", "--version", "1"]);
-    let json: serde_json::Value = serde_json::from_str(&stdout(&["schema", "show", "errors", "--json"])).unwrap();
-    assert_eq!(json["values"][0]["code"], -1);
-}
-
 /// A number after a name could be a version or an API key.
 #[test]
 fn reports_ambiguous_numbers() {
@@ -618,25 +607,6 @@ fn shows_the_first_release_of_each_version() {
         17        since 3.9\n\
         18        since 4.1\n";
     assert!(text.contains(versions), "{text}");
-}
-
-#[test]
-fn explains_an_error_code() {
-    let text = "REBALANCE_IN_PROGRESS\n\
-        The group is rebalancing; rejoin it\n\n\
-        error code  27\n\
-        retriable   no\n";
-    // The second name is that of Java's exception, as in logs.
-    for name in ["REBALANCE_IN_PROGRESS", "RebalanceInProgressException", "rebalance_in_progress"] {
-        assert_eq!(stdout(&["schema", "show", name]), text);
-    }
-    let json: serde_json::Value =
-        serde_json::from_str(&stdout(&["schema", "show", "NOT_COORDINATOR", "--json"])).unwrap();
-    assert_eq!((&json["code"], &json["retriable"]), (&16.into(), &true.into()));
-    assert_eq!(
-        stderr_of_usage_error(&["schema", "show", "NOT_COORDINATOR", "--version", "1"]),
-        "kafkascope: NOT_COORDINATOR is an error code, which has no versions\n"
-    );
 }
 
 /// Version 1 of `OffsetDelete` is the first with request header version 3 (KIP-1313).

@@ -9,6 +9,7 @@ mod catalog;
 mod check;
 pub mod diff;
 mod enumeration;
+mod error_names;
 mod header;
 mod history;
 mod meaning;
@@ -18,6 +19,7 @@ mod plan;
 mod release;
 mod schema;
 mod secrets;
+mod spelling;
 mod traits;
 
 pub use about::Glossary;
@@ -35,6 +37,7 @@ pub use plan::{
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 pub(crate) use secrets::Sensitivity;
+pub(crate) use spelling::explicitly_not_ignorable;
 pub use traits::{EnumerationId, Secret};
 
 /// The number that identifies an API in a request header.

@@ -12,14 +12,28 @@ pub(crate) enum SchemaCommand {
     },
     /// Show a message schema or the codes of an enumeration
     ///
-    /// Also shows which Kafka releases support each version.
+    /// Also shows what each version changed, and which Kafka releases support it.
     Show {
-        /// Message (`MetadataRequest`), API (`Metadata`), enumeration (`ErrorCode`) or error code
+        /// Message (`MetadataRequest`), API (`Metadata` or its key), enumeration or error
+        #[arg(allow_negative_numbers = true)]
         name: String,
+        /// Show only this code of the enumeration
+        #[arg(allow_negative_numbers = true)]
+        code: Option<String>,
         /// Show only the fields of this version
         #[arg(long, value_name = "N", allow_negative_numbers = true)]
         version: Option<i16>,
         /// Print the schema in Kafka's JSON notation
+        #[arg(long)]
+        json: bool,
+    },
+    /// Explain error codes; without any, list all
+    #[command(alias = "errors", after_help = ERROR_EXAMPLES)]
+    Error {
+        /// Numbers, names or Java exceptions
+        #[arg(value_name = "CODE", allow_negative_numbers = true)]
+        codes: Vec<String>,
+        /// Print a JSON array
         #[arg(long)]
         json: bool,
     },
@@ -36,6 +50,11 @@ pub(crate) enum SchemaCommand {
         descriptions: bool,
     },
 }
+
+const ERROR_EXAMPLES: &str = "Examples:
+  kafkascope schema error 16 -1
+  kafkascope schema error not_coordinator
+  kafkascope schema error RecordTooLargeException";
 
 const DIFF_EXAMPLES: &str = "Examples:
   kafkascope schema diff Metadata 11 12                        two versions, request and response

@@ -11,10 +11,11 @@ use kafkascope_protocol::protocol::diff::{
     Change, Comparison, Compatibility, DescriptionChange, FieldChange, MessageChange, WireRange, compare,
     compare_versions,
 };
-use kafkascope_protocol::protocol::{Catalog, Schema, TypeName, VersionRange};
+use kafkascope_protocol::protocol::{Catalog, Schema, TypeName, VersionNote, VersionRange};
 
 use super::super::args::Common;
 use super::super::common::note_unknown_attributes;
+use super::history;
 use super::lookup::{Style, joined};
 use subject::{Subject, subjects};
 
@@ -46,7 +47,7 @@ pub(super) fn text(
         if !lines.is_empty() {
             lines.push(String::new());
         }
-        lines.extend(pair((&left, &described(old)), (&right, &described(new)), descriptions, style)?);
+        lines.extend(pair(catalog, (&left, &described(old)), (&right, &described(new)), descriptions, style)?);
     }
     Ok(joined(&lines))
 }
@@ -61,6 +62,7 @@ fn pairs<'s>(left: &'s Subject, right: &'s Subject) -> Vec<(&'s Schema, &'s Sche
 }
 
 fn pair(
+    catalog: &Catalog,
     (left, old): (&Subject, &Schema),
     (right, new): (&Subject, &Schema),
     descriptions: bool,
@@ -92,13 +94,23 @@ fn pair(
             (title, compare_versions((old, old_version), (new, new_version)))
         }
     };
-    let printer = Printer { style, is_pair: versions.is_some(), descriptions };
+    // The history says nothing about files, or about the way from one message to another.
+    let steps = versions.filter(|_| is_same && left.is_known && right.is_known);
+    let notes = steps.map(|versions| notes_between(catalog, &new.name, versions)).unwrap_or_default();
+    let printer = Printer { style, is_pair: versions.is_some(), descriptions, notes };
     Ok(printer.section(&title, &comparison, left, right))
+}
+
+/// The notes of the versions after the lower one, up to the higher one.
+fn notes_between(catalog: &Catalog, message: &str, (one, other): (i16, i16)) -> Vec<VersionNote> {
+    let mut notes = catalog.history(message);
+    notes.retain(|note| one.min(other) < note.version && note.version <= one.max(other));
+    notes
 }
 
 /// Compares folders, or the built-in schemas with a folder. Messages are matched by name.
 fn sets(left: &Subject, right: &Subject, descriptions: bool, style: Style) -> Vec<String> {
-    let printer = Printer { style, is_pair: false, descriptions };
+    let printer = Printer { style, is_pair: false, descriptions, notes: Vec::new() };
     let mut lines = printer.heading(&format!("{} -> {}", left.label, right.label));
     lines.push(String::new());
     // Messages without versions were removed.
@@ -141,6 +153,8 @@ struct Printer {
     is_pair: bool,
     /// Show differences in descriptions.
     descriptions: bool,
+    /// The history between the two versions.
+    notes: Vec<VersionNote>,
 }
 
 /// A line of the list: `+`, `-` or `~`, the path, and the change.
@@ -175,6 +189,7 @@ impl Printer {
             count => lines.extend([String::new(), format!("{count} descriptions differ (--descriptions shows them).")]),
         }
         lines.push(String::new());
+        lines.extend(history::lines(&self.notes, self.style));
         lines.extend(wrap(&wire_sentence(&comparison.wire, self.is_pair, left, right), self.style.width, 0));
         lines
     }

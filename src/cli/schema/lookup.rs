@@ -13,6 +13,16 @@ pub(super) struct Style {
     pub(super) width: usize,
 }
 
+/// What `schema show` is asked for.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Query<'a> {
+    pub(super) name: &'a str,
+    /// One code of the enumeration `name`.
+    pub(super) code: Option<&'a str>,
+    pub(super) version: Option<i16>,
+    pub(super) json: bool,
+}
+
 /// Joins lines to a text.
 pub(super) fn joined(lines: &[String]) -> String {
     let mut text = lines.join("\n");

@@ -1,37 +1,30 @@
-//! `kafkascope schema show`: one message, the codes of an enumeration, or one error code.
+//! `kafkascope schema show`: the fields and the history of a message. Enumerations are in `codes`.
 
 use anyhow::bail;
 use kafkascope_base::table::{Align, Table, columns, wrap};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::protocol::{
-    ApiKey, Catalog, Code, Element, Enumeration, EnumerationId, Field, Plan, Prefix, Schema, SchemaField, SchemaKind,
-    Side, Struct, Type, VersionRange,
+    ApiKey, Catalog, Element, EnumerationId, Field, Plan, Prefix, Schema, SchemaField, SchemaKind, Side, Struct, Type,
+    VersionNote, VersionRange,
 };
-use kafkascope_protocol::render::schema_text::write_schema;
-use serde_json::{Value, json};
+use kafkascope_protocol::render::schema_text::write_schema_and_history;
 
-use super::lookup::{self, Style, joined, newest, schema_for, unknown};
+use super::lookup::{self, Query, Style, joined, newest, schema_for};
+use super::{codes, history};
 
-pub(super) fn text(
-    catalog: &Catalog,
-    name: &str,
-    version: Option<i16>,
-    json: bool,
-    style: Style,
-) -> anyhow::Result<String> {
-    let names = lookup::messages(catalog, name);
+pub(super) fn text(catalog: &Catalog, query: Query<'_>, style: Style) -> anyhow::Result<String> {
+    let Query { version, json, .. } = query;
+    let (word, code) = match query.name.split_once(':') {
+        Some((word, code)) if query.code.is_none() => (word, Some(code)),
+        _ => (query.name, query.code),
+    };
+    let names = lookup::messages(catalog, word);
     if names.is_empty() {
-        return match enumeration(catalog, name) {
-            Some(_) if version.is_some() => bail!("{name} is an enumeration, which has no versions"),
-            Some(known) if json => Ok(enumeration_json(known)),
-            Some(known) => Ok(enumeration_text(known, style)),
-            None => match error(catalog, name) {
-                Some(_) if version.is_some() => bail!("{name} is an error code, which has no versions"),
-                Some(error) if json => Ok(format!("{:#}\n", code_json(error))),
-                Some(error) => Ok(error_text(error, style)),
-                None => Err(unknown(catalog, name)),
-            },
-        };
+        return codes::show(catalog, Query { name: word, code, ..query }, style);
+    }
+    if let Some(code) = code {
+        let version = if code.parse::<i16>().is_ok() { code } else { "N" };
+        bail!("{word} has no codes; for one version: kafkascope schema show {word} --version {version}");
     }
     let mut parts = Vec::new();
     for name in names {
@@ -43,13 +36,18 @@ pub(super) fn text(
             if json { schema.within(catalog.current_versions(&name)) } else { schema.clone() }
         };
         let schema = catalog.glossary().explain(schema);
+        let mut notes = catalog.history(&name);
+        notes.retain(|note| version.is_none_or(|version| note.version == version));
         if json {
             let mut text = String::new();
-            write_schema(&mut text, &schema);
+            write_schema_and_history(&mut text, &schema, &notes);
             parts.push(text);
         } else {
-            parts.push(message_text(catalog, &schema, version, style));
+            parts.push(message_text(catalog, &schema, version, &notes, style));
         }
+    }
+    if !json {
+        parts.extend(codes::error_with_number(catalog, word, style));
     }
     Ok(parts.join("\n"))
 }
@@ -58,7 +56,13 @@ fn is_api(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
 }
 
-fn message_text(catalog: &Catalog, schema: &Schema, version: Option<i16>, style: Style) -> String {
+fn message_text(
+    catalog: &Catalog,
+    schema: &Schema,
+    version: Option<i16>,
+    notes: &[VersionNote],
+    style: Style,
+) -> String {
     let title = version.map_or_else(|| schema.name.to_string(), |version| format!("{} v{version}", schema.name));
     let mut lines = vec![style.colors.heading(title)];
     let glossary = catalog.glossary();
@@ -68,15 +72,20 @@ fn message_text(catalog: &Catalog, schema: &Schema, version: Option<i16>, style:
     }
     lines.push(String::new());
     let plan = version.and_then(|version| catalog.plan(&schema.name, version));
-    lines.extend(facts(catalog, schema, plan).lines(usize::MAX));
+    let mut facts = facts(catalog, schema, plan);
+    if let (Some(_), [note]) = (plan, notes) {
+        facts.row(["releases".to_owned(), releases(catalog, &schema.name, note)]);
+    }
+    lines.extend(facts.lines(usize::MAX));
     lines.push(String::new());
     let mut rows = Vec::new();
     if let Some(plan) = plan {
         plan_rows(catalog, plan, plan.top(), 0, &mut rows);
     } else {
-        lines.extend(release_lines(catalog, schema, style));
+        lines.extend(release_lines(catalog, schema, notes, style));
         schema_rows(catalog, schema, &schema.fields, &schema.name, &mut Vec::new(), &mut rows);
     }
+    lines.extend(history::lines(notes, style));
     lines.extend(field_lines(&rows, style));
     joined(&lines)
 }
@@ -111,13 +120,12 @@ fn facts(catalog: &Catalog, schema: &Schema, plan: Option<&Plan>) -> Table {
 }
 
 /// Which releases have which versions. Versions with the same releases share a line.
-fn release_lines(catalog: &Catalog, schema: &Schema, style: Style) -> Vec<String> {
+fn release_lines(catalog: &Catalog, schema: &Schema, notes: &[VersionNote], style: Style) -> Vec<String> {
     let mut rows: Vec<(VersionRange, String)> = Vec::new();
-    let all = catalog.versions(&schema.name);
-    for version in all.first..=all.last {
-        let releases = releases(catalog, &schema.name, version);
+    for note in notes {
+        let (version, releases) = (note.version, releases(catalog, &schema.name, note));
         match rows.last_mut() {
-            Some((range, same)) if *same == releases => range.last = version,
+            Some((range, same)) if *same == releases && range.last + 1 == version => range.last = version,
             _ => rows.push((VersionRange { first: version, last: version }, releases)),
         }
     }
@@ -135,10 +143,9 @@ fn release_lines(catalog: &Catalog, schema: &Schema, style: Style) -> Vec<String
 }
 
 /// The releases that have a version: `since 3.7`, `since 0.8.0, removed by 4.0`.
-fn releases(catalog: &Catalog, name: &str, version: i16) -> String {
-    let releases = catalog.releases();
-    let row = releases.row(name).filter(|row| row.all.contains(version));
-    let Some((row, since)) = row.and_then(|row| Some((row, row.since(version)?))) else {
+fn releases(catalog: &Catalog, name: &str, note: &VersionNote) -> String {
+    let (releases, version) = (catalog.releases(), note.version);
+    let Some((row, since)) = releases.row(name).zip(note.since.as_ref()) else {
         let (newest, is_unstable) = newest(catalog, name);
         let mark = if is_unstable && version == newest.last { ", not yet final (!)" } else { "" };
         return format!("your own schemas{mark}");
@@ -184,8 +191,10 @@ fn schema_rows<'s>(
     for field in fields {
         let path = format!("{parent}.{}", field.name);
         let mut attributes = Vec::new();
-        if !field.nullable.is_empty() {
-            attributes.push(format!("nullable {}", field.nullable));
+        // Kafka's files say `0+` also for fields that were added later.
+        let nullable = field.nullable.intersect(field.versions);
+        if !nullable.is_empty() {
+            attributes.push(format!("nullable {nullable}"));
         }
         if let Some(tag) = field.tag.filter(|_| !field.tagged.is_empty()) {
             attributes.push(format!("tag {tag} in {}", field.tagged));
@@ -309,80 +318,4 @@ fn field_lines(rows: &[Row], style: Style) -> Vec<String> {
         }
     }
     lines
-}
-
-fn enumeration<'c>(catalog: &'c Catalog, name: &str) -> Option<&'c Enumeration> {
-    let name = match &*name.to_ascii_lowercase() {
-        "error" | "errors" | "errorcodes" => "errorcode".to_owned(),
-        "apis" | "apikeys" => "apikey".to_owned(),
-        lower => lower.to_owned(),
-    };
-    catalog.enumerations().iter().find(|known| known.name.eq_ignore_ascii_case(&name))
-}
-
-/// Finds an error by its name in the protocol (`NOT_COORDINATOR`) or in Java (`NotCoordinatorException`).
-fn error<'c>(catalog: &'c Catalog, name: &str) -> Option<&'c Code> {
-    let plain = |name: &str| name.replace('_', "").to_ascii_lowercase();
-    let wanted = plain(name);
-    let wanted = wanted.strip_suffix("exception").unwrap_or(&wanted);
-    let errors = catalog.enumerations().get(catalog.enumerations().errors()?)?;
-    errors.codes.iter().find(|code| plain(&code.name) == wanted)
-}
-
-fn error_text(error: &Code, style: Style) -> String {
-    let mut lines = vec![style.colors.heading(&error.name)];
-    lines.extend(wrap(&error.about, style.width, 0));
-    lines.push(String::new());
-    let mut table = Table::new(&[Align::Left, Align::Left]);
-    table.row(["error code".to_owned(), error.code.to_string()]);
-    let retriable = if error.retriable == Some(true) { "yes" } else { "no" };
-    table.row(["retriable".to_owned(), retriable.to_owned()]);
-    lines.extend(table.lines(usize::MAX));
-    joined(&lines)
-}
-
-fn enumeration_text(known: &Enumeration, style: Style) -> String {
-    let mut lines = vec![style.colors.heading(&known.name)];
-    lines.extend(wrap(&known.about, style.width, 0));
-    if let Some(bits) = &known.bits {
-        lines.push(format!("A set of bits: kafkascope schema show {bits}"));
-    }
-    lines.push(String::new());
-    let has_retriable = known.codes.iter().any(|code| code.retriable.is_some());
-    let mut table = Table::new(&[Align::Right, Align::Left, Align::Left]);
-    let shown = if has_retriable { 3 } else { 2 };
-    table.row(["code", "name", "retriable"].map(str::to_owned).into_iter().take(shown));
-    for code in &known.codes {
-        let retriable = if code.retriable == Some(true) { "yes" } else { "no" };
-        table.row([code.code.to_string(), code.name.clone(), retriable.to_owned()].into_iter().take(shown));
-    }
-    let rows = table.lines(usize::MAX);
-    let indent = rows.iter().map(|row| columns(row)).max().unwrap_or_default() + 2;
-    let mut rows = rows.into_iter();
-    lines.extend(rows.next().map(|head| style.colors.dim(head)));
-    for (row, code) in rows.zip(&known.codes) {
-        // Descriptions are beside the columns, or below them on narrow terminals.
-        let is_narrow = indent + 24 > style.width;
-        let mut about = wrap(&code.about, style.width, if is_narrow { 8 } else { indent }).into_iter();
-        let first = if is_narrow { None } else { about.next() };
-        lines.push(first.map_or_else(|| row.clone(), |first| format!("{row:indent$}{}", first.trim_start())));
-        lines.extend(about);
-    }
-    joined(&lines)
-}
-
-fn enumeration_json(known: &Enumeration) -> String {
-    let codes: Vec<Value> = known.codes.iter().map(code_json).collect();
-    format!("{:#}\n", json!({ "name": known.name, "about": known.about, "values": codes }))
-}
-
-fn code_json(code: &Code) -> Value {
-    let mut entry = json!({ "code": code.code, "name": code.name });
-    if let Some(object) = entry.as_object_mut() {
-        object.extend(code.retriable.map(|retriable| ("retriable".to_owned(), Value::from(retriable))));
-        if !code.about.is_empty() {
-            object.insert("about".to_owned(), Value::from(code.about.clone()));
-        }
-    }
-    entry
 }

@@ -21,7 +21,7 @@ use super::secrets::{Secrets, Sensitivity};
 use super::traits::{EnumerationId, FieldTraits, Secret};
 
 /// Names and contents of the embedded schema files, sorted by name.
-static MESSAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/messages.rs"));
+pub(super) static MESSAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/messages.rs"));
 /// The same for formats without a schema file in Kafka.
 pub(super) static LAYOUTS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/layouts.rs"));
 static ENUMERATIONS: &str = include_str!("../../schemas/enumerations.json");

@@ -106,3 +106,6 @@ fn removed(row: &ReleaseRow, names: &[&str], version: i16) -> Option<String> {
     let is_exact = minor == 0 || feature(last)? == (major, minor - 1);
     Some(format!("{major}.{minor}{}", if is_exact { "" } else { " or earlier" }))
 }
+
+#[cfg(test)]
+mod tests;

@@ -43,8 +43,8 @@ struct Parser<'a> {
     is_protobuf: bool,
 }
 
-// Attributes used in any Kafka release. `json`, `hidden` and `prefix` are kafkascope's own.
-const MESSAGE_ATTRIBUTES: [&str; 11] = [
+// Attributes used in any Kafka release. `history`, `json`, `hidden` and `prefix` are kafkascope's own.
+const MESSAGE_ATTRIBUTES: [&str; 12] = [
     "apiKey",
     "type",
     "name",
@@ -56,6 +56,7 @@ const MESSAGE_ATTRIBUTES: [&str; 11] = [
     "latestVersionUnstable",
     "fields",
     "commonStructs",
+    "history",
 ];
 const STRUCT_ATTRIBUTES: [&str; 4] = ["name", "versions", "about", "fields"];
 const FIELD_ATTRIBUTES: [&str; 17] = [

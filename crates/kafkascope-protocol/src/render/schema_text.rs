@@ -4,9 +4,10 @@ use std::fmt::Write;
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
+use serde_json::json;
 
 use super::json::string;
-use crate::protocol::{Schema, SchemaField, VersionNote, VersionRange};
+use crate::protocol::{Schema, SchemaField, VersionNote, VersionRange, explicitly_not_ignorable};
 
 /// Maximum width of the text of a comment, in columns.
 const COMMENT_WIDTH: usize = 95;
@@ -18,7 +19,30 @@ pub fn write_schema(out: &mut String, schema: &Schema) {
 
 /// Writes a schema with its history in `//` comments before `validVersions`, as in Kafka's own files.
 pub fn write_annotated_schema(out: &mut String, schema: &Schema, history: &[VersionNote]) {
-    out.push_str("{\n");
+    write_object(out, &members(schema, &comments(history)));
+}
+
+/// Writes a schema with its history in the attribute `history`. Unlike comments, that is valid JSON.
+pub fn write_schema_and_history(out: &mut String, schema: &Schema, history: &[VersionNote]) {
+    let mut members = members(schema, "");
+    let notes = history.iter().map(|VersionNote { version, text, kips, since, removed }| {
+        format!(
+            "\n    {}",
+            json!({ "version": version, "text": text, "kips": kips, "since": since, "removed": removed })
+        )
+    });
+    members.push(format!("  \"history\": [{}\n  ]", notes.collect::<Vec<_>>().join(",")));
+    write_object(out, &members);
+}
+
+fn write_object(out: &mut String, members: &[String]) {
+    // Writing into a string cannot fail.
+    let _ = write!(out, "{{\n{}\n}}\n", members.join(",\n"));
+}
+
+/// The attributes of a message, without commas between them.
+fn members(schema: &Schema, comments: &str) -> Vec<String> {
+    let explicit = explicitly_not_ignorable(&schema.name);
     let mut lines = Vec::new();
     if let Some(key) = schema.api_key {
         lines.push(format!("  \"apiKey\": {key}"));
@@ -29,7 +53,7 @@ pub fn write_annotated_schema(out: &mut String, schema: &Schema, history: &[Vers
         lines.push(format!("  \"listeners\": [{}]", listeners.join(", ")));
     }
     lines.push(format!("  \"name\": {}", quoted(&schema.name)));
-    lines.push(format!("{}  \"validVersions\": \"{}\"", comments(history), schema.valid));
+    lines.push(format!("{comments}  \"validVersions\": \"{}\"", schema.valid));
     if schema.latest_unstable {
         lines.push("  \"latestVersionUnstable\": true".to_owned());
     }
@@ -39,14 +63,13 @@ pub fn write_annotated_schema(out: &mut String, schema: &Schema, history: &[Vers
         lines.push(format!("  \"headerVersions\": {{ {} }}", versions.collect::<Vec<_>>().join(", ")));
     }
     let mut fields = String::from("  \"fields\": [");
-    write_fields(&mut fields, &schema.fields, 2);
+    write_fields(&mut fields, &schema.fields, 2, &schema.name, &explicit);
     fields.push(']');
     lines.push(fields);
     if !schema.common.is_empty() {
-        lines.push(common_structs(schema));
+        lines.push(common_structs(schema, &explicit));
     }
-    out.push_str(&lines.join(",\n"));
-    out.push_str("\n}\n");
+    lines
 }
 
 /// A sentence for each version that has a text, then the versions that were removed.
@@ -69,12 +92,12 @@ fn comments(history: &[VersionNote]) -> String {
     lines.fold(String::new(), |text, line| text + "  // " + &line + "\n")
 }
 
-fn common_structs(schema: &Schema) -> String {
+fn common_structs(schema: &Schema, explicit: &[String]) -> String {
     let structs: Vec<String> = (schema.common.iter())
         .map(|shared| {
             let name = quoted(&shared.name);
             let mut text = format!("    {{ \"name\": {name}, \"versions\": \"{}\", \"fields\": [", shared.versions);
-            write_fields(&mut text, &shared.fields, 4);
+            write_fields(&mut text, &shared.fields, 4, &shared.name, explicit);
             text.push_str("]}");
             text
         })
@@ -82,12 +105,14 @@ fn common_structs(schema: &Schema) -> String {
     format!("  \"commonStructs\": [\n{}\n  ]", structs.join(",\n"))
 }
 
-/// Writes fields indented by two more columns, and the indentation of the closing bracket.
-fn write_fields(out: &mut String, fields: &[SchemaField], indent: usize) {
+/// Writes fields indented by two more columns, and the indentation of the closing bracket. `explicit` are the paths
+/// of the fields that have `ignorable` even if it is false.
+fn write_fields(out: &mut String, fields: &[SchemaField], indent: usize, parent: &str, explicit: &[String]) {
     let pad = " ".repeat(indent + 2);
     for (index, field) in fields.iter().enumerate() {
         out.push_str(if index == 0 { "\n" } else { ",\n" });
-        let _ = write!(out, "{pad}{{ {}", attributes(field));
+        let path = format!("{parent}.{}", field.name);
+        let _ = write!(out, "{pad}{{ {}", attributes(field, explicit.contains(&path)));
         if let Some(about) = &field.about {
             let _ = write!(out, ",\n{pad}  \"about\": {}", quoted(about));
         }
@@ -95,7 +120,7 @@ fn write_fields(out: &mut String, fields: &[SchemaField], indent: usize) {
             out.push_str(" }");
         } else {
             out.push_str(", \"fields\": [");
-            write_fields(out, &field.fields, indent + 2);
+            write_fields(out, &field.fields, indent + 2, &path, explicit);
             out.push_str("]}");
         }
     }
@@ -104,7 +129,7 @@ fn write_fields(out: &mut String, fields: &[SchemaField], indent: usize) {
     }
 }
 
-fn attributes(field: &SchemaField) -> String {
+fn attributes(field: &SchemaField, has_ignorable: bool) -> String {
     let mut text = format!("\"name\": {}, \"type\": \"{}\"", quoted(&field.name), field.ty);
     let mut attribute = |key: &str, value: String| {
         // Writing into a string cannot fail.
@@ -127,8 +152,8 @@ fn attributes(field: &SchemaField) -> String {
     if let Some(default) = &field.default {
         attribute("default", quoted(default));
     }
-    if field.ignorable {
-        attribute("ignorable", "true".to_owned());
+    if field.ignorable || has_ignorable {
+        attribute("ignorable", field.ignorable.to_string());
     }
     if field.map_key {
         attribute("mapKey", "true".to_owned());
