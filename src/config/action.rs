@@ -105,6 +105,18 @@ impl ViewKind {
     pub(crate) fn name(self) -> &'static str {
         Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
     }
+
+    /// The name in narrow windows. The overview and the findings are named after the commands that print them.
+    pub(crate) fn short_name(self) -> &'static str {
+        match self {
+            Self::Messages => "msgs",
+            Self::Exchanges => "exch",
+            Self::Overview => "stats",
+            Self::Findings => "check",
+            Self::Ladder => "ladder",
+            Self::Connections => "conns",
+        }
+    }
 }
 
 /// A movement in the focused pane.
@@ -267,6 +279,33 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
     ),
 ];
 
+/// What people come to do, and the actions that it takes. The help starts with them.
+pub(crate) const TASKS: [(&str, &[(Action, &str)]); 14] = [
+    ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
+    ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
+    (
+        "Read records",
+        &[(Action::View, "value"), (Action::NextMessage, "next one"), (Action::NextBuffer, "decompressed bytes")],
+    ),
+    ("See the response", &[(Action::Pair, "go to it"), (Action::SideBySide, "side by side")]),
+    (
+        "List fewer messages",
+        &[(Action::Filter, "filter"), (Action::Include, "by this value"), (Action::Escape, "all again")],
+    ),
+    ("Find text or bytes", &[(Action::Search, "search"), (Action::SearchNext, "next match")]),
+    ("Go to a number or time", &[(Action::GoTo, "go to"), (Action::Back, "back")]),
+    ("Find slow requests", &[(Show(ViewKind::Exchanges), "exchanges"), (Action::Sort, "sort by delay")]),
+    ("See clients and topics", &[(Show(ViewKind::Overview), "overview"), (Action::Open, "their messages")]),
+    ("Follow a rebalance", &[(Show(ViewKind::Ladder), "ladder"), (Move(Motion::Right), "next generation")]),
+    ("Check TCP and TLS", &[(Show(ViewKind::Connections), "connections")]),
+    ("Compare two messages", &[(Action::SetMark, "mark one"), (Action::Compare, "compare with it")]),
+    ("Copy or save", &[(Action::Copy, "a field"), (Action::Save, "messages as a capture, JSON or table")]),
+    (
+        "Get more room",
+        &[(Action::Zoom, "only this pane"), (Action::Wider, "wider tree"), (Action::Narrower, "wider bytes")],
+    ),
+];
+
 /// Keys for the bottom line, the most useful first.
 type Hints<const N: usize> = [(Action, &'static str); N];
 
@@ -347,12 +386,13 @@ pub(crate) const CLIENT_HINTS: Hints<5> = [
     (Action::Quit, "quit"),
 ];
 /// For the ladder of a group.
-pub(crate) const GROUP_HINTS: Hints<5> = [
+pub(crate) const GROUP_HINTS: Hints<6> = [
     (Action::Open, "open message"),
+    (Action::Move(Motion::Right), "next generation"),
     (Action::Show(ViewKind::Ladder), "only this client"),
-    (Action::Show(ViewKind::Overview), "other groups"),
     (Action::Help, "help"),
     (Action::Quit, "quit"),
+    (Action::Show(ViewKind::Overview), "other groups"),
 ];
 
 pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {

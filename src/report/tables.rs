@@ -12,6 +12,7 @@ mod schema;
 
 use std::io::{self, Write};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary, Unit};
@@ -80,10 +81,23 @@ pub(crate) fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
+    write_only(input, layout, None, options, out)
+}
+
+/// Like [`write`], but only messages with these ascending numbers have rows. The others add to their history.
+pub(crate) fn write_only<'p>(
+    input: Input<'_, 'p>,
+    layout: TableLayout,
+    numbers: Option<&[u64]>,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let only = numbers.map(|numbers| Only { numbers, is_done: AtomicBool::new(false) });
     let layout = layout.for_input(&input);
     let writer = TableWriter::new(Arc::clone(&layout))?;
     let explains = input.is_filtered() && layout.table.has_records();
-    let mut report = TableReport { layout, decoding: options.decoding, writer, has_rows: false, out };
+    let mut report =
+        TableReport { layout, decoding: options.decoding, only: only.as_ref(), writer, has_rows: false, out };
     let mut summary = pipeline::run(input, &mut report)?;
     if explains && !report.has_rows && summary.messages.messages > 0 {
         summary.no_match = Some(NO_RECORD.to_owned());
@@ -91,7 +105,15 @@ pub(crate) fn write<'p>(
     Ok(summary)
 }
 
+/// The messages that have rows.
+struct Only<'n> {
+    numbers: &'n [u64],
+    /// The last of them has got its history, so the rest of the input isn't needed.
+    is_done: AtomicBool,
+}
+
 struct TableReport<'o, 'p> {
+    only: Option<&'o Only<'o>>,
     out: &'o mut dyn Write,
     layout: Arc<TableLayout>,
     decoding: DecodeOptions<'p>,
@@ -99,15 +121,15 @@ struct TableReport<'o, 'p> {
     has_rows: bool,
 }
 
-impl<'p> Report<'p> for TableReport<'_, 'p> {
-    type Renderer = TableRenderer<'p>;
+impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
+    type Renderer = TableRenderer<'o, 'p>;
 
     fn unit(&self) -> Unit {
         if self.layout.table.has_records() { Unit::Records } else { Unit::Messages }
     }
 
-    fn renderer(&self) -> TableRenderer<'p> {
-        TableRenderer { reader: RowReader::new(Arc::clone(&self.layout), self.decoding) }
+    fn renderer(&self) -> TableRenderer<'o, 'p> {
+        TableRenderer { reader: RowReader::new(Arc::clone(&self.layout), self.decoding), only: self.only }
     }
 
     fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
@@ -119,16 +141,21 @@ impl<'p> Report<'p> for TableReport<'_, 'p> {
         self.out.flush()
     }
 
+    fn is_done(&self) -> bool {
+        self.only.is_some_and(|only| only.is_done.load(Ordering::Relaxed))
+    }
+
     fn finish(&mut self) -> io::Result<()> {
         self.writer.finish(self.out)
     }
 }
 
-struct TableRenderer<'p> {
+struct TableRenderer<'o, 'p> {
+    only: Option<&'o Only<'o>>,
     reader: RowReader<'p>,
 }
 
-impl<'p> Renderer<'p> for TableRenderer<'p> {
+impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
     type Part = Rows;
 
     fn message(
@@ -147,6 +174,12 @@ impl<'p> Renderer<'p> for TableRenderer<'p> {
         part: &mut Rows,
         flush: &mut dyn FnMut(&mut Rows),
     ) -> FaultSummary {
+        if let Some(Only { numbers, is_done }) = self.only {
+            is_done.fetch_or(numbers.last() <= Some(&message.index), Ordering::Relaxed);
+            if numbers.binary_search(&message.index).is_err() {
+                return FaultSummary::default();
+            }
+        }
         let layout = Arc::clone(&self.reader.layout);
         self.reader.read(message, rows, &mut |cells| {
             part.add(&layout, cells);

@@ -37,6 +37,7 @@ use super::{Options, Subject};
 use crate::config::action::{Action, Motion};
 use crate::config::keys::{Key, Keymap, Pressed};
 use crate::config::screen::Arrangement;
+use crate::report::tables::TableFormat;
 use leaving::Leaving;
 use reading::Reading;
 
@@ -50,6 +51,7 @@ pub(crate) mod rate;
 mod reading;
 mod searching;
 mod sorting;
+mod status_bar;
 mod viewing;
 
 /// The UI.
@@ -159,6 +161,8 @@ pub(super) enum Mode {
     SaveMenu,
     /// Asks for the format of the selected messages, for which a file name is proposed.
     FormatMenu(Selection, String),
+    /// Asks which table of them to save in a format.
+    TableMenu(Selection, String, TableFormat),
     /// Asks whether to lose a live capture.
     Leave,
     /// Asks whether to replace a file.
@@ -339,7 +343,10 @@ impl<'b, 'p> App<'b, 'p> {
                         }
                     }
                     (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
-                    (Mode::FormatMenu(selection, name), Some(letter)) => self.select_format(selection, &name, letter),
+                    (Mode::FormatMenu(selection, name), Some(letter)) => self.select_format(selection, name, letter),
+                    (Mode::TableMenu(selection, name, format), Some(letter)) => {
+                        self.select_table(selection, &name, format, letter);
+                    }
                     (Mode::Replace(target), Some('y' | 'Y')) => self.save(target),
                     (Mode::Replace(_), _) => {
                         self.leaving.on_success = false;

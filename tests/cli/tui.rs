@@ -107,12 +107,74 @@ fn browses_a_capture() {
     terminal.expect(&["MetadataResponse message v12"]);
     terminal.press(&["Tab", "j", "j", "Tab", "l"]);
     terminal.press(&["?"]);
-    terminal.expect(&["Keys", "Movement"]);
+    terminal.expect(&["Tasks", "Find what went wrong", "Movement"]);
     terminal.press(&["Escape"]);
     terminal.tmux(&["resize-window", "-x", "60", "-y", "20"]);
     terminal.expect(&["Metadata       v12", "? help"]);
     let screen = terminal.quit();
     assert!(!screen.contains("? help"), "the terminal wasn't restored:\n{screen}");
+}
+
+/// Saves the listed messages with each sequence of keys, and compares the file with the output of `export`.
+fn assert_saved_like_export(name: &str, input: &[&str], filter: Option<&str>, formats: &[(&str, &str)]) {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(terminal) = Terminal::start(name, (200, 40), &format!("kafkascope {}", input.join(" "))) else { return };
+    let is_complete = |screen: &str| position(screen).1 > 0 && !screen.lines().take(1).any(|bar| bar.contains('%'));
+    terminal.wait("still reading", is_complete);
+    if let Some(filter) = filter {
+        terminal.press(&["f", filter, "Enter"]);
+        terminal.expect(&[&format!("filter: {filter}"), "? help"]);
+        terminal.wait("still filtering", is_complete);
+    }
+    for (keys, options) in formats {
+        let path = folder.path().join(keys);
+        let path = path.to_str().unwrap();
+        terminal.press(&["s", "a", keys, "C-u", path, "Enter"]);
+        terminal.expect(&[" saved ", &format!(" to {path}")]);
+        let mut export = super::kafkascope(&["export"]);
+        export.args(input).args(options.split(' ')).args(filter.map(|filter| format!("--filter={filter}")));
+        let expected = export.assert().success().get_output().stdout.clone();
+        let saved = std::fs::read(path).unwrap();
+        assert!(expected.split_inclusive(|byte| *byte == b'\n').count() > 1, "{options}: no rows");
+        let lines = |bytes: &[u8]| String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect::<Vec<_>>();
+        let difference = || lines(&saved).into_iter().zip(lines(&expected)).find(|(saved, expected)| saved != expected);
+        assert!(saved == expected, "{options}: {} of {} bytes: {:#?}", saved.len(), expected.len(), difference());
+    }
+    terminal.quit();
+}
+
+const CSV_TABLES: [(&str, &str); 4] = [
+    ("cm", "--format csv --table messages"),
+    ("ce", "--format csv --table exchanges"),
+    ("cb", "--format csv --table batches"),
+    ("cr", "--format csv --table records"),
+];
+
+#[test]
+fn saves_all_formats_of_export() {
+    let mut formats = vec![("n", "--format ndjson"), ("t", "--format tree"), ("dr", "--table records")];
+    formats.extend(CSV_TABLES);
+    if cfg!(feature = "parquet") {
+        formats.extend([("qm", "--format parquet"), ("qe", "--format parquet --table exchanges")]);
+    }
+    assert_saved_like_export("formats", &["captures/tour.pcapng"], None, &formats);
+}
+
+/// The outcome of a transaction is in messages that aren't listed.
+#[test]
+fn saves_tables_of_filtered_messages() {
+    assert_saved_like_export("filtered", &["captures/44-java-txn.pcap"], Some("produce"), &CSV_TABLES);
+}
+
+/// Rows name their capture, also if they were decrypted. Some requests have no response.
+#[test]
+fn saves_tables_of_several_captures() {
+    let input = [
+        "--keylog=captures/44-kafkapython-tls12-cbc.keylog",
+        "captures/44-java-failover.pcap",
+        "captures/44-kafkapython-tls12-cbc.pcap",
+    ];
+    assert_saved_like_export("several", &input, None, &CSV_TABLES);
 }
 
 #[test]

@@ -3,7 +3,6 @@
 use kafkascope_analysis::filter::find_field;
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
-use kafkascope_base::units::counted;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
@@ -14,10 +13,10 @@ use unicode_width::UnicodeWidthStr;
 use super::{App, Mode};
 use crate::config::action::Action;
 use crate::report::tls_notes::tls_notes;
-use crate::tui::draw::layout::{Areas, Pane};
+use crate::tui::draw::layout::{Areas, Demands, Pane};
 use crate::tui::draw::text::{FOCUS_MARK, Pen, draw_title, keep_end};
 use crate::tui::input::prompt::{Prompt, Question};
-use crate::tui::jobs::save::formats;
+use crate::tui::jobs::save::{formats, help_of, name_of, tables};
 use crate::tui::message::condition::Condition;
 use crate::tui::message::copy::COPY_MENU;
 use crate::tui::panes::columns::Columns;
@@ -27,9 +26,6 @@ use crate::tui::views::ViewKind;
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
-
-/// Priority of the number of messages in the status bar.
-const TOTAL: u8 = 20;
 
 const SAVE_MENU: [(char, &str); 5] = [
     ('s', "selected messages (Space selects)"),
@@ -72,122 +68,10 @@ impl App<'_, '_> {
     /// Returns whether the list has another height now.
     fn resize(&mut self, window: Rect) -> bool {
         let before = self.panes.areas.list.height;
-        self.panes.fit(self.message.view.as_ref().map(|view| (view.message.number, view.height())));
-        self.panes.resize(window);
+        let (hex, options) = (self.panes.areas.hex, self.message.hex);
+        self.panes.fit(self.message.view.as_ref().map(|view| (view.message.number, view.height(hex, options))));
+        self.panes.resize(window, Demands { status_line: self.needs_status_line(window), hex_width: options.width });
         self.panes.areas.list.height != before
-    }
-
-    /// Draws the views, the name of the capture, totals and problems, and the position in the list.
-    fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
-        buffer.set_style(area, self.theme.status_bar());
-        let (mut len, total) = (self.list.len(), self.list.messages.total);
-        let mut at = (self.list.scroll.cursor + 1).min(len);
-        if let Some(pane) = self.page() {
-            (at, len) = pane.page.position();
-        }
-        let mut position = String::new();
-        if len > 0 || self.filter.text.is_some() {
-            position = format!("{at}/{len}");
-        }
-        if let Some(filter) = &self.filter.text {
-            let filter = sanitize(filter);
-            let total = if self.page().is_some() { String::new() } else { format!(" of {total}") };
-            position = format!("{position}{total}  filter: {}", keep_end(&filter, usize::from(area.width) * 2 / 5));
-        }
-        if let Some(by) = self.sorting.by {
-            position = format!("{position}  by {}", by.name());
-        }
-        position += match (self.capture.paused, self.capture.follow) {
-            (true, _) => "  paused ",
-            (_, true) => "  following ",
-            _ => " ",
-        };
-        let mut items = self.status_items();
-        let width_of = |items: &[StatusItem]| items.iter().map(|item| 2 + item.text.width()).sum::<usize>();
-        // The folder and the totals give way to the names of the views, and those to problems and progress.
-        let path = self.subject.name.clone();
-        let file = path.rsplit('/').next().unwrap_or(&path);
-        // Keep the totals while the list is empty or growing.
-        let lowest = if total == 0 { 0 } else { TOTAL + u8::from(self.capture.status.total.is_some()) };
-        let urgent: usize = items.iter().filter(|item| item.priority >= lowest).map(|item| 2 + item.text.width()).sum();
-        let fixed = file.width() + position.width() + 3;
-        let area = self.draw_tabs(area, (fixed + urgent, fixed + width_of(&items)), buffer);
-        let room = usize::from(area.width).saturating_sub(position.width() + 3);
-        let name = if path.width() + width_of(&items) <= room { &path } else { file };
-        // Items are left out by priority.
-        while name.width() + width_of(&items) > room
-            && let Some(lowest) = items.iter().map(|item| item.priority).min()
-        {
-            items.retain(|item| item.priority != lowest);
-        }
-        let mut pen = Pen::new(buffer, area);
-        pen.reserve(position.width() as u16 + 1);
-        pen.put(&format!(" {}", keep_end(name, room)), self.theme.heading());
-        for item in items {
-            pen.put(&format!("  {}", item.text), item.style);
-        }
-        pen.put_right(&position, Style::new());
-    }
-
-    fn status_items(&self) -> Vec<StatusItem> {
-        let (theme, status) = (self.theme, &self.capture.status);
-        let mut items = Vec::new();
-        let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
-        let total = self.list.messages.total;
-        add(TOTAL, counted(total, "message", "messages"), Style::new());
-        let connections = status.conversation.connections;
-        if connections > 0 {
-            add(10, counted(connections, "connection", "connections"), Style::new());
-        }
-        let reading = || match status.total.filter(|total| *total > 0) {
-            _ if status.finished => None,
-            Some(total) => Some(progress(status.bytes, total)),
-            None => Some("live".to_owned()),
-        };
-        let current = match self.export.progress.filter(|_| self.export.worker.is_busy()) {
-            Some((done, all)) => Some(format!("saving {}", progress(done, all))),
-            None if self.search.worker.is_busy() => Some(progress(self.search.progress, self.list.messages.len())),
-            None if self.is_filtering() => Some(progress(self.filter.progress, total)),
-            None => reading(),
-        };
-        if let Some(current) = current {
-            add(30, current, theme.heading());
-        }
-        if let Some(matches) = self.match_count() {
-            add(29, matches, Style::new());
-        }
-        if let Some(rate) = &self.capture.rate {
-            add(21, rate.text(), Style::new());
-        }
-        if let Some(file) = &self.subject.recording {
-            add(12, format!("recording to {}", sanitize(file)), Style::new());
-        }
-        for (priority, count, one, many) in [
-            (25, status.drops, "dropped", "dropped"),
-            (24, status.faulty, "fault", "faults"),
-            (22, status.failed, "error", "errors"),
-            (18, status.conversation.truncated, "truncated", "truncated"),
-            (17, status.streams.gaps, "gap", "gaps"),
-            (16, status.conversation.inferred, "guess", "guesses"),
-            (15, status.streams.translated, "NAT copy merged", "NAT copies merged"),
-            (15, status.streams.before_start, "packet ignored", "packets ignored"),
-        ] {
-            if count > 0 {
-                let style = if one == "error" { theme.error() } else { theme.warning() };
-                add(priority, counted(count, one, many), style);
-            }
-        }
-        if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {
-            add(14, "clocks aligned".to_owned(), theme.warning());
-        }
-        if !status.errors.is_empty() {
-            add(23, "damaged".to_owned(), theme.warning());
-        }
-        let undecrypted = status.tls.undecrypted();
-        if undecrypted > 0 {
-            add(11, format!("{undecrypted} TLS not decrypted"), Style::new());
-        }
-        items
     }
 
     fn draw_list(&mut self, buffer: &mut Buffer) {
@@ -258,20 +142,10 @@ impl App<'_, '_> {
             None => String::new(),
         };
         let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
-        let heading = Some(message.heading.clone()).filter(|heading| heading.width() <= room);
-        let heading = heading.unwrap_or_else(|| format!("#{}", message.number));
-        draw_title(&[heading], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+        view.tree.draw(message, areas.tree, buffer, self.message.hex.offsets, (theme, has_focus(Pane::Tree)));
+        draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
-        view.tree.draw(message, areas.tree, buffer, theme, has_focus(Pane::Tree));
-        let active = view.hex.buffer;
-        // The active buffer has to be visible, even if there are many.
-        let first = active.saturating_sub(3);
-        let name = |buffer| if buffer == 0 { "frame".to_owned() } else { format!("decompressed #{buffer}") };
-        let mut names: Vec<String> = (first..message.buffers()).take(20).map(name).collect();
-        let at = (active - first) as usize;
-        if let Some(name) = names.get_mut(at).filter(|_| message.buffers() > 1) {
-            *name = format!("[{name}]");
-        }
+        let (names, at) = view.hex_titles(areas.hex_title.width.into());
         draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
         let selected = view.tree.selected();
         let style = (theme, has_focus(Pane::Hex));
@@ -403,25 +277,17 @@ impl App<'_, '_> {
             Mode::SaveMenu => ("Save".to_owned(), items(&SAVE_MENU), "Esc: close"),
             Mode::FormatMenu(_, name) => {
                 let items =
-                    formats().into_iter().map(|(key, format)| (key, format!("{}: {}", format.name(), format.about())));
+                    formats().into_iter().map(|(key, format)| (key, format!("{:8} {}", format.name(), format.about())));
                 (format!("Save {name}"), items.collect(), "Esc: close")
+            }
+            Mode::TableMenu(_, name, format) => {
+                let items = tables()
+                    .into_iter()
+                    .map(|(key, table)| (key, format!("{:10} {}", name_of(&table), help_of(&table))));
+                (format!("Save {name} as {}", name_of(format)), items.collect(), "Esc: close")
             }
             _ => return,
         };
         menu::draw(&title, &items, note, buffer, theme);
     }
-}
-
-/// A part of the status bar. In a narrow window, the lowest priorities are left out.
-struct StatusItem {
-    priority: u8,
-    text: String,
-    style: Style,
-}
-
-/// A progress bar of constant width: `[#####-----]  50 %`.
-fn progress(done: u64, total: u64) -> String {
-    let percent = (u128::from(done) * 100 / u128::from(total.max(1))).min(100) as usize;
-    let full = percent / 10;
-    format!("[{}{}] {percent:>3} %", "#".repeat(full), "-".repeat(10 - full))
 }

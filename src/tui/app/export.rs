@@ -5,9 +5,10 @@ use kafkascope_base::units::counted;
 
 use super::{App, Mode, Request};
 use crate::report::ndjson::NdjsonWriter;
+use crate::report::tables::TableFormat;
 use crate::tui::input::prompt::Question;
 use crate::tui::jobs::messages::MessageList;
-use crate::tui::jobs::save::{Pending, SaveJob, SaveReply, Selection, formats};
+use crate::tui::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
 use crate::tui::jobs::target::Target;
 use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, copy};
 
@@ -96,8 +97,26 @@ impl App<'_, '_> {
         self.mode = Mode::FormatMenu(selection, name);
     }
 
-    pub(super) fn select_format(&mut self, selection: Selection, name: &str, letter: char) {
+    pub(super) fn select_format(&mut self, selection: Selection, name: String, letter: char) {
         let Some((_, format)) = formats().into_iter().find(|(key, _)| *key == letter) else { return };
+        if let SaveFormat::Table(format, _) = format {
+            self.mode = Mode::TableMenu(selection, name, format);
+        } else {
+            self.ask_for_file(selection, &name, format);
+        }
+    }
+
+    pub(super) fn select_table(&mut self, selection: Selection, name: &str, format: TableFormat, letter: char) {
+        let Some((_, table)) = tables().into_iter().find(|(key, _)| *key == letter) else { return };
+        let name = match name_of(&table) {
+            // That is the name for all of them.
+            table if name == "messages" => table,
+            table => format!("{name}-{table}"),
+        };
+        self.ask_for_file(selection, &name, SaveFormat::Table(format, table));
+    }
+
+    fn ask_for_file(&mut self, selection: Selection, name: &str, format: SaveFormat) {
         self.export.pending = Some(Pending::Messages(selection, format));
         self.ask(Question::File, &format!("{name}.{}", format.name()));
     }
@@ -116,6 +135,8 @@ impl App<'_, '_> {
                 self.notify(format!("saving to {target}"));
                 self.export.progress = None;
                 self.leaving.saving = match &selection {
+                    // Tables leave most fields out.
+                    _ if matches!(format, SaveFormat::Table(..)) => 0,
                     Selection::Messages(messages) if messages.subset.is_none() => messages.total,
                     _ => 0,
                 };

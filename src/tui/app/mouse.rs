@@ -61,7 +61,7 @@ impl App<'_, '_> {
     fn click(&mut self, at: Position) {
         self.notice = None;
         let areas = self.panes.areas;
-        let tab = self.views.tabs.iter().find(|(columns, _)| areas.status_bar.contains(at) && columns.contains(&at.x));
+        let tab = self.views.tabs.iter().find(|(columns, _)| at.y == areas.status_bar.y && columns.contains(&at.x));
         if let Some((_, view)) = tab {
             self.show(*view);
         } else if areas.divider.contains(at) {

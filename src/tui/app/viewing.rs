@@ -5,7 +5,6 @@ use kafkascope_base::units::counted;
 use kafkascope_traffic::stream::Mark;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use super::App;
 use crate::config::action::{
@@ -19,10 +18,6 @@ use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
 use crate::tui::views::{Cited, LadderScope, PagePane, ViewKind, findings, ladder};
 
-/// Width of windows that show the keys of the views.
-const MIN_WINDOW_FOR_TABS: u16 = 60;
-/// Between the views and the name of the capture.
-const SEPARATOR: &str = " │";
 /// Lines for the details of a connection. Most need no more, so the table keeps its height while the selection moves.
 const DETAIL_LINES: usize = 9;
 
@@ -244,44 +239,6 @@ impl App<'_, '_> {
         self.notify(text);
     }
 
-    /// Draws the keys of the views and returns the rest of the line. Their names are shortened unless `wanted` columns
-    /// remain, and left out unless `needed` ones do.
-    pub(super) fn draw_tabs(&mut self, area: Rect, (needed, wanted): (usize, usize), buffer: &mut Buffer) -> Rect {
-        self.views.tabs.clear();
-        if area.width < MIN_WINDOW_FOR_TABS {
-            return area;
-        }
-        let key = |view| self.keymap.keys_of(Action::Show(view)).into_iter().next().unwrap_or_default();
-        let mut tabs = ViewKind::ALL.map(|(view, name)| (view, key(view), name));
-        let fits = |tabs: &[(ViewKind, String, &str)], rest: usize| {
-            let names: usize = tabs.iter().map(|(_, key, name)| key.width() + name.width() + 2).sum();
-            names + SEPARATOR.width() + rest <= area.width.into()
-        };
-        let has_gaps = fits(&tabs, tabs.len() + wanted);
-        for (view, _, name) in &mut tabs {
-            if *view == ViewKind::Connections && *view != self.views.shown && !has_gaps {
-                *name = "conns";
-            }
-        }
-        let has_names = fits(&tabs, needed);
-        let mut pen = Pen::new(buffer, area);
-        for (view, key, name) in tabs {
-            let is_shown = view == self.views.shown;
-            let start = area.right() - pen.room();
-            pen.put(&format!(" {key}"), if is_shown { self.theme.focused_heading() } else { self.theme.heading() });
-            if is_shown {
-                pen.put(&format!(" {name}"), self.theme.focused_heading());
-            } else if has_names {
-                pen.put(&format!(" {name}"), self.theme.faint());
-            }
-            pen.skip(u16::from(has_gaps));
-            self.views.tabs.push((start..area.right() - pen.room(), view));
-        }
-        pen.put(SEPARATOR, self.theme.faint());
-        let used = area.width - pen.room();
-        Rect { x: area.x + used, width: area.width - used, ..area }
-    }
-
     /// Shows the connections if a capture has nothing else to show, unless the user has done something already.
     fn fall_back_to_connections(&mut self) {
         let is_empty = self.capture.status.finished && self.list.messages.total == 0 && self.filter.text.is_none();
@@ -334,7 +291,8 @@ impl App<'_, '_> {
         }
         let Some(pane) = self.page() else { return };
         // Without the messages, there is room for all lines between the first and the last one.
-        let all = Rect { y: areas.status_bar.bottom(), height: areas.bottom.y.saturating_sub(1), ..areas.status_bar };
+        let top = areas.status_bar.bottom();
+        let all = Rect { y: top, height: areas.bottom.y.saturating_sub(top), ..areas.status_bar };
         let mut area = if is_covered { all } else { areas.list };
         pane.fit(area.width, theme);
         // The title and lines of what is shown below the page.

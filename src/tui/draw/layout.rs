@@ -2,7 +2,7 @@
 
 use ratatui::layout::{Position, Rect};
 
-use crate::config::screen::Arrangement;
+use crate::config::screen::{Arrangement, HexWidth};
 
 /// A pane that can have the focus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +29,7 @@ impl Arrangement {
     fn fitting(window: Rect) -> Self {
         match (window.width, window.height) {
             (..40, _) | (_, ..16) => Self::Alone,
-            (116.., _) => Self::Beside,
+            (80.., _) => Self::Beside,
             (_, 34..) => Self::Stacked,
             _ => Self::Shared,
         }
@@ -79,8 +79,8 @@ impl Panes {
         }
     }
 
-    pub(crate) fn resize(&mut self, window: Rect) {
-        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
+    pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
+        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows), demands);
     }
 
     /// Gives the list the rows that a message doesn't need. They are taken slowly, and not while the user steps to
@@ -117,7 +117,7 @@ impl Panes {
         if self.layout.arrangement(self.areas.window()) == Arrangement::Alone {
             return Err("only one pane is shown");
         }
-        let list = thousandths(self.areas.list.height, self.areas.window().height.saturating_sub(3));
+        let list = thousandths(self.areas.list.height, self.areas.panes_height());
         self.layout.list = Some(list.saturating_add_signed(by).clamp(50, 900));
         Ok(())
     }
@@ -130,8 +130,8 @@ impl Panes {
                 self.layout.tree = Some(thousandths(at.x + 1, window.width).clamp(50, 950));
             }
             Some(Border::BelowList) => {
-                let height = window.height.saturating_sub(2 + self.areas.detail.height);
-                self.layout.list = Some(thousandths(at.y.saturating_sub(window.y), height).clamp(50, 900));
+                let list = (at.y + 1).saturating_sub(self.areas.status_bar.bottom());
+                self.layout.list = Some(thousandths(list, self.areas.panes_height()).clamp(50, 900));
             }
             None => {}
         }
@@ -157,6 +157,14 @@ pub(crate) struct Layout {
     pub(crate) detail: bool,
 }
 
+/// What the contents ask of the layout.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Demands {
+    /// The status has a line of its own below the names of the views.
+    pub(crate) status_line: bool,
+    pub(crate) hex_width: HexWidth,
+}
+
 /// Areas of the window. A pane's title is the line above it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Areas {
@@ -175,10 +183,10 @@ pub(crate) struct Areas {
 
 /// Window width from which field details have two columns.
 pub(crate) const TWO_COLUMNS: u16 = 100;
-/// Width for 16 bytes per row.
-const HEX_WIDTH: u16 = 75;
-/// Width for 8 bytes per row.
-const NARROW_HEX_WIDTH: u16 = 44;
+/// Width of the tree from which its rows have room for offsets.
+pub(crate) const WIDE_TREE: u16 = 76;
+/// Width of the tree in which names and values are still readable.
+const NARROW_TREE: u16 = 48;
 const MIN_HEIGHT: u16 = 3;
 const MIN_WIDTH: u16 = 20;
 
@@ -195,9 +203,9 @@ impl Layout {
     }
 
     /// `needed` is the number of rows that the panes below the list can use.
-    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>) -> Areas {
+    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>, demands: Demands) -> Areas {
         let mut areas = Areas::default();
-        let (status_bar, rest) = split(window, 1);
+        let (status_bar, rest) = split(window, 1 + u16::from(demands.status_line));
         let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
         let detail_rows = if window.width >= TWO_COLUMNS { 8 } else { 10 };
         let detail = match self.detail {
@@ -230,11 +238,7 @@ impl Layout {
             Arrangement::Beside => {
                 let width = match self.tree {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
-                    // A wide window has room for 32 bytes per row.
-                    None if below.width >= 220 => below.width - 144,
-                    // Values matter more than long rows of bytes.
-                    None if below.width < 140 => below.width.saturating_sub(NARROW_HEX_WIDTH + 1).max(below.width / 3),
-                    None => below.width.saturating_sub(HEX_WIDTH + 1),
+                    None => tree_width(below.width, demands.hex_width),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
@@ -250,7 +254,30 @@ impl Layout {
     }
 }
 
+/// The width that the bytes leave for the tree. Values matter more than long rows of bytes, unless the user has asked
+/// for those.
+fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
+    /// Bytes per row, and their width with offsets, text and the divider.
+    const WITH_TEXT: [(u32, u16); 3] = [(32, 144), (16, 76), (8, 41)];
+    const WITHOUT_TEXT: u16 = 32;
+    let fits = |(bytes, width): &(u32, u16)| {
+        let tree = window.saturating_sub(*width);
+        match hex_width {
+            HexWidth::Auto if *bytes > 8 => tree >= WIDE_TREE,
+            HexWidth::Fixed(wanted) if *bytes > wanted => false,
+            _ => tree >= NARROW_TREE,
+        }
+    };
+    let hex = WITH_TEXT.into_iter().find(fits).map_or(WITHOUT_TEXT, |(_, width)| width);
+    window.saturating_sub(hex).max(window / 2)
+}
+
 impl Areas {
+    /// Rows that the list, the tree and the bytes share.
+    fn panes_height(&self) -> u16 {
+        self.bottom.y.saturating_sub(self.status_bar.bottom() + self.detail.height)
+    }
+
     pub(crate) fn window(&self) -> Rect {
         self.status_bar.union(self.bottom)
     }
@@ -306,7 +333,13 @@ mod tests {
                 {
                     let layout = Layout { arrangement, zoomed: false, list, tree, detail };
                     let window = Rect::new(0, 0, width, height);
-                    let areas = layout.areas(window, Pane::Tree, Pane::Tree, Some(7));
+                    let areas = layout.areas(
+                        window,
+                        Pane::Tree,
+                        Pane::Tree,
+                        Some(7),
+                        Demands { status_line: detail, ..Demands::default() },
+                    );
                     let all = [
                         areas.status_bar,
                         areas.list,

@@ -67,6 +67,9 @@ const CURSOR: Shades = [Shade(Color::Yellow, 214, [0xff, 0xb4, 0x3b]); 2];
 const FAINT: Shades =
     [Shade(Color::DarkGray, 245, [0x8a, 0x8f, 0x98]), Shade(Color::DarkGray, 242, [0x6a, 0x6f, 0x78])];
 const ERROR: Shades = [Shade(Color::LightRed, 203, [0xf2, 0x6d, 0x6d]), Shade(Color::Red, 160, [0xb8, 0x1f, 0x1f])];
+/// Errors in the selected row.
+const SELECTED_ERROR: Shades =
+    [Shade(Color::LightRed, 224, [0xff, 0xb8, 0xb0]), Shade(Color::Red, 124, [0x9c, 0x14, 0x14])];
 
 /// The styles of everything that is drawn.
 #[derive(Debug, Clone, Copy)]
@@ -103,16 +106,16 @@ impl Theme {
         }
     }
 
-    /// Highlights a line. Text that has a color keeps it.
-    pub(crate) fn highlight_line(line: Rect, style: Style, buffer: &mut Buffer) {
-        for at in line.intersection(buffer.area).positions() {
-            let Some(cell) = buffer.cell_mut(at) else { continue };
-            let color = cell.fg;
-            cell.set_style(style);
-            if style.bg.is_some() && color != Color::Reset {
-                cell.fg = color;
-            }
-        }
+    /// Highlights the selected row. The colors of text are hard to read on its background, so only errors have one.
+    pub(crate) fn select_line(self, line: Rect, has_focus: bool, buffer: &mut Buffer) {
+        let error = |color| self.color(SELECTED_ERROR).filter(|_| self.color(ERROR) == Some(color));
+        highlight_line(line, self.selection(has_focus), buffer, error);
+    }
+
+    /// Highlights the other message of the selected exchange. Text that has a color keeps it.
+    pub(crate) fn relate_line(self, line: Rect, buffer: &mut Buffer) {
+        let same = |color| Some(color).filter(|color| *color != Color::Reset);
+        highlight_line(line, self.highlight(RELATED, Modifier::BOLD), buffer, same);
     }
 
     /// Names and bytes, by the part of the message that they belong to.
@@ -167,16 +170,12 @@ impl Theme {
 
     /// The selected row.
     pub(crate) fn selection(self, has_focus: bool) -> Style {
-        if has_focus {
+        let style = if has_focus {
             self.highlight(SELECTION, Modifier::REVERSED).add_modifier(Modifier::BOLD)
         } else {
             self.highlight(UNFOCUSED_SELECTION, Modifier::BOLD | Modifier::UNDERLINED)
-        }
-    }
-
-    /// The other message of the selected exchange.
-    pub(crate) fn counterpart(self) -> Style {
-        self.highlight(RELATED, Modifier::BOLD)
+        };
+        style.remove_modifier(Modifier::DIM)
     }
 
     /// Bytes of the selected node.
@@ -207,6 +206,14 @@ impl Theme {
         self.highlight(BAR, if self.depth == ColorDepth::None { Modifier::REVERSED } else { Modifier::UNDERLINED })
     }
 
+    /// The name of the shown view in the status bar.
+    pub(crate) fn shown_view(self) -> Style {
+        match self.depth {
+            ColorDepth::None => self.heading().remove_modifier(Modifier::REVERSED | Modifier::DIM),
+            _ => self.selection(true),
+        }
+    }
+
     /// Column names, titles and keys.
     #[allow(clippy::unused_self, reason = "used like all other styles")]
     pub(crate) fn heading(self) -> Style {
@@ -216,6 +223,15 @@ impl Theme {
     /// The title of the focused pane.
     pub(crate) fn focused_heading(self) -> Style {
         self.region(Region::Header).add_modifier(Modifier::BOLD)
+    }
+}
+
+/// Applies a style to a line. On a colored background, `recolor` may choose another text color for the one of a cell.
+fn highlight_line(line: Rect, style: Style, buffer: &mut Buffer, recolor: impl Fn(Color) -> Option<Color>) {
+    for at in line.intersection(buffer.area).positions() {
+        let Some(cell) = buffer.cell_mut(at) else { continue };
+        let color = recolor(cell.fg).filter(|_| style.bg.is_some());
+        cell.set_style(Style { fg: color.or(style.fg), ..style });
     }
 }
 

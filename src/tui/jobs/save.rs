@@ -2,7 +2,9 @@
 
 use std::io;
 
+use clap::ValueEnum;
 use kafkascope_analysis::index::{IndexError, MessageIndex, Step};
+use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
@@ -13,9 +15,10 @@ use super::messages::{MessageList, pipeline_input};
 use super::target::{Target, sentence};
 use super::worker::{JobContext, Worker};
 use crate::os::files::Output;
-use crate::report::EXPORT_FORMATS;
 use crate::report::format::{Format, FormatOptions};
 use crate::report::list::TimeFormat;
+use crate::report::tables::{self, Table, TableFormat, TableLayout};
+use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::{self, Level};
 use crate::tui::message::copy::Copied;
 
@@ -38,13 +41,15 @@ pub(crate) enum SaveFormat {
     /// Packets are generated from the messages. They depend on each other, so this isn't a report of the pipeline.
     Pcapng(Level),
     Report(&'static Format),
+    Table(TableFormat, Table),
 }
 
 impl SaveFormat {
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> String {
         match self {
-            Self::Pcapng(_) => "pcapng",
-            Self::Report(format) => format.name,
+            Self::Pcapng(_) => "pcapng".to_owned(),
+            Self::Report(format) => format.name.to_owned(),
+            Self::Table(format, _) => name_of(&format),
         }
     }
 
@@ -55,20 +60,48 @@ impl SaveFormat {
             Self::Pcapng(Level::All) => "Without names, too",
             Self::Pcapng(Level::None) => "Unchanged, with all secrets",
             Self::Report(format) => format.about,
+            Self::Table(TableFormat::Csv, _) => "A table as comma-separated values…",
+            Self::Table(TableFormat::Ndjson, _) => "A table with one line of JSON per row…",
+            #[cfg(feature = "parquet")]
+            Self::Table(TableFormat::Parquet, _) => "A table as Apache Parquet…",
         }
     }
 }
 
-/// All formats with their keys in the menu: the first letter of the name that is free.
+/// All formats with their keys in the menu. The table is chosen afterwards.
 pub(crate) fn formats() -> Vec<(char, SaveFormat)> {
     let levels = [('p', Level::Secrets), ('r', Level::Records), ('a', Level::All), ('u', Level::None)];
-    let mut formats: Vec<_> = levels.into_iter().map(|(key, level)| (key, SaveFormat::Pcapng(level))).collect();
-    for format in EXPORT_FORMATS {
-        let is_free = |letter: &char| formats.iter().all(|(used, _)| used != letter);
-        let key = format.name.chars().find(is_free).unwrap_or('?');
-        formats.push((key, SaveFormat::Report(format)));
+    let mut menu: Vec<_> = levels.into_iter().map(|(key, level)| (key, SaveFormat::Pcapng(level))).collect();
+    let reports = EXPORT_FORMATS.iter().map(|format| SaveFormat::Report(format));
+    let tables = TableFormat::value_variants().iter().map(|format| SaveFormat::Table(*format, Table::Messages));
+    for format in reports.chain(tables) {
+        menu.push((free_key(&format.name(), &menu), format));
     }
-    formats
+    menu
+}
+
+/// All tables with their keys in the menu.
+pub(crate) fn tables() -> Vec<(char, Table)> {
+    let mut menu = Vec::new();
+    for table in Table::value_variants() {
+        menu.push((free_key(&name_of(table), &menu), *table));
+    }
+    menu
+}
+
+/// The first letter of a name that isn't a key of the menu yet.
+fn free_key<T>(name: &str, menu: &[(char, T)]) -> char {
+    name.chars().find(|letter| menu.iter().all(|(used, _)| used != letter)).unwrap_or('?')
+}
+
+/// The name of a value on the command line.
+pub(crate) fn name_of(value: &impl ValueEnum) -> String {
+    value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+}
+
+/// The help for a value on the command line.
+pub(crate) fn help_of(value: &impl ValueEnum) -> String {
+    value.to_possible_value().and_then(|value| value.get_help().map(ToString::to_string)).unwrap_or_default()
 }
 
 pub(crate) enum SaveReply {
@@ -102,7 +135,7 @@ pub(crate) struct Saver<'b, 'p> {
 
 type Context<'a> = JobContext<'a, SaveReply>;
 
-impl Saver<'_, '_> {
+impl<'p> Saver<'_, 'p> {
     pub(crate) fn run(&self, job: &SaveJob, context: &Context<'_>) {
         context.reply(SaveReply::Done(self.save(job, context)));
     }
@@ -119,7 +152,19 @@ impl Saver<'_, '_> {
         let saved = messages.len();
         let mut text = format!("saved {} to {target}", counted(saved, "message", "messages"));
         match format {
-            SaveFormat::Report(format) => self.write_report(&messages, format, &mut file, context)?,
+            SaveFormat::Report(format) => {
+                self.write_report(&messages, context, |input, options| (format.write)(input, options, &mut file))?;
+            }
+            SaveFormat::Table(format, table) => {
+                self.write_table(&messages, (*format, *table), &mut file, context)?;
+                if *table != Table::Messages {
+                    text = format!(
+                        "saved the {} of {} to {target}",
+                        name_of(table),
+                        counted(saved, "message", "messages")
+                    );
+                }
+            }
             SaveFormat::Pcapng(level) => {
                 if let Some(numbers) = &mut messages.subset {
                     slice::add_required(self.index, numbers)?;
@@ -145,25 +190,67 @@ impl Saver<'_, '_> {
         Ok(text)
     }
 
-    fn write_report(
+    /// Writes the table that `export --table` writes for these messages.
+    fn write_table(
         &self,
         messages: &MessageList,
-        format: &Format,
+        (format, table): (TableFormat, Table),
         file: &mut Output,
         context: &Context<'_>,
     ) -> Result<(), String> {
+        let layout = TableLayout { table, format, fields: Vec::new(), sources: self.index.capture_names() };
+        match (table, &messages.subset) {
+            (Table::Exchanges, _) => self.write_report(&self.whole_exchanges(messages), context, |input, options| {
+                exchanges::write_table(input, layout, options, file)
+            }),
+            // Offsets, errors and the outcome of transactions are in other messages than the records.
+            (_, Some(numbers)) if table.has_records() => {
+                let all = MessageList { total: self.index.len(), ..MessageList::default() };
+                self.write_report(&all, context, |input, options| {
+                    tables::write_only(input, layout, Some(numbers), options, file)
+                })
+            }
+            _ => self.write_report(messages, context, |input, options| tables::write(input, layout, options, file)),
+        }
+    }
+
+    /// Adds the requests of responses and the responses to requests. Without them, exchanges would seem unanswered.
+    fn whole_exchanges(&self, messages: &MessageList) -> MessageList {
+        let Some(mut numbers) = messages.subset.clone() else { return messages.clone() };
+        for entry in self.index.entries(0, Step::Forward) {
+            if let Some(request) = entry.request
+                && (messages.contains(request) || messages.contains(entry.index))
+            {
+                numbers.extend([request, entry.index]);
+            }
+        }
+        numbers.sort_unstable();
+        numbers.dedup();
+        MessageList { subset: Some(numbers), ..MessageList::default() }
+    }
+
+    fn write_report(
+        &self,
+        messages: &MessageList,
+        context: &Context<'_>,
+        write: impl FnOnce(Input<'_, 'p>, &FormatOptions<'p>) -> io::Result<Summary>,
+    ) -> Result<(), String> {
         let (mut done, mut failed) = (0, None);
         let numbers = (0..messages.len()).map_while(|row| messages.number(row));
-        let input = pipeline_input(self.index, numbers, |number, outcome| {
+        let mut input = pipeline_input(self.index, numbers, |number, outcome| {
             done += 1;
             context.report_progress(|| SaveReply::Progress(done, messages.len()));
             failed = outcome.err().map(|error| unreadable(number, &error));
             failed.is_none() && !context.is_cancelled()
         });
+        if let Input::Messages(input) = &mut input {
+            // They say why a request has no response.
+            input.events = self.index.events(0, u64::MAX).0;
+        }
         let (decoding, zone) = (self.decoding, self.zone.clone());
         let time = TimeFormat::default();
         let options = FormatOptions { decoding, zone, time, width: None, color: false, verbose: false, is_live: false };
-        (format.write)(input, &options, file).map_err(|error| sentence(&error))?;
+        write(input, &options).map_err(|error| sentence(&error))?;
         failed.map_or(Ok(()), Err)
     }
 }

@@ -1,6 +1,6 @@
 //! What a part of a message contains, in one line: `k7 = {"id":…}`, `Produce 0-13`, `orders: NOT_CONTROLLER`.
 
-use kafkascope_base::text::{display_bytes, display_text, one_line, sanitize};
+use kafkascope_base::text::{display_text, one_line, sanitize};
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Scope, Value, uuid_text};
 
@@ -241,6 +241,13 @@ fn short_value(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
     })
 }
 
+/// The first bytes of binary data: `<00 01 ff>`.
+fn short_binary(content: &[u8]) -> String {
+    const MAX_BYTES: usize = 16;
+    let bytes: Vec<String> = content.iter().take(MAX_BYTES).map(|byte| format!("{byte:02x}")).collect();
+    format!("<{}{}>", bytes.join(" "), if content.len() > MAX_BYTES { " …" } else { "" })
+}
+
 /// Text in one line. It's quoted if it could be mistaken for something else; binary data is hexadecimal.
 fn short_text(content: &[u8]) -> String {
     let beginning = content.get(..MAX_LENGTH * 4).unwrap_or(content);
@@ -250,12 +257,12 @@ fn short_text(content: &[u8]) -> String {
         Err(error) if error.error_len().is_none() && beginning.len() < content.len() => {
             beginning.get(..error.valid_up_to()).and_then(|text| std::str::from_utf8(text).ok()).unwrap_or_default()
         }
-        Err(_) => return format!("0x{}", display_bytes(content)),
+        Err(_) => return short_binary(content),
     };
     let has_control = |text: &str| text.chars().any(|letter| letter.is_control() && !letter.is_whitespace());
     match text.trim() {
         "" | "null" => display_text(beginning),
-        _ if has_control(text) => format!("0x{}", display_bytes(content)),
+        _ if has_control(text) => short_binary(content),
         _ => {
             // Indented JSON becomes one line.
             let line = if text.contains('\n') { one_line(text) } else { sanitize(text) };

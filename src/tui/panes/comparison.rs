@@ -238,7 +238,7 @@ impl<'p> Comparison<'p> {
                 Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(" │  ", theme.faint());
             }
             if row == self.scroll.cursor {
-                buffer.set_style(line, theme.selection(true));
+                theme.select_line(line, true, buffer);
             }
         }
     }

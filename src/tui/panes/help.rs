@@ -1,10 +1,12 @@
-//! The help popup: all keys by topic.
+//! The help popup: common tasks, then all keys by topic.
 
 use kafkascope_base::table::wrap;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::style::Style;
+use unicode_width::UnicodeWidthStr;
 
-use crate::config::action::{Action, Motion, TOPICS};
+use crate::config::action::{Action, Motion, TASKS, TOPICS};
 use crate::config::keys::Keymap;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, draw_popup};
@@ -31,9 +33,10 @@ impl Help {
 
     pub(crate) fn draw(&mut self, keymap: &Keymap, buffer: &mut Buffer, theme: Theme) {
         let width = WIDTH.min(buffer.area.width);
-        let lines = lines(keymap, usize::from(width).saturating_sub(KEYS + 5));
+        let room = usize::from(width).saturating_sub(2);
+        let lines = [tasks(keymap, room, theme), keys(keymap, room, theme)].concat();
         let height = (lines.len() as u16 + 2).min(buffer.area.height.saturating_sub(2));
-        let inner = draw_popup("Keys (any other key closes)", (width, height), buffer, theme);
+        let inner = draw_popup("Help (any other key closes)", (width, height), buffer, theme);
         (self.height, self.len) = (inner.height.into(), lines.len() as u64);
         let max_top = self.len.saturating_sub(self.height);
         self.top = self.top.min(max_top);
@@ -42,30 +45,50 @@ impl Help {
             let mut pen = Pen::new(buffer, Rect { y: inner.bottom(), height: 1, ..inner });
             pen.put(&format!(" more: {key} "), theme.heading());
         }
-        for (y, (keys, text)) in (inner.y..inner.bottom()).zip(lines.iter().skip(self.top as usize)) {
+        for (y, line) in (inner.y..inner.bottom()).zip(lines.iter().skip(self.top as usize)) {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..inner });
-            match keys {
-                Some(keys) => {
-                    pen.put(&format!("  {keys:KEYS$} "), theme.heading());
-                    pen.put(text, ratatui::style::Style::new());
-                }
-                None => pen.put(text, theme.focused_heading()),
+            for (text, style) in line {
+                pen.put(text, *style);
             }
         }
     }
 }
 
-/// Keys and what they do. Topics have no keys.
-fn lines(keymap: &Keymap, width: usize) -> Vec<(Option<String>, String)> {
+type Line = Vec<(String, Style)>;
+
+/// Each task with its keys. They continue in the next line if `width` isn't enough.
+fn tasks(keymap: &Keymap, width: usize, theme: Theme) -> Vec<Line> {
+    let mut lines = vec![vec![("Tasks".to_owned(), theme.focused_heading())]];
+    let indent = TASKS.iter().map(|(task, _)| task.len() + 2).max().unwrap_or_default();
+    for (task, steps) in TASKS {
+        let mut line = vec![(format!("{:indent$}", format!("  {task}")), Style::new())];
+        for (action, what) in steps {
+            let Some(key) = keymap.keys_of(*action).into_iter().next() else { continue };
+            let used: usize = line.iter().map(|(text, _)| text.width()).sum();
+            if line.len() > 1 && used + key.width() + what.len() + 3 > width {
+                lines.push(std::mem::replace(&mut line, vec![(" ".repeat(indent), Style::new())]));
+            }
+            line.extend([(format!("  {key}"), theme.heading()), (format!(" {what}"), theme.faint())]);
+        }
+        // The user may have removed all of its keys.
+        if line.len() > 1 {
+            lines.push(line);
+        }
+    }
+    lines
+}
+
+/// All keys by topic, and what they do.
+fn keys(keymap: &Keymap, width: usize, theme: Theme) -> Vec<Line> {
     let mut lines = Vec::new();
     for (topic, entries) in TOPICS {
-        if !lines.is_empty() {
-            lines.push((None, String::new()));
-        }
-        lines.push((None, topic.to_owned()));
+        lines.extend([Line::new(), vec![(topic.to_owned(), theme.focused_heading())]]);
         for entry in entries {
             let mut keys = keymap.keys_of(entry.action).join("  ");
-            lines.extend(wrap(entry.help, width, 0).into_iter().map(|text| (Some(std::mem::take(&mut keys)), text)));
+            for text in wrap(entry.help, width.saturating_sub(KEYS + 3), 0) {
+                let keys = format!("  {:KEYS$} ", std::mem::take(&mut keys));
+                lines.push(vec![(keys, theme.heading()), (text, Style::new())]);
+            }
         }
     }
     lines

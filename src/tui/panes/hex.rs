@@ -20,6 +20,8 @@ pub(crate) struct HexPane {
     pub(crate) cursor: u32,
     /// The first visible row.
     top: u32,
+    /// The last byte of a newly selected node, which is scrolled into view as far as the cursor allows.
+    last_selected: Option<u32>,
 }
 
 /// How the pane is drawn.
@@ -79,6 +81,15 @@ impl Offsets {
             Self::File => "offsets in the capture file",
         }
     }
+
+    /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
+    pub(crate) fn label(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> u64 {
+        match self {
+            Self::Stream if buffer == 0 => message.stream_offset + u64::from(offset),
+            Self::File if buffer == 0 => message.file_offset(offset).unwrap_or_default(),
+            _ => offset.into(),
+        }
+    }
 }
 
 /// Columns of bytes in hexadecimal: three each, and a gap after eight.
@@ -86,38 +97,48 @@ fn columns(bytes: u32) -> usize {
     (bytes * 3 + bytes.saturating_sub(1) / 8) as usize
 }
 
-/// Bytes per row, and digits of an offset.
+/// The columns of a row: offset, bytes, and text.
 #[derive(Debug, Clone, Copy)]
 struct Grid {
     bytes: u32,
+    /// Digits of the offset, and columns after it.
     digits: usize,
+    gap: usize,
+    has_text: bool,
+}
+
+impl Grid {
+    /// Where the bytes start, and where the text does.
+    fn starts(self) -> (usize, usize) {
+        let hex = self.digits + self.gap;
+        (hex, hex + columns(self.bytes) - 1 + self.gap)
+    }
+
+    fn width(self) -> usize {
+        let text = self.starts().1;
+        if self.has_text { text + self.bytes as usize } else { text - self.gap }
+    }
 }
 
 impl HexPane {
     fn grid(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> Grid {
         let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
-        let max_offset = self.label(message, last, options).max(self.label(message, 0, options));
-        let digits = format!("{max_offset:x}").len().max(4).next_multiple_of(2);
+        let label = |offset| options.offsets.label(message, self.buffer, offset);
+        let digits = format!("{:x}", label(last).max(label(0))).len().max(4).next_multiple_of(2);
         let wanted = match options.width {
             HexWidth::Fixed(bytes) => bytes,
             HexWidth::Auto => 32,
         };
-        let fits = |bytes: u32| digits + 2 + columns(bytes) + 1 + bytes as usize <= usize::from(area.width);
-        let bytes = [32, 16, 8].into_iter().find(|bytes| *bytes <= wanted && fits(*bytes)).unwrap_or(4);
-        Grid { bytes, digits }
+        // The tree shows the text too, so 8 bytes without it are of more use than 4 with it.
+        [(32, true), (16, true), (8, true), (8, false), (4, true)]
+            .into_iter()
+            .flat_map(|(bytes, has_text)| [2, 1].map(|gap| Grid { bytes, digits, gap, has_text }))
+            .find(|grid| grid.bytes <= wanted && grid.width() <= area.width.into())
+            .unwrap_or(Grid { bytes: 4, digits, gap: 1, has_text: false })
     }
 
     pub(crate) fn bytes_per_row(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> u32 {
         self.grid(message, area, options).bytes
-    }
-
-    /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
-    fn label(self, message: &DecodedMessage<'_>, offset: u32, options: HexOptions) -> u64 {
-        match options.offsets {
-            Offsets::Stream if self.buffer == 0 => message.stream_offset + u64::from(offset),
-            Offsets::File if self.buffer == 0 => message.file_offset(offset).unwrap_or_default(),
-            _ => offset.into(),
-        }
     }
 
     /// Moves the cursor to the first byte of a node.
@@ -126,6 +147,7 @@ impl HexPane {
             self.top = 0;
         }
         (self.buffer, self.cursor) = (span.buffer, span.start);
+        self.last_selected = Some(span.end().saturating_sub(1));
     }
 
     pub(crate) fn next_buffer(&mut self, message: &DecodedMessage<'_>) {
@@ -197,13 +219,11 @@ impl HexPane {
         area: Rect,
         options: HexOptions,
     ) -> bool {
-        let Grid { bytes, digits } = self.grid(message, area, options);
-        let x = usize::from(at.x);
-        let hex = digits + 2;
-        let text = hex + columns(bytes) + 1;
+        let grid = self.grid(message, area, options);
+        let (bytes, x, (hex, text)) = (grid.bytes, usize::from(at.x), grid.starts());
         let byte = (0..bytes).find(|byte| {
             let end = hex + columns(*byte + 1);
-            (end - 3..end).contains(&x) || text + *byte as usize == x
+            (end - 3..end).contains(&x) || grid.has_text && text + *byte as usize == x
         });
         let offset = byte.map(|byte| (self.top + u32::from(at.y)) * bytes + byte);
         let offset = offset.filter(|offset| *offset < message.buffer(self.buffer).len() as u32);
@@ -226,6 +246,11 @@ impl HexPane {
         let height = u32::from(area.height.max(1));
         let rows = (bytes.len() as u32).div_ceil(grid.bytes);
         let cursor_row = self.cursor / grid.bytes;
+        if !area.is_empty()
+            && let Some(last) = self.last_selected.take()
+        {
+            self.top = self.top.max((last / grid.bytes + 1).saturating_sub(height));
+        }
         self.top = self.top.min(rows.saturating_sub(height));
         self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));
         // Highlighting all bytes wouldn't say anything.
@@ -244,7 +269,7 @@ impl HexPane {
                     let region = leaf.map_or(Style::new(), |leaf| theme.region(message.region(leaf)));
                     let style = match () {
                         () if has_focus && at == self.cursor => region.patch(theme.byte_cursor()),
-                        () if contains(span, at) => colored(theme.selected_bytes(), region),
+                        () if contains(span, at) => region.patch(theme.selected_bytes()),
                         () if contains(parent, at) => colored(theme.parent_bytes(), region),
                         () => region,
                     };
@@ -252,17 +277,21 @@ impl HexPane {
                 })
                 .collect();
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-            let offset = self.label(message, start, options);
-            pen.put(&format!("{offset:0digits$x}  ", digits = grid.digits), theme.faint());
+            let offset = options.offsets.label(message, self.buffer, start);
+            pen.put(&format!("{offset:0digits$x}", digits = grid.digits), theme.faint());
+            pen.skip(grid.gap as u16);
             for (at, (byte, style)) in cells.iter().enumerate() {
                 pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
                 // The gap is highlighted if the bytes on both sides are.
-                let is_same = |next: &&(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
-                let gap = cells.get(at + 1).filter(is_same).map_or(Style::new(), |_| Style { fg: None, ..*style });
+                let is_same = |next: &(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
+                let Some(next) = cells.get(at + 1) else { break };
+                let gap = if is_same(next) { Style { fg: None, ..*style } } else { Style::new() };
                 pen.put(if (at + 1) % 8 == 0 { "  " } else { " " }, gap);
             }
-            let used = columns(line.len() as u32) + usize::from(line.len() % 8 == 0);
-            pen.skip((columns(grid.bytes) + 1).saturating_sub(used) as u16);
+            if !grid.has_text {
+                continue;
+            }
+            pen.skip((columns(grid.bytes) - columns(line.len() as u32) + grid.gap) as u16);
             for (byte, style) in cells {
                 let letter = match byte {
                     None => '*',

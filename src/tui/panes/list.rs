@@ -213,9 +213,9 @@ impl ListPane {
                 canvas.put(&format!("{number:>width$}"), Ink::Faint);
             }
             if at == self.scroll.cursor {
-                Theme::highlight_line(line, theme.selection(options.has_focus), buffer);
+                theme.select_line(line, options.has_focus, buffer);
             } else if options.counterpart == Some(number) {
-                Theme::highlight_line(line, theme.counterpart(), buffer);
+                theme.relate_line(line, buffer);
             }
         }
     }

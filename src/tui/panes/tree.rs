@@ -2,13 +2,15 @@
 
 use std::collections::HashSet;
 
-use kafkascope_protocol::dissect::{NodeKind, Scope};
+use kafkascope_protocol::dissect::{NodeKind, Scope, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
+use super::hex::Offsets;
 use crate::config::action::Motion;
+use crate::tui::draw::layout::WIDE_TREE;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, short_size};
 use crate::tui::draw::theme::Theme;
@@ -28,6 +30,8 @@ pub(crate) struct TreePane {
 const INITIAL_ROWS: usize = 40;
 /// Faults that a new tree is unfolded for.
 const INITIAL_FAULTS: usize = 3;
+/// In a narrower tree, the values need all the room.
+const MIN_WIDTH_FOR_SIZES: u16 = 56;
 
 impl TreePane {
     pub(crate) fn new(message: &DecodedMessage<'_>) -> Self {
@@ -165,43 +169,80 @@ impl TreePane {
         }
     }
 
+    /// Whether the root has been scrolled out of view.
+    pub(crate) fn is_scrolled(&self) -> bool {
+        self.scroll.top > 0
+    }
+
     /// Draws the visible rows.
     pub(crate) fn draw(
         &mut self,
         message: &DecodedMessage<'_>,
         area: Rect,
         buffer: &mut Buffer,
-        theme: Theme,
-        has_focus: bool,
+        offsets: Offsets,
+        (theme, has_focus): (Theme, bool),
     ) {
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
-        let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize).take(area.height.into());
-        // Deep trees are shifted to the left, so that their text stays visible.
-        let depth = |node: u32| message.tree.nodes().get(node as usize).map_or(0, |node| node.depth);
-        let max_depth = rows.clone().map(|(node, _)| depth(*node)).max().unwrap_or_default();
-        let shift = max_depth.saturating_sub(area.width / 6);
-        for (y, (node, row)) in (area.y..).zip(rows) {
+        let nodes: Vec<u32> =
+            self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
+        let depth = |node: &u32| message.tree.nodes().get(*node as usize).map_or(0, |node| node.depth);
+        let indentation = Indentation::new(nodes.iter().map(depth), area.width / 6);
+        let places = places(message, &nodes, offsets, area.width);
+        for (y, (node, place)) in (area.y..).zip(nodes.iter().zip(places)) {
             let line = Rect { y, height: 1, ..area };
             let mut pen = Pen::new(buffer, line);
-            pen.skip(depth(*node).saturating_sub(shift) * 2);
-            self.draw_row(message, *node, pen, theme);
-            if row == self.scroll.cursor {
-                Theme::highlight_line(line, theme.selection(has_focus), buffer);
+            pen.reserve(if place.is_empty() { 0 } else { place.len() as u16 + 1 });
+            pen.skip(indentation.of(depth(node)));
+            let sign = match (has_children(message, *node), self.unfolded.contains(node)) {
+                (false, _) => "  ",
+                (true, false) => "> ",
+                (true, true) => "v ",
+            };
+            draw_node(message, *node, sign, &mut pen, theme);
+            pen.put_right(&place, theme.faint());
+            if *node == self.selected() {
+                theme.select_line(line, has_focus, buffer);
             }
         }
     }
+}
 
-    fn draw_row(&self, message: &DecodedMessage<'_>, node: u32, mut pen: Pen<'_>, theme: Theme) {
-        let size = short_size(message.span(node).map_or(0, |span| span.len));
-        pen.reserve(size.len() as u16 + 1);
-        let sign = match (has_children(message, node), self.unfolded.contains(&node)) {
-            (false, _) => "  ",
-            (true, false) => "> ",
-            (true, true) => "v ",
-        };
-        draw_node(message, node, sign, &mut pen, theme);
-        pen.put_right(&size, theme.faint());
+/// Indents rows by their depth among the visible ones, so that deep nodes keep room for their text.
+#[derive(Debug, Clone, Copy)]
+struct Indentation {
+    /// The depth at the left edge. Each level below it takes a column.
+    first: u16,
+    /// The depth below which levels take a second column.
+    wide: u16,
+}
+
+impl Indentation {
+    fn new(depths: impl Iterator<Item = u16> + Clone, max_columns: u16) -> Self {
+        let last = depths.clone().max().unwrap_or_default();
+        let first = depths.min().unwrap_or_default().max(last.saturating_sub(max_columns));
+        let spare = max_columns - (last - first);
+        Self { first, wide: last.saturating_sub(spare).max(first) }
     }
+
+    fn of(self, depth: u16) -> u16 {
+        depth.saturating_sub(self.first) + depth.saturating_sub(self.wide)
+    }
+}
+
+/// Where the bytes of nodes are, as far as a tree of this width has room to say: `[0x0004, 2B]`, `2B`, or nothing.
+fn places(message: &DecodedMessage<'_>, nodes: &[u32], offsets: Offsets, width: u16) -> Vec<String> {
+    let size = |node: &u32| short_size(message.span(*node).map_or(0, |span| span.len));
+    let sizes = nodes.iter().map(|node| size(node).len()).max().unwrap_or_default();
+    let place = |node: &u32| match message.span(*node) {
+        Some(Span { buffer, start, .. }) if width >= WIDE_TREE => {
+            let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
+            format!("[{name}0x{:04x}, {:>sizes$}]", offsets.label(message, buffer, start), size(node))
+        }
+        _ if width >= MIN_WIDTH_FOR_SIZES => size(node),
+        _ => String::new(),
+    };
+    nodes.iter().map(place).collect()
 }
 
 /// Draws a node after a sign that says whether it's unfolded: its name, then what it contains, or type and value.

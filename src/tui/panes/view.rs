@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_analysis::index::Step;
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use super::hex::{HexOptions, HexPane};
 use super::tree::TreePane;
@@ -91,11 +93,48 @@ impl<'p> MessagePanes<'p> {
 }
 
 impl View<'_> {
-    /// Rows that both panes need.
-    pub(crate) fn height(&self) -> u16 {
-        const BYTES_PER_ROW: usize = 16;
-        let bytes = self.message.buffer(self.hex.buffer).len().div_ceil(BYTES_PER_ROW);
+    /// Rows that both panes need. `hex` is the area of the bytes.
+    pub(crate) fn height(&self, hex: Rect, options: HexOptions) -> u16 {
+        // If the bytes are hidden, they will have the whole width.
+        let per_row = if hex.is_empty() { 16 } else { self.hex.bytes_per_row(&self.message, hex, options) };
+        let bytes = self.message.buffer(self.hex.buffer).len().div_ceil(per_row as usize);
         u16::try_from(self.tree.len().max(bytes)).unwrap_or(u16::MAX)
+    }
+
+    /// The title of the tree in at most `room` columns. If the tree is scrolled, it says where the selected node is.
+    pub(crate) fn tree_title(&self, room: usize) -> String {
+        let (message, number) = (&self.message, format!("#{}", self.message.number));
+        let mut path = message.parent(self.tree.selected()).map(|parent| message.path(parent)).unwrap_or_default();
+        if !self.tree.is_scrolled() || path.is_empty() {
+            let short = format!("{number} {}", message.title.0);
+            return [message.heading.clone(), short].into_iter().find(|title| title.width() <= room).unwrap_or(number);
+        }
+        // An element is named after its array.
+        path.dedup_by(|element, array| {
+            let is_element = element.strip_prefix(array.as_str()).is_some_and(|rest| rest.starts_with('['));
+            if is_element {
+                std::mem::swap(element, array);
+            }
+            is_element
+        });
+        let title = |skipped: usize| {
+            let names = path.get(skipped..).unwrap_or_default().join(" / ");
+            format!("{number} {}{names}", if skipped > 0 { "… / " } else { "" })
+        };
+        (0..path.len()).map(title).find(|title| title.width() <= room).unwrap_or(number)
+    }
+
+    /// The names of the buffers for a title of this width, and which of them is shown.
+    pub(crate) fn hex_titles(&self, width: usize) -> (Vec<String>, usize) {
+        let (shown, count) = (self.hex.buffer, self.message.buffers());
+        let name = |buffer: u32| {
+            let name = if buffer == 0 { "frame".to_owned() } else { format!("decompressed #{buffer}") };
+            if buffer == shown && count > 1 { format!("[{name}]") } else { name }
+        };
+        // The shown buffer has to be visible, even if there are many.
+        let fits = |first: &u32| (*first..=shown).map(|buffer| name(buffer).len() + 3).sum::<usize>() <= width;
+        let first = (shown.saturating_sub(3)..shown).find(fits).unwrap_or(shown);
+        ((first..count).take(20).map(name).collect(), (shown - first) as usize)
     }
 
     /// Selects a node in both panes.

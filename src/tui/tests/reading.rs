@@ -12,7 +12,7 @@ fn elements_show_what_they_contain() {
             (280, "records[0]", "key-36 = value 36 md dlo  si aaamecocneeteetrr daippsigg letrtr e  di"),
             (280, "records[2]", "key-38 = \"\""),
             (280, "records[3]", "value 39 u  lolr ii ammme  nnsseteuus diippcigg  itrr  e ddi"),
-            (280, "headers[1]", "ümläut = 0x0001ff"),
+            (280, "headers[1]", "ümläut = <00 01 ff>"),
             (280, "TopicData[0]", "txn PartitionData=1 element"),
         ] {
             ui.app.jump(number);

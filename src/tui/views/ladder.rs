@@ -6,12 +6,14 @@ use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt};
 use indexmap::IndexMap;
 use kafkascope_analysis::index::{Entry, MessageBuffer, MessageIndex, Step};
-use kafkascope_analysis::model::{Follower, Groups, Listener, Models, Observations, Observer};
+use kafkascope_analysis::model::{
+    Follower, GroupProtocol, Groups, Listener, Models, Observations, Observer, Rebalance,
+};
 use kafkascope_analysis::names::host_name;
 use kafkascope_analysis::observation::{Field, Needs, Observation};
 use kafkascope_analysis::row::{Cell, Row, RowBuilder};
 use kafkascope_base::text::{escaped, sanitize};
-use kafkascope_base::units;
+use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::{end, start, width};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
@@ -29,11 +31,20 @@ use crate::tui::panes::list::{NO_RESPONSE, shorten_members};
 /// The messages of a group's members, or of a client, near a message.
 struct Ladder {
     title: String,
-    /// Names of clients, then of brokers, each with a second line.
+    /// Names of clients, then of brokers, each with a port if that tells them apart.
     columns: Vec<(String, String)>,
     arrows: Vec<Arrow>,
+    /// By the number of the first response that has them.
+    generations: HashMap<u64, Generation>,
     /// The message that the ladder was made for. It may be missing.
     selected: u64,
+}
+
+/// A new generation or epoch of a group.
+struct Generation {
+    name: String,
+    /// Why it began, and how long the rebalance took.
+    about: Vec<String>,
 }
 
 struct Arrow {
@@ -108,7 +119,7 @@ pub(in crate::tui) fn draw_up<'p>(
     }
     found.sort_unstable_by_key(|entry| entry.index);
     let is_limited = found.len() >= MAX_ARROWS / 2;
-    let mut ladder = reader.ladder(&found, group.as_deref());
+    let mut ladder = reader.ladder(&found, group.as_deref(), job.subset.is_some());
     ladder.title = if let Some(group) = &group {
         format!("group {}", sanitize(&String::from_utf8_lossy(group)))
     } else {
@@ -190,7 +201,7 @@ impl Reader<'_, '_> {
         self.clients.entry(entry.connection).or_insert_with(read).clone()
     }
 
-    fn ladder(&mut self, found: &[Entry], group: Option<&[u8]>) -> Ladder {
+    fn ladder(&mut self, found: &[Entry], group: Option<&[u8]>, is_filtered: bool) -> Ladder {
         let rows = RowBuilder::new(self.index.catalog());
         let mut rows = if group.is_some() { rows.within_group() } else { rows };
         let mut events = self.index.events(0, u64::MAX).0.into_iter().peekable();
@@ -213,14 +224,15 @@ impl Reader<'_, '_> {
             }
             let message = message.ok();
             let mut sender = Sender(None);
-            if let Some(message) = message.as_ref().filter(|_| group.is_some()) {
+            if let Some(message) = message.as_ref().filter(|_| entry.key.is_some_and(Groups::is_coordinator_api)) {
                 let observation = self.observer.read(message, &mut self.part);
                 Observer::add(message, observation, &mut self.part);
                 self.follower.merge(&mut self.part, &mut sender);
             }
             let client = entry.request.and_then(|request| senders.get(&request).copied()).unwrap_or_else(|| {
                 let column = (name.name.clone(), message.map_or(0, |message| message.client.port()));
-                let known = clients.entry(sender.0.map_or(ClientKey::Other(name), ClientKey::Participant));
+                let known = clients
+                    .entry(sender.0.filter(|_| group.is_some()).map_or(ClientKey::Other(name), ClientKey::Participant));
                 let number = known.index();
                 known.or_insert(column);
                 number
@@ -232,7 +244,7 @@ impl Reader<'_, '_> {
                 Some((message, port)) if message.broker.ip() != message.client.ip() => {
                     (host(&message, message.broker.ip()), port)
                 }
-                Some((_, port)) => (port, String::new()),
+                Some((_, port)) => ("broker".to_owned(), port),
                 None => Default::default(),
             });
             arrows.push(Arrow {
@@ -252,7 +264,43 @@ impl Reader<'_, '_> {
             (name.clone(), if is_unique(name) { String::new() } else { format!(":{port}") })
         };
         let columns = clients.values().map(column).chain(brokers.into_values()).collect();
-        Ladder { title: String::new(), columns, arrows, selected: 0 }
+        let models = &self.follower.models;
+        let describe = |rebalance: &Rebalance| {
+            (rebalance.message, Generation::new(rebalance, models, group.is_some() && !is_filtered))
+        };
+        let generations = models.groups.rebalances.iter().map(describe).collect();
+        Ladder { title: String::new(), columns, arrows, generations, selected: 0 }
+    }
+}
+
+impl Generation {
+    /// Cause and duration can only be told if the models have seen the `whole_group`.
+    fn new(rebalance: &Rebalance, models: &Models, whole_group: bool) -> Self {
+        let protocol = models.groups.groups.get(&rebalance.group).map(|group| group.protocol);
+        let term = if protocol == Some(GroupProtocol::Classic) { "generation" } else { "epoch" };
+        let name = format!("{term} {}", rebalance.generation);
+        if !whole_group {
+            return Self { name, about: vec![format!("group {}", models.names.text(rebalance.group))] };
+        }
+        let cause = rebalance.cause.name().map(|cause| match rebalance.client {
+            Some(client) => cause.replace("member", &models.names.client(client)),
+            None => cause.to_owned(),
+        });
+        let size = rebalance.size.map(|size| counted(size, "member", "members"));
+        let mut duration = "took ".to_owned();
+        units::latency(&mut duration, rebalance.duration());
+        Self { name, about: [cause, size, Some(duration)].into_iter().flatten().collect() }
+    }
+
+    fn line(&self, window: usize, theme: Theme) -> Vec<(String, Style)> {
+        let about = format!(": {} ", self.about.join(", "));
+        let rest = window.saturating_sub(4 + width(&self.name) + width(&about));
+        vec![
+            (" ── ".to_owned(), theme.faint()),
+            (self.name.clone(), theme.focused_heading()),
+            (about, Style::new()),
+            ("─".repeat(rest), theme.faint()),
+        ]
     }
 }
 
@@ -269,6 +317,8 @@ impl<'p> Listener<'p> for Sender {
 const TIME: usize = 11;
 const GAP: usize = 9;
 const MIN_TEXT: usize = 32;
+/// Width of windows that show times besides gaps.
+const WINDOW_FOR_TIMES: usize = 100;
 /// Time between arrows that stands out, in nanoseconds.
 const LONG_GAP: i64 = 500_000_000;
 /// Width of a column between two lines.
@@ -278,7 +328,7 @@ impl Content for Ladder {
     fn page(&self, window: usize, theme: Theme, _: Option<usize>) -> Page {
         let mut page = Page::default();
         page.title.clone_from(&self.title);
-        let times = if window >= 100 { TIME + GAP } else { GAP };
+        let times = if window >= WINDOW_FOR_TIMES { TIME + GAP } else { GAP };
         let room = window.saturating_sub(times + MIN_TEXT.max(window * 2 / 5));
         let column = (room / self.columns.len().max(1)).clamp(*COLUMN.start(), *COLUMN.end());
         // Arrows to columns that don't fit end at the last one.
@@ -286,25 +336,46 @@ impl Content for Ladder {
         if shown < self.columns.len() {
             page.title = format!("{}, {} columns don't fit", page.title, self.columns.len() - shown);
         }
-        let mut headers = [" ".repeat(times + 1), " ".repeat(times + 1)];
-        for (name, detail) in self.columns.iter().take(shown) {
-            // Names differ at the end.
-            for (header, text) in headers.iter_mut().zip([end(name, column - 1), start(detail, column - 1)]) {
-                header.push_str(&text);
-                header.push_str(&" ".repeat(column - width(&text)));
-            }
-        }
-        let headers = headers.into_iter().filter(|header| !header.trim().is_empty());
-        page.header = headers.map(|header| (header, theme.heading())).collect();
+        page.header = self.header(times, shown, column).map(|line| (line, theme.heading())).collect();
         let selected = self.arrows.iter().find(|arrow| arrow.row.index >= self.selected).map(|arrow| arrow.row.index);
+        // Each generation is a section, so that left and right go from one to the next.
+        let mut section = 0;
         for arrow in &self.arrows {
+            if let Some(generation) = self.generations.get(&arrow.row.index) {
+                page.line(generation.line(window, theme));
+                section += 1;
+            }
             if Some(arrow.row.index) == selected {
                 page.select_next();
             }
             let line = arrow.line(window, shown, column, theme);
-            page.item(vec![line], 0, Target::Message(arrow.row.index));
+            page.item(vec![line], section, Target::Message(arrow.row.index));
         }
         page
+    }
+}
+
+impl Ladder {
+    /// The names of the first `shown` columns, their ports, and the headings. `times` is the width before them.
+    fn header(&self, times: usize, shown: usize, column: usize) -> impl Iterator<Item = String> {
+        let mut lines = [" ".repeat(times + 1), " ".repeat(times + 1)];
+        for (at, (name, port)) in self.columns.iter().take(shown).enumerate() {
+            let both = format!("{name}{port}");
+            // The last name has the rest of the line. The others differ at the end.
+            let texts = if at + 1 == shown || width(&both) < column {
+                [both.into(), "".into()]
+            } else {
+                [end(name, column - 1), start(port, column - 1)]
+            };
+            for (line, text) in lines.iter_mut().zip(texts) {
+                line.push_str(&text);
+                line.push_str(&" ".repeat(column.saturating_sub(width(&text))));
+            }
+        }
+        let time = if times > GAP { format!("{:>TIME$}", "Elapsed") } else { String::new() };
+        let lifelines = format!("{:column$}", "│").repeat(shown);
+        let headings = format!("{time}{:>GAP$} {}  Message", "Delta", lifelines.trim_end());
+        lines.into_iter().chain([headings]).map(|line| line.trim_end().to_owned()).filter(|line| !line.is_empty())
     }
 }
 
@@ -316,7 +387,7 @@ impl Arrow {
         }
         let is_long = self.gap >= Some(LONG_GAP);
         let mut line = Vec::new();
-        if window >= 100 {
+        if window >= WINDOW_FOR_TIMES {
             line.push((format!("{:>TIME$}", units::seconds(self.time)), theme.faint()));
         }
         let gap_style = if is_long { theme.heading() } else { theme.faint() };

@@ -79,6 +79,11 @@ impl Page {
         self.lines.push(vec![(text.into(), style)]);
     }
 
+    /// Adds a line of several styles that can't be selected.
+    pub(super) fn line(&mut self, line: Vec<(String, Style)>) {
+        self.lines.push(line);
+    }
+
     /// Adds an item.
     pub(super) fn item(&mut self, lines: Vec<Vec<(String, Style)>>, section: usize, target: Target) {
         let start = self.lines.len();
@@ -144,10 +149,10 @@ impl Page {
             Motion::Left => first_of(current),
             Motion::Right => self.items.iter().position(|item| Some(item.section) > current),
             _ => {
-                // Items have a few lines at most.
                 let mut scroll = Scroll { cursor: self.selected as u64, top: 0 };
-                let lines = self.lines.len().div_ceil(self.items.len().max(1)).max(1);
-                scroll.apply(motion, self.items.len() as u64, (usize::from(self.area.height) / lines) as u64);
+                // The average number of items that are visible.
+                let visible = usize::from(self.area.height) * self.items.len() / self.lines.len().max(1);
+                scroll.apply(motion, self.items.len() as u64, visible as u64);
                 Some(scroll.cursor as usize)
             }
         }
@@ -212,7 +217,7 @@ impl Page {
                 pen.put(text, *style);
             }
             if selected.contains(&at) {
-                Theme::highlight_line(row, theme.selection(has_focus), buffer);
+                theme.select_line(row, has_focus, buffer);
             }
         }
     }

@@ -35,6 +35,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         session.watch();
         let mut sources = captures.sources();
         let mut state = index.state_mut();
+        state.captures = sources.len();
         // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
         let mut add_spool = |name| match Spool::new() {
             Ok(spool) => {

@@ -56,6 +56,8 @@ pub(super) struct State<'p> {
     pub(super) comments: Vec<PacketComments>,
     pub(super) topics: TopicNames,
     pub(super) sources: Arc<[Source]>,
+    /// How many of the sources are captures. They come first.
+    pub(super) captures: usize,
     pub(super) names: Names,
     pub(super) status: Status,
 }
@@ -144,6 +146,7 @@ impl<'p> MessageIndex<'p> {
             comments: Vec::new(),
             topics: TopicNames::default(),
             sources: Arc::default(),
+            captures: 0,
             names: Names::default(),
             status: Status::default(),
         };
@@ -178,6 +181,12 @@ impl<'p> MessageIndex<'p> {
     /// Returns true if there are no messages yet.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// The names of the captures, in the order of their numbers in the locations of messages.
+    pub fn capture_names(&self) -> Vec<Arc<str>> {
+        let state = self.state();
+        state.sources.iter().take(state.captures).map(|source| source.name().into()).collect()
     }
 
     /// Progress and totals.

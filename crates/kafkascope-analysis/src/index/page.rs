@@ -303,7 +303,9 @@ impl Page {
                 end = chunk.start + length;
                 chunk.end = end;
                 let (place, previous) = (&mut chunk.place, last.place);
-                place.source = codec.number(place.source.into(), previous.source.into()) as u16;
+                let input = |place: Location| u64::from(place.capture) << 16 | u64::from(place.source);
+                let input = codec.number(input(*place), input(previous));
+                (place.capture, place.source) = ((input >> 16) as u16, input as u16);
                 place.interface.0 = codec.number(place.interface.0.into(), previous.interface.0.into()) as u32;
                 let both = codec.number(
                     u64::from(chunk.tls_record) << 1 | u64::from(chunk.follows_gap),

@@ -29,8 +29,12 @@ fn chunk() -> impl Strategy<Value = Chunk> {
     let source = prop_oneof![Just(0_u16), 0..3_u16, any::<u16>()];
     let interface = prop_oneof![Just(0_u32), 0..3_u32, any::<u32>()];
     let offset = prop_oneof![0..5000_u64, 0..1_u64 << 62];
-    let place = (source, interface, offset)
-        .prop_map(|(source, interface, offset)| Location::new(source, offset).from_interface(InterfaceId(interface)));
+    let place = (source.clone(), source, interface, offset).prop_map(|(source, capture, interface, offset)| Location {
+        source,
+        capture,
+        interface: InterfaceId(interface),
+        offset,
+    });
     let length = prop_oneof![0..2000_u64, 0..1_u64 << 32];
     let packet = prop_oneof![0..40_u64, 0..1_u64 << 40];
     let time = prop_oneof![(0..9_000_000_i64).prop_map(|time| time * 1000), any::<i64>()];

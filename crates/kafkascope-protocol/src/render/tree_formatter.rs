@@ -1,5 +1,6 @@
 //! Formats the nodes of a decoded tree: name, type, value and note. Used by text trees, JSON trees and the TUI.
 
+use std::fmt::Write;
 use std::sync::Arc;
 
 use kafkascope_base::text::{display_bytes, display_text, is_unsafe, sanitize};
@@ -170,7 +171,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             }
             Value::Bytes(Some(content)) if member.ty() == Type::Raw => display_content(content),
             Value::Bool(flag) => {
-                let unusual = bytes.first().filter(|byte| **byte > 1).map(|byte| format!(" (0x{byte:02x})"));
+                let unusual = bytes.first().filter(|byte| **byte > 1).map(|_| format!(" ({})", wire_bytes(bytes)));
                 let text = format!("{flag}{}", unusual.unwrap_or_default());
                 self.with_label(member, i64::from(flag), text)
             }
@@ -298,8 +299,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     /// Explains a number in a batch or record: flags, absolute offset, timestamp, zigzag encoding.
     fn batch_label(&self, index: usize, member: Member<'p>, number: i64, bytes: &[u8]) -> Option<String> {
         let field = member.field().filter(|field| is_batch_field(field))?;
-        // Varints have at most 10 bytes, so `display_bytes` doesn't truncate them.
-        let zigzag = || format!("0x{}", display_bytes(bytes));
+        let zigzag = || wire_bytes(bytes);
         match (&*field.name, member.ty()) {
             ("OffsetDelta", _) => {
                 let info = self.batch_of(index)?;
@@ -420,6 +420,16 @@ fn timestamp(milliseconds: i64) -> Option<String> {
     let mut text = String::new();
     units::time(&mut text, milliseconds);
     Some(text)
+}
+
+/// Formats the few bytes that encode a value: `bytes ee 03`. As `0xee03`, they would be taken for the value itself.
+fn wire_bytes(bytes: &[u8]) -> String {
+    let mut text = if bytes.len() == 1 { "byte" } else { "bytes" }.to_owned();
+    for byte in bytes {
+        // Writing into a string cannot fail.
+        let _ = write!(text, " {byte:02x}");
+    }
+    text
 }
 
 /// Formats a record's key or value as text if possible.

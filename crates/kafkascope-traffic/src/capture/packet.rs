@@ -13,7 +13,7 @@ use super::bytes::{ByteOrder, padded};
 pub struct Location {
     /// Index of the input. Reassembled datagrams and decrypted data have separate inputs.
     pub source: u16,
-    /// Index of the capture that the byte comes from. The message index doesn't keep it.
+    /// Index of the capture that the byte comes from.
     pub capture: u16,
     /// The interface that captured the byte.
     pub interface: InterfaceId,
