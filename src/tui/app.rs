@@ -423,10 +423,11 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
             Action::NextBuffer => self.next_buffer(),
             Action::HexWidth => {
-                let (hex, area) = (&mut self.message.hex, self.panes.areas.hex);
-                hex.width = hex.width.next();
+                self.message.hex.width = self.message.hex.width.next();
+                self.resize(self.panes.areas.window());
+                let (hex, area) = (self.message.hex, self.panes.areas.hex);
                 let view = self.message.view.as_ref().filter(|_| !area.is_empty());
-                let shown = view.map(|view| view.hex.bytes_per_row(&view.message, area, *hex));
+                let shown = view.map(|view| view.hex.bytes_per_row(&view.message, area, hex));
                 let text = hex.width.describe(shown);
                 self.notify(text);
             }

@@ -119,7 +119,7 @@ fn browses_a_capture() {
 fn assert_saved_like_export(name: &str, input: &[&str], filter: Option<&str>, formats: &[(&str, &str)]) {
     let folder = tempfile::tempdir().unwrap();
     let Some(terminal) = Terminal::start(name, (200, 40), &format!("kafkascope {}", input.join(" "))) else { return };
-    let is_complete = |screen: &str| position(screen).1 > 0 && !screen.lines().take(1).any(|bar| bar.contains('%'));
+    let is_complete = |screen: &str| position(screen).1 > 0 && !status_bar(screen).any(|line| line.contains('%'));
     terminal.wait("still reading", is_complete);
     if let Some(filter) = filter {
         terminal.press(&["f", filter, "Enter"]);
@@ -357,7 +357,7 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
     assert!(!terminal.screen().contains("filter: fetch"));
     terminal.press(&["f", "fetch", "Enter"]);
     terminal.expect(&["of 341  filter: fetch", "FetchRe"]);
-    terminal.wait("still filtering", |screen| !screen.lines().next().is_some_and(|bar| bar.contains('%')));
+    terminal.wait("still filtering", |screen| !status_bar(screen).any(|line| line.contains('%')));
     terminal.press(&["C-c"]);
     terminal.expect_gone("? help");
 }
@@ -369,13 +369,18 @@ fn shows_message_rate_of_live_input() {
     terminal.expect(&["live", "msg/s", "B/s"]);
     terminal.expect(&["     0 msg/s      0 B/s"]);
     terminal.expect_gone("msg/s");
-    terminal.expect(&["341 messages"]);
+    terminal.expect(&["341/341"]);
     terminal.quit();
+}
+
+/// The lines above the list. A long status has one of its own.
+fn status_bar(screen: &str) -> impl Iterator<Item = &str> {
+    screen.lines().take(2)
 }
 
 /// The selected row and the number of messages, from `12/34` in the status bar.
 fn position(screen: &str) -> (u64, u64) {
-    let mut words = screen.lines().next().unwrap_or_default().split_whitespace();
+    let mut words = status_bar(screen).flat_map(str::split_whitespace);
     let pair = |word: &str| word.split_once('/').and_then(|(row, all)| Some((row.parse().ok()?, all.parse().ok()?)));
     words.find_map(pair).unwrap_or_default()
 }

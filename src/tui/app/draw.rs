@@ -66,7 +66,7 @@ impl App<'_, '_> {
     }
 
     /// Returns whether the list has another height now.
-    fn resize(&mut self, window: Rect) -> bool {
+    pub(super) fn resize(&mut self, window: Rect) -> bool {
         let before = self.panes.areas.list.height;
         let (hex, options) = (self.panes.areas.hex, self.message.hex);
         self.panes.fit(self.message.view.as_ref().map(|view| (view.message.number, view.height(hex, options))));

@@ -15,8 +15,12 @@ use crate::tui::views::ViewKind;
 
 /// Priority of the number of messages. What has a higher one matters more than the name of the capture.
 const TOTAL: u8 = 20;
+/// Priority of the number of connections.
+const CONNECTIONS: u8 = 10;
 /// Less of the capture's name wouldn't identify it.
 const MIN_NAME: usize = 8;
+/// This much of the name is kept when it competes with minor problems.
+const SHORT_NAME: usize = 16;
 
 /// How the views are named. It doesn't depend on the status, so that they stay in their places.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +59,9 @@ impl App<'_, '_> {
         if area.height > 1 {
             status.y += 1;
         } else if used > 0 {
-            status = Rect { x: area.x + used, width: area.width - used, ..status };
+            let rest = Rect { x: area.x + used, width: area.width - used, ..status };
+            Pen::new(buffer, rest).put("│", self.theme.faint());
+            status = Rect { x: rest.x + 1, width: rest.width.saturating_sub(1), ..rest };
         }
         self.draw_status(status, buffer);
     }
@@ -84,7 +90,6 @@ impl App<'_, '_> {
             self.views.tabs.push((start..area.right() - pen.room(), view));
         }
         pen.skip(u16::from(tabs != Tabs::Full));
-        pen.put("│", self.theme.faint());
         let used = area.width - pen.room();
         if let Some((columns, _)) = self.views.tabs.iter().find(|(_, view)| *view == self.views.shown) {
             // Without gaps, neighbors share the space between them.
@@ -103,8 +108,13 @@ impl App<'_, '_> {
         let file = path.rsplit('/').next().unwrap_or(path);
         let name = if path.width() + width_of(&items) + 2 <= room { path } else { file };
         // The totals give way to the name, and the name to problems and progress.
+        let kept_of_name = |priority| match priority {
+            CONNECTIONS | TOTAL => name.width() + 2,
+            ..TOTAL => name.width().min(SHORT_NAME) + 2,
+            _ => 0,
+        };
         while let Some(lowest) = items.iter().map(|item| item.priority).min()
-            && width_of(&items) + if lowest <= TOTAL { name.width() + 2 } else { 0 } > room
+            && width_of(&items) + kept_of_name(lowest) > room
         {
             items.retain(|item| item.priority != lowest);
         }
@@ -160,7 +170,7 @@ impl App<'_, '_> {
         add(TOTAL, counted(total, "message", "messages"), Style::new());
         let connections = status.conversation.connections;
         if connections > 0 {
-            add(10, counted(connections, "connection", "connections"), Style::new());
+            add(CONNECTIONS, counted(connections, "connection", "connections"), Style::new());
         }
         let reading = || match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,

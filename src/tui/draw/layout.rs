@@ -25,11 +25,12 @@ impl Pane {
 impl Arrangement {
     const ALL: [Self; 4] = [Self::Beside, Self::Stacked, Self::Shared, Self::Alone];
 
-    /// The default for a window size.
-    fn fitting(window: Rect) -> Self {
+    /// The default for a window size. If the user wants long rows of bytes, they may need the whole width.
+    fn fitting(window: Rect, hex_width: HexWidth) -> Self {
+        let hex = if matches!(hex_width, HexWidth::Fixed(16..)) { WIDE_HEX } else { NARROW_HEX };
         match (window.width, window.height) {
             (..40, _) | (_, ..16) => Self::Alone,
-            (80.., _) => Self::Beside,
+            (width, _) if width >= NARROW_TREE + hex => Self::Beside,
             (_, 34..) => Self::Stacked,
             _ => Self::Shared,
         }
@@ -80,7 +81,8 @@ impl Panes {
     }
 
     pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
-        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows), demands);
+        self.layout.demands = demands;
+        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
     }
 
     /// Gives the list the rows that a message doesn't need. They are taken slowly, and not while the user steps to
@@ -142,7 +144,7 @@ fn thousandths(part: u16, whole: u16) -> u16 {
     (u32::from(part) * 1000 / u32::from(whole.max(1))) as u16
 }
 
-/// The user's choices.
+/// What determines the areas, besides the size of the window.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Layout {
     /// `None`: chosen by window size.
@@ -155,6 +157,7 @@ pub(crate) struct Layout {
     pub(crate) tree: Option<u16>,
     /// Field details are a pane instead of one line.
     pub(crate) detail: bool,
+    pub(crate) demands: Demands,
 }
 
 /// What the contents ask of the layout.
@@ -187,25 +190,29 @@ pub(crate) const TWO_COLUMNS: u16 = 100;
 pub(crate) const WIDE_TREE: u16 = 76;
 /// Width of the tree in which names and values are still readable.
 const NARROW_TREE: u16 = 48;
+/// Width of 16 bytes per row with their text, and of 8 without it. Both include the divider.
+const WIDE_HEX: u16 = 76;
+const NARROW_HEX: u16 = 32;
 const MIN_HEIGHT: u16 = 3;
 const MIN_WIDTH: u16 = 20;
 
 impl Layout {
     pub(crate) fn arrangement(&self, window: Rect) -> Arrangement {
-        if self.zoomed { Arrangement::Alone } else { self.arrangement.unwrap_or_else(|| Arrangement::fitting(window)) }
+        let fitting = Arrangement::fitting(window, self.demands.hex_width);
+        if self.zoomed { Arrangement::Alone } else { self.arrangement.unwrap_or(fitting) }
     }
 
     /// The next arrangement that looks different; `None` for the default, which comes after the last one.
     pub(crate) fn next(&self, window: Rect) -> Option<Arrangement> {
         let current = Arrangement::ALL.iter().position(|arrangement| Some(*arrangement) == self.arrangement);
         let mut others = Arrangement::ALL.into_iter().skip(current.map_or(0, |at| at + 1));
-        others.find(|arrangement| *arrangement != Arrangement::fitting(window))
+        others.find(|arrangement| *arrangement != Arrangement::fitting(window, self.demands.hex_width))
     }
 
     /// `needed` is the number of rows that the panes below the list can use.
-    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>, demands: Demands) -> Areas {
+    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>) -> Areas {
         let mut areas = Areas::default();
-        let (status_bar, rest) = split(window, 1 + u16::from(demands.status_line));
+        let (status_bar, rest) = split(window, 1 + u16::from(self.demands.status_line));
         let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
         let detail_rows = if window.width >= TWO_COLUMNS { 8 } else { 10 };
         let detail = match self.detail {
@@ -238,7 +245,7 @@ impl Layout {
             Arrangement::Beside => {
                 let width = match self.tree {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
-                    None => tree_width(below.width, demands.hex_width),
+                    None => tree_width(below.width, self.demands.hex_width),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
@@ -258,8 +265,7 @@ impl Layout {
 /// for those.
 fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
     /// Bytes per row, and their width with offsets, text and the divider.
-    const WITH_TEXT: [(u32, u16); 3] = [(32, 144), (16, 76), (8, 41)];
-    const WITHOUT_TEXT: u16 = 32;
+    const WITH_TEXT: [(u32, u16); 3] = [(32, 144), (16, WIDE_HEX), (8, 41)];
     let fits = |(bytes, width): &(u32, u16)| {
         let tree = window.saturating_sub(*width);
         match hex_width {
@@ -268,7 +274,7 @@ fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
             _ => tree >= NARROW_TREE,
         }
     };
-    let hex = WITH_TEXT.into_iter().find(fits).map_or(WITHOUT_TEXT, |(_, width)| width);
+    let hex = WITH_TEXT.into_iter().find(fits).map_or(NARROW_HEX, |(_, width)| width);
     window.saturating_sub(hex).max(window / 2)
 }
 
@@ -331,15 +337,10 @@ mod tests {
                 for (list, tree, detail) in
                     [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
                 {
-                    let layout = Layout { arrangement, zoomed: false, list, tree, detail };
+                    let demands = Demands { status_line: detail, ..Demands::default() };
+                    let layout = Layout { arrangement, zoomed: false, list, tree, detail, demands };
                     let window = Rect::new(0, 0, width, height);
-                    let areas = layout.areas(
-                        window,
-                        Pane::Tree,
-                        Pane::Tree,
-                        Some(7),
-                        Demands { status_line: detail, ..Demands::default() },
-                    );
+                    let areas = layout.areas(window, Pane::Tree, Pane::Tree, Some(7));
                     let all = [
                         areas.status_bar,
                         areas.list,

@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::tree::draw_node;
+use super::tree::{Indentation, draw_node};
 use crate::config::action::Motion;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, draw_title};
@@ -207,8 +207,10 @@ impl<'p> Comparison<'p> {
         draw_title(&[name(&self.right)], 0, right_title, buffer, theme, false);
         self.height = area.height;
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
-        let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize);
-        for (y, (number, row)) in (area.y..area.bottom()).zip(rows) {
+        let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize).take(area.height.into());
+        let depths = rows.clone().filter_map(|(number, _)| Some(self.pair(*number)?.depth));
+        let indentation = Indentation::new(depths, width / 5);
+        for (y, (number, row)) in (area.y..).zip(rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
             let (left, right) = columns(line);
@@ -220,7 +222,7 @@ impl<'p> Comparison<'p> {
             for (message, node, cell) in [(&self.left, pair.left, left), (&self.right, pair.right, right)] {
                 let Some(node) = node else { continue };
                 let mut pen = Pen::new(buffer, cell);
-                pen.skip(pair.depth * 2);
+                pen.skip(indentation.of(pair.depth));
                 draw_node(message, node, sign, &mut pen, theme);
             }
             if self.differs(*number) {

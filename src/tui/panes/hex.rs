@@ -249,7 +249,10 @@ impl HexPane {
         if !area.is_empty()
             && let Some(last) = self.last_selected.take()
         {
-            self.top = self.top.max((last / grid.bytes + 1).saturating_sub(height));
+            // Some rows before and after the node stay visible.
+            let margin = height / 4;
+            self.top = self.top.max((last / grid.bytes + 1 + margin).saturating_sub(height));
+            self.top = self.top.min(cursor_row.saturating_sub(margin));
         }
         self.top = self.top.min(rows.saturating_sub(height));
         self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));

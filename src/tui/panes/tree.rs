@@ -210,7 +210,7 @@ impl TreePane {
 
 /// Indents rows by their depth among the visible ones, so that deep nodes keep room for their text.
 #[derive(Debug, Clone, Copy)]
-struct Indentation {
+pub(super) struct Indentation {
     /// The depth at the left edge. Each level below it takes a column.
     first: u16,
     /// The depth below which levels take a second column.
@@ -218,14 +218,14 @@ struct Indentation {
 }
 
 impl Indentation {
-    fn new(depths: impl Iterator<Item = u16> + Clone, max_columns: u16) -> Self {
+    pub(super) fn new(depths: impl Iterator<Item = u16> + Clone, max_columns: u16) -> Self {
         let last = depths.clone().max().unwrap_or_default();
         let first = depths.min().unwrap_or_default().max(last.saturating_sub(max_columns));
         let spare = max_columns - (last - first);
         Self { first, wide: last.saturating_sub(spare).max(first) }
     }
 
-    fn of(self, depth: u16) -> u16 {
+    pub(super) fn of(self, depth: u16) -> u16 {
         depth.saturating_sub(self.first) + depth.saturating_sub(self.wide)
     }
 }

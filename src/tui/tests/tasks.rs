@@ -79,7 +79,7 @@ fn one_consumer_during_a_rebalance() {
             ui,
             &[
                 "► group thumbnails ═",
-                " thumbnails-1    thumbnails-2    :9792 ",
+                " thumbnails-1    thumbnails-2    broker:9792 ",
                 "│               ◄───────────────┤  JoinGroup generation 2, protocol range",
                 "5 only this client",
             ],
@@ -141,6 +141,9 @@ fn two_exchanges_without_secrets() {
 fn clients_of_selected_rows() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press(": \"36\" enter space : \"277\" enter space 5");
-        assert_shown(ui, &["► clients adminclient-1, producer-tx-p ═", " adminclient-1   producer-tx-p   :9092 "]);
+        assert_shown(
+            ui,
+            &["► clients adminclient-1, producer-tx-p ═", " adminclient-1   producer-tx-p   broker:9092 "],
+        );
     });
 }

@@ -103,6 +103,24 @@ fn views_mark_resent_and_unanswered_requests() {
 }
 
 #[test]
+fn ladder_goes_from_generation_to_generation() {
+    with_ui(&root().join("tests/data/findings/rebalance-loop.pcap"), (80, 24), MONOCHROME, |ui| {
+        ui.press("4 enter 5");
+        for (key, heading) in [
+            ("right", " ── generation 2: thumbnails-2 joined, 2 members, took 577.8 ms ─"),
+            ("right", " ── generation 3: thumbnails-2 timed out, 1 member, took 33.4 ms ─"),
+            ("left", " ── generation 2: "),
+        ] {
+            ui.press(key);
+            let text = ui.text();
+            let lines: Vec<&str> = text.lines().collect();
+            assert_eq!(lines[3].trim_end(), "    Delta │            │            │  Message");
+            assert!(lines[4].starts_with(heading), "{text}");
+        }
+    });
+}
+
+#[test]
 fn selected_rows_are_copied() {
     with_ui(&capture("44-java-failover.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("space space c m");

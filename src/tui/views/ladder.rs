@@ -1,5 +1,6 @@
 //! Messages as arrows between clients and brokers.
 
+use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 
 use foldhash::fast::RandomState;
@@ -321,8 +322,10 @@ const MIN_TEXT: usize = 32;
 const WINDOW_FOR_TIMES: usize = 100;
 /// Time between arrows that stands out, in nanoseconds.
 const LONG_GAP: i64 = 500_000_000;
-/// Width of a column between two lines.
-const COLUMN: std::ops::RangeInclusive<usize> = 3..=16;
+/// Width of a column between two lines: the minimum, the usual one, and the maximum for long names.
+const MIN_COLUMN: usize = 3;
+const COLUMN: usize = 16;
+const MAX_COLUMN: usize = 32;
 
 impl Content for Ladder {
     fn page(&self, window: usize, theme: Theme, _: Option<usize>) -> Page {
@@ -330,7 +333,8 @@ impl Content for Ladder {
         page.title.clone_from(&self.title);
         let times = if window >= WINDOW_FOR_TIMES { TIME + GAP } else { GAP };
         let room = window.saturating_sub(times + MIN_TEXT.max(window * 2 / 5));
-        let column = (room / self.columns.len().max(1)).clamp(*COLUMN.start(), *COLUMN.end());
+        let longest = self.columns.iter().rev().skip(1).map(|(name, _)| width(name) + 2).max().unwrap_or_default();
+        let column = (room / self.columns.len().max(1)).clamp(MIN_COLUMN, longest.clamp(COLUMN, MAX_COLUMN));
         // Arrows to columns that don't fit end at the last one.
         let shown = self.columns.len().min((room / column).max(2));
         if shown < self.columns.len() {
@@ -356,16 +360,24 @@ impl Content for Ladder {
 }
 
 impl Ladder {
+    /// Most names differ at the end. Those of Kafka Streams have their process id at the start.
+    fn short_name<'n>(&self, name: &'n str, columns: usize) -> Cow<'n, str> {
+        let is_unique = |cut: fn(&str, usize) -> Cow<'_, str>| {
+            self.columns.iter().all(|(other, _)| other == name || cut(other, columns) != cut(name, columns))
+        };
+        if !is_unique(end) && is_unique(start) { start(name, columns) } else { end(name, columns) }
+    }
+
     /// The names of the first `shown` columns, their ports, and the headings. `times` is the width before them.
     fn header(&self, times: usize, shown: usize, column: usize) -> impl Iterator<Item = String> {
         let mut lines = [" ".repeat(times + 1), " ".repeat(times + 1)];
         for (at, (name, port)) in self.columns.iter().take(shown).enumerate() {
             let both = format!("{name}{port}");
-            // The last name has the rest of the line. The others differ at the end.
+            // The last name has the rest of the line.
             let texts = if at + 1 == shown || width(&both) < column {
                 [both.into(), "".into()]
             } else {
-                [end(name, column - 1), start(port, column - 1)]
+                [self.short_name(name, column - 1), start(port, column - 1)]
             };
             for (line, text) in lines.iter_mut().zip(texts) {
                 line.push_str(&text);

@@ -157,7 +157,18 @@ impl Page {
             }
         }
         .unwrap_or(self.selected);
+        if motion == Motion::Right && self.is_section_cut() {
+            // It's revealed from below, so that as much as possible of it is visible.
+            self.top = self.lines.len();
+        }
         self.reveal();
+    }
+
+    /// Whether the section of the selected item continues below the visible lines.
+    fn is_section_cut(&self) -> bool {
+        let section = self.items.get(self.selected).map(|item| item.section);
+        let last = self.items.iter().rfind(|item| Some(item.section) == section);
+        last.is_some_and(|item| item.lines.end > self.top + usize::from(self.area.height))
     }
 
     /// Scrolls so that the selected item is visible, with the heading before the first item of a section.
