@@ -209,7 +209,7 @@ impl<'p> Comparison<'p> {
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
         let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize).take(area.height.into());
         let depths = rows.clone().filter_map(|(number, _)| Some(self.pair(*number)?.depth));
-        let indentation = Indentation::new(depths, width / 5);
+        let indentation = Indentation::new(depths, width / 4);
         for (y, (number, row)) in (area.y..).zip(rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };

@@ -272,7 +272,7 @@ impl HexPane {
                     let region = leaf.map_or(Style::new(), |leaf| theme.region(message.region(leaf)));
                     let style = match () {
                         () if has_focus && at == self.cursor => region.patch(theme.byte_cursor()),
-                        () if contains(span, at) => region.patch(theme.selected_bytes()),
+                        () if contains(span, at) => theme.selected_bytes(),
                         () if contains(parent, at) => colored(theme.parent_bytes(), region),
                         () => region,
                     };
