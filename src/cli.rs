@@ -18,6 +18,7 @@ mod open;
 mod parser;
 mod requests;
 mod schema;
+mod show;
 mod slice;
 mod stats;
 mod summary;
@@ -29,7 +30,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use crate::report::{records, tree_text};
+use crate::report::records;
 use args::{Command, Common, RecordsArgs};
 use common::End;
 
@@ -50,7 +51,7 @@ fn run(command: &Command, common: &Common) -> anyhow::Result<End> {
         Command::Open(_) => open::run(common),
         Command::Live(live) => live::run(live, common),
         Command::List(list) => input::read(&[], list.format(), common),
-        Command::Show(show) => input::read(&show.selection.message, &tree_text::FORMAT, common),
+        Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {
             let write: input::Write<'_> = &|input, options, out| records::write(input, *format, options, out);
             input::read_as(filter::FormatTraits::default(), &[], write, common)

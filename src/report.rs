@@ -6,6 +6,7 @@ pub(crate) mod exchanges;
 pub(crate) mod findings;
 pub(crate) mod format;
 pub mod hex_dump;
+pub(crate) mod html;
 pub mod list;
 pub mod ndjson;
 pub(crate) mod records;

@@ -265,7 +265,7 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// Show the byte layout of a message type
     Layout(LayoutArgs),
-    /// List, show and compare message schemas
+    /// Look up and compare message schemas and error codes
     #[command(subcommand)]
     Schema(SchemaCommand),
     /// Print a completion script for a shell
@@ -433,6 +433,18 @@ pub(crate) struct ShowArgs {
     pub(super) files: Files,
     #[command(flatten)]
     pub(crate) selection: SelectionArgs,
+    /// Output format
+    #[arg(long, value_name = "FORMAT", default_value = "text")]
+    pub(crate) format: ShowFormat,
+}
+
+/// Output formats of `show`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ShowFormat {
+    /// Annotated trees
+    Text,
+    /// A web page with the bytes beside each tree
+    Html,
 }
 
 /// Selection of messages by number.
@@ -561,6 +573,9 @@ pub(crate) struct CheckArgs {
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
     pub(crate) format: CheckFormat,
+    /// Include keys, values and headers of records in the web page
+    #[arg(long)]
+    pub(crate) show_records: bool,
     /// Exit with code 1 if a finding has this severity: note, warning or error
     ///
     /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no Kafka messages, only one
@@ -655,13 +670,17 @@ pub(crate) enum ExplainFormat {
     Json,
     /// JSON of nested nodes with byte ranges
     Tree,
+    /// A web page with the bytes beside the tree
+    Html,
 }
 
 /// Arguments of `layout`.
 #[derive(Debug, Args)]
+#[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub(crate) struct LayoutArgs {
     /// Name or key of an API, or `RecordBatch`
-    pub(crate) api: String,
+    #[arg(required_unless_present = "all")]
+    pub(crate) api: Option<String>,
     /// Show only one direction
     pub(crate) side: Option<SideArg>,
     /// API version [default: the newest]
@@ -673,6 +692,9 @@ pub(crate) struct LayoutArgs {
     /// The same as the argument `response`
     #[arg(long, conflicts_with = "side", hide_short_help = true)]
     pub(crate) response: bool,
+    /// Write web pages of all APIs and versions into the folder given with -o
+    #[arg(long, conflicts_with_all = ["api", "side", "version", "request", "response"])]
+    pub(crate) all: bool,
     /// Show typical values instead of zeros and empty strings
     #[arg(long)]
     pub(crate) example: bool,
@@ -697,6 +719,8 @@ pub(crate) enum LayoutFormat {
     Text,
     /// Only the bytes of the example, in hex
     Hex,
+    /// A web page with linked bytes and fields
+    Html,
 }
 
 fn severity() -> impl TypedValueParser<Value = Severity> {

@@ -9,10 +9,11 @@ use kafkascope_base::suggest::did_you_mean;
 
 use super::args::{CheckArgs, Common};
 use super::common::{self, End};
-use super::filter::FormatTraits;
+use super::filter::{self, FormatTraits};
 use super::input;
 use crate::config::Config;
-use crate::report::findings::{self, Baseline, CheckOptions};
+use crate::report::findings::{self, Baseline, CheckFormat, CheckOptions};
+use crate::report::html::Contents;
 
 /// Lines of a screen, for files and pipes.
 const HEIGHT: usize = 40;
@@ -32,6 +33,13 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         };
         return common::print(&text, common);
     }
+    let is_page = arguments.format == CheckFormat::Html;
+    if arguments.show_records && !is_page {
+        bail!("--show-records needs --format html; other formats have no records");
+    }
+    if is_page && common.capture.follow {
+        bail!("a web page needs a complete capture; --follow can't be used");
+    }
     let baseline = arguments.baseline.as_ref().map(|path| {
         let text = small_file::read_text(path).map_err(anyhow::Error::from);
         let baseline = text.and_then(|text| Baseline::parse(&text).map_err(anyhow::Error::msg));
@@ -44,10 +52,12 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         all: arguments.all,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
         source: common.capture.files.first().cloned().unwrap_or_default(),
+        subject: filter::subject(common),
+        contents: if arguments.show_records { Contents::Shown } else { Contents::Hidden },
         verdict: Cell::new(None),
     };
     let outcome = input::read_as(
-        FormatTraits::default(),
+        FormatTraits { is_whole: is_page, rereads: is_page, has_exchanges: false },
         &[],
         &|input, options, out| findings::write(input, &check, options, out),
         common,

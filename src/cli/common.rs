@@ -163,7 +163,7 @@ pub(super) fn print(text: &str, common: &Common) -> anyhow::Result<End> {
 }
 
 /// The path of `-o`, unless that is standard output.
-fn file(common: &Common) -> Option<&Path> {
+pub(super) fn file(common: &Common) -> Option<&Path> {
     common.output.as_deref().filter(|path| ["-", "/dev/stdout"].iter().all(|stdout| path.as_os_str() != *stdout))
 }
 

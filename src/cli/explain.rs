@@ -1,5 +1,6 @@
 //! `kafkascope explain`: decodes pasted bytes.
 
+mod printer;
 mod traffic;
 
 use std::io::{self, IsTerminal, Read, Write};
@@ -7,34 +8,34 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_analysis::log_messages;
-use kafkascope_analysis::pipeline::LARGE;
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
 use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
 use kafkascope_protocol::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
-use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;
 
+use self::printer::Printer;
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
+use crate::os::files::Output;
 use crate::report::ndjson::{self, PastedMessage};
-use crate::report::tree_json;
 
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
     let hint = hint(arguments, catalog)?;
     let input = input(arguments)?;
+    let mut printer = Printer::new(arguments.format, common);
     let mut input = paste::decode(&input).map_or(input, String::into_bytes);
     let find = |traffic: &Traffic| conversations(catalog, traffic, &hint);
     if let Some(mut found) = find(&parse_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?) {
         if input.len() > MAX_SEARCHED {
             found = find(&parse_traffic(&input)?).unwrap_or(found);
         }
-        return traffic::write(&found, &hint, arguments, common);
+        return traffic::write(&found, &hint, arguments, printer);
     }
     refuse_capture(&input)?;
     if hint == Hint::None && input.len() > MAX_SEARCHED {
@@ -43,9 +44,9 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
         let end = last(b'\n').or_else(|| last(b' '));
         input.truncate(end.unwrap_or(MAX_SEARCHED));
         let size = MAX_SEARCHED >> 20;
-        common::log(&format!(
-            "only the first {size} MiB are examined, unless you use --request, --response-of or --as"
-        ));
+        let text = format!("only the first {size} MiB are examined, unless you use --request, --response-of or --as");
+        common::log(&text);
+        printer.note_in_page(&text);
     }
     let errors = if hint == Hint::None { log_messages::explain_messages(catalog, &input) } else { Vec::new() };
     let log = match parse_log(&input) {
@@ -56,23 +57,23 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
                 None => error.into(),
             });
         }
-        _ => return write_errors(&errors, arguments.format, common),
+        _ => return write_errors(&errors, printer),
     };
     for error in &errors {
-        common::note(error, common);
+        printer.note(error);
     }
     if let Some(error) = &log.skipped {
-        common::note(&format!("skipped a part: {error}"), common);
+        printer.note(&format!("skipped a part: {error}"));
     }
     if let Some(first) = log.parts.first() {
         refuse_capture(&first.bytes)?;
     }
     // Packets can also be copied as hex or as arrays.
     if let Some(found) = find(&Traffic::Packets(log.parts.iter().map(|part| part.bytes.clone()).collect())) {
-        return traffic::write(&found, &hint, arguments, common);
+        return traffic::write(&found, &hint, arguments, printer);
     }
     let parts: Vec<_> = log.parts.iter().map(|part| (description(part), part.bytes.as_slice())).collect();
-    write_parts(&parts, &hint, arguments, common)
+    write_parts(&parts, &hint, arguments, printer)
 }
 
 fn refuse_capture(bytes: &[u8]) -> anyhow::Result<()> {
@@ -89,8 +90,9 @@ fn write_parts(
     parts: &[(String, &[u8])],
     hint: &Hint,
     arguments: &ExplainArgs,
-    common: &Common,
+    mut printer: Printer<'_>,
 ) -> anyhow::Result<End> {
+    let common = printer.common;
     let catalog = common::catalog(common)?;
     common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
@@ -105,11 +107,16 @@ fn write_parts(
         };
         for (range, segment_hint) in segments {
             let bytes = all.get(range.clone()).unwrap_or_default();
-            let part = Part { name: &part, bytes, start: range.start, is_whole: bytes.len() == all.len() };
-            part.write(&mut out, &segment_hint, arguments, common, &mut unknown)?;
+            let part = Part { name: &part, description, bytes, start: range.start, is_whole: bytes.len() == all.len() };
+            part.write(&mut out, &segment_hint, arguments, &mut printer, &mut unknown)?;
         }
     }
-    out.flush()?;
+    if unknown.is_empty() || printer.has_messages() || printer.format != ExplainFormat::Html {
+        for text in &unknown {
+            printer.note_in_page(text);
+        }
+        printer.finish(&mut out)?;
+    }
     if !unknown.is_empty() {
         bail!("{}", unknown.join("\nkafkascope: "));
     }
@@ -129,15 +136,16 @@ fn description(pasted: &PastedBytes) -> String {
 }
 
 /// Writes explanations of error messages.
-fn write_errors(errors: &[String], format: ExplainFormat, common: &Common) -> anyhow::Result<End> {
-    let mut out = common::output(common, false)?;
+fn write_errors(errors: &[String], mut printer: Printer<'_>) -> anyhow::Result<End> {
+    let mut out = common::output(printer.common, false)?;
     for error in errors {
-        match format {
+        match printer.format {
+            ExplainFormat::Html => printer.note_in_page(error),
             ExplainFormat::Text => writeln!(out, "{error}")?,
             _ => writeln!(out, "{}", serde_json::json!({ "explanation": error }))?,
         }
     }
-    out.flush()?;
+    printer.finish(&mut out)?;
     out.publish()?;
     Ok(End::Done)
 }
@@ -146,6 +154,8 @@ fn write_errors(errors: &[String], format: ExplainFormat, common: &Common) -> an
 struct Part<'a> {
     /// Prefix of notes.
     name: &'a str,
+    /// Format and size of the dump.
+    description: &'a str,
     bytes: &'a [u8],
     /// Offset in the dump.
     start: usize,
@@ -156,17 +166,18 @@ struct Part<'a> {
 impl Part<'_> {
     fn write(
         &self,
-        out: &mut dyn Write,
+        out: &mut Output,
         hint: &Hint,
         arguments: &ExplainArgs,
-        common: &Common,
+        printer: &mut Printer<'_>,
         unknown: &mut Vec<String>,
     ) -> anyhow::Result<()> {
+        let common = printer.common;
         let catalog = common::catalog(common)?;
         let mut is_one = None;
         if let (Hint::ResponseOf(key, _), None) = (hint, &arguments.response_of) {
             let name = catalog.api(*key).map_or("", |api| &api.name);
-            common::note(&format!("{}decoded as the response to the {name} request before it", self.name), common);
+            printer.note(&format!("{}decoded as the response to the {name} request before it", self.name));
         }
         for explained in explain(catalog, self.bytes, hint)? {
             let is_one = *is_one.get_or_insert(self.is_whole && explained.end == self.bytes.len());
@@ -182,13 +193,12 @@ impl Part<'_> {
                 common::note(&format!("{place}{remark}"), common);
             }
             let decoding = common::decoding(catalog, common);
-            match arguments.format {
-                ExplainFormat::Json => out.write_all(&json(&explained, decoding, bytes))?,
-                ExplainFormat::Tree => write_tree(out, &explained, decoding, bytes, None)?,
-                ExplainFormat::Text => {
-                    write_tree(out, &explained, decoding, bytes, Some(common::tree_options(common)))?;
-                }
+            if printer.format == ExplainFormat::Json {
+                out.write_all(&json(&explained, decoding, bytes))?;
+                continue;
             }
+            let heading = format!("{place}{}", self.description);
+            with_formatter(&explained, decoding, bytes, |tree| printer.tree(out, tree, &heading, &explained.remarks))?;
         }
         Ok(())
     }
@@ -314,13 +324,12 @@ fn write_candidates(line: &mut Vec<u8>, candidates: &[Candidate]) {
     line.push(b'\n');
 }
 
-/// Decodes bytes and writes their tree.
-fn write_tree(
-    out: &mut dyn Write,
+/// Decodes bytes and passes their tree to a function.
+fn with_formatter(
     explained: &Explained<'_>,
     decoding: DecodeOptions<'_>,
     bytes: &[u8],
-    text_options: Option<TreeOptions>,
+    write: impl FnOnce(&TreeFormatter<'_, '_>) -> io::Result<()>,
 ) -> io::Result<()> {
     let mut tree = Tree::with_options(decoding);
     let (name, ty) = match &explained.finding {
@@ -349,40 +358,5 @@ fn write_tree(
         topics: None,
         is_brief: false,
     };
-    write_formatted(out, &formatter, text_options)
-}
-
-/// Writes a tree, as text with these options or else as JSON. Large trees are written in parts.
-fn write_formatted(
-    out: &mut dyn Write,
-    formatter: &TreeFormatter<'_, '_>,
-    text_options: Option<TreeOptions>,
-) -> io::Result<()> {
-    let mut done = Ok(());
-    if let Some(options) = text_options {
-        let mut text = String::new();
-        write_tree_with(&mut text, formatter, options, |text| {
-            if text.len() > LARGE && done.is_ok() {
-                done = out.write_all(text.as_bytes());
-                text.clear();
-            }
-        });
-        done?;
-        return out.write_all(text.as_bytes());
-    }
-    let mut json = Vec::new();
-    tree_json::write_subtree_with(&mut json, formatter, 0, |json| {
-        // The writer looks at the last byte.
-        if json.len() > LARGE
-            && done.is_ok()
-            && let Some(last) = json.pop()
-        {
-            done = out.write_all(json);
-            json.clear();
-            json.push(last);
-        }
-    });
-    done?;
-    json.push(b'\n');
-    out.write_all(&json)
+    write(&formatter)
 }

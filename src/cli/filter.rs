@@ -5,8 +5,9 @@ use kafkascope_analysis::filter::{FIELDS, Filter, Source};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::protocol::Catalog;
 
-use super::args::Common;
+use super::args::{CaptureOptions, Common};
 use super::common;
+use crate::report::html::Subject;
 
 /// Parses the filter, if there is one.
 pub(super) fn filter(common: &Common) -> anyhow::Result<Option<Filter>> {
@@ -46,6 +47,15 @@ pub(super) fn for_format(common: &Common, traits: FormatTraits) -> anyhow::Resul
     Ok(filter)
 }
 
+/// The captures and the selected messages, for a web page.
+pub(super) fn subject(common: &Common) -> Subject {
+    let CaptureOptions { files, filter, from, to, count, .. } = &common.capture;
+    let count = count.map(|count| count.to_string());
+    let options = [("--filter", filter), ("--from", from), ("--to", to), ("--count", &count)];
+    let given = options.iter().filter_map(|(name, value)| Some(format!("{name} '{}'", value.as_ref()?)));
+    Subject::new(files, &given.collect::<Vec<_>>())
+}
+
 /// The fields that filters can name, for `--filter help`.
 pub(super) fn fields() -> String {
     let fields: Vec<String> = FIELDS.iter().map(|info| format!("{:<15} {}", info.name, info.about)).collect();
@@ -67,4 +77,6 @@ pub(super) struct FormatTraits {
     pub(super) has_exchanges: bool,
     /// Its output can't be read before it is complete.
     pub(super) is_whole: bool,
+    /// It reads the captures more than once.
+    pub(super) rereads: bool,
 }

@@ -28,7 +28,7 @@ pub(super) type Write<'w> =
 
 impl FormatTraits {
     pub(super) fn of(format: &Format) -> Self {
-        Self { has_exchanges: format.has_exchanges, is_whole: false }
+        Self { has_exchanges: format.has_exchanges, ..Self::default() }
     }
 }
 
@@ -48,7 +48,7 @@ pub(super) fn read_as(
     common::decoders(common)?;
     filter::for_format(common, traits)?;
     let stop = Arc::default();
-    let captures = open(&common.capture, Reread::No, Arc::clone(&stop))?;
+    let captures = open(&common.capture, if traits.rereads { Reread::Yes } else { Reread::No }, Arc::clone(&stop))?;
     let keys = keys(common)?;
     common::handle_signals(common.capture.follow.then_some(stop))?;
     write(captures, keys, (grows(&common.capture), traits), numbers, format, common)

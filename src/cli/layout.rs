@@ -1,22 +1,28 @@
 //! `kafkascope layout`: shows the byte layout of a message type.
 
-use anyhow::bail;
+use std::fs;
+use std::io::Write;
+
+use anyhow::{Context, bail};
 use kafkascope_base::suggest::did_you_mean;
-use kafkascope_protocol::protocol::{Api, Catalog, Side, VersionRange};
+use kafkascope_protocol::protocol::{Api, Catalog, Side};
 
 use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
 use super::common::{self, End};
+use crate::os::files::Output;
 use crate::report::hex_dump::write_hex;
+use crate::report::html::reference;
 use crate::report::reference_page::{
-    BatchPage, PageOptions, ReferencePage, SampleValues, write_batch_page, write_page,
+    BatchPage, PageOptions, ReferencePage, SampleValues, default_version, versions, write_batch_page, write_page,
 };
 
 pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
-    if ["RecordBatch", "Record"].iter().any(|name| name.eq_ignore_ascii_case(&layout.api)) {
-        return batch(catalog, layout, common);
+    let Some(word) = &layout.api else { return all(catalog, layout, common) };
+    if ["RecordBatch", "Record"].iter().any(|name| name.eq_ignore_ascii_case(word)) {
+        return batch(catalog, word, layout, common);
     }
-    let (api, named_side) = find(catalog, &layout.api)?;
+    let (api, named_side) = find(catalog, word)?;
     let side = side(layout).or(named_side);
     let version = version(catalog, api, layout.version)?;
     let Some(page) = ReferencePage::new(catalog, api, version, values(layout)) else {
@@ -28,6 +34,7 @@ pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     let mut text = String::new();
     match layout.format {
         LayoutFormat::Text => write_page(&mut text, catalog, &page, options(side, common)),
+        LayoutFormat::Html => text = reference::api_page(catalog, (api, version), &page, side, false)?,
         LayoutFormat::Hex => {
             let sides = side.map_or_else(|| vec![Side::Request, Side::Response], |side| vec![side]);
             for half in sides.into_iter().filter_map(|side| page.message(side)) {
@@ -41,18 +48,34 @@ pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     common::print(&text, common)
 }
 
+/// Writes the web pages of all versions into a folder.
+fn all(catalog: &Catalog, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
+    let Some(folder) = common::file(common).filter(|_| layout.format == LayoutFormat::Html) else {
+        bail!("--all writes web pages into a folder: kafkascope layout --all --format html -o FOLDER");
+    };
+    fs::create_dir_all(folder).with_context(|| format!("cannot create the folder {}", folder.display()))?;
+    common::handle_signals(None)?;
+    reference::all_pages(catalog, values(layout), |name, page| {
+        let mut output = Output::create(&folder.join(name), true)?;
+        output.write_all(page.as_bytes())?;
+        output.publish()
+    })?;
+    Ok(End::Done)
+}
+
 /// Prints the page of a record batch and its records.
-fn batch(catalog: &Catalog, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
+fn batch(catalog: &Catalog, word: &str, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     if side(layout).is_some() {
-        bail!("{} is part of Produce requests and Fetch responses; it has no request or response itself", layout.api);
+        bail!("{word} is part of Produce requests and Fetch responses; it has no request or response itself");
     }
-    if layout.version.is_some_and(|version| version != 2) {
+    if layout.version.is_some_and(|version| version != BatchPage::VERSION) {
         bail!("record batches have only version 2; for older formats: kafkascope schema show MessageSet");
     }
     let Some(page) = BatchPage::new(catalog, values(layout)) else { bail!("no schema for record batches") };
     let mut text = String::new();
     match layout.format {
         LayoutFormat::Text => write_batch_page(&mut text, catalog, &page, options(None, common)),
+        LayoutFormat::Html => text = reference::batch_page(catalog, &page, false)?,
         LayoutFormat::Hex => write_hex(&mut text, &page.batch.frame),
     }
     common::print(&text, common)
@@ -98,15 +121,9 @@ fn find<'c>(catalog: &'c Catalog, word: &str) -> anyhow::Result<(&'c Api, Option
 
 /// Checks the version, or returns the newest one.
 fn version(catalog: &Catalog, api: &Api, wanted: Option<i16>) -> anyhow::Result<i16> {
-    // With `--schemas`, an API can have only a request or only a response.
-    let names = [Side::Request, Side::Response].map(|side| catalog.api_schema_name(api.key, side));
-    let of_both = |versions: fn(&Catalog, &str) -> VersionRange| {
-        names.iter().flatten().fold(VersionRange::ALL, |both, name| both.intersect(versions(catalog, name)))
-    };
-    let known = of_both(Catalog::versions);
-    let newest = of_both(Catalog::current_versions).last;
+    let known = versions(catalog, api);
     match wanted {
-        None => Ok(if known.contains(newest) { newest } else { known.last }),
+        None => Ok(default_version(catalog, api)),
         Some(version) if known.contains(version) => Ok(version),
         Some(version) => bail!("{} has no version {version}; known versions: {known}", api.name),
     }

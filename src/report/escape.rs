@@ -111,7 +111,8 @@ pub(crate) fn uri(path: &Path) -> String {
     out
 }
 
-fn visible(text: &str) -> Cow<'_, str> {
+/// Spells out control and invisible characters.
+pub(super) fn visible(text: &str) -> Cow<'_, str> {
     if !text.contains(is_unsafe) {
         return text.into();
     }

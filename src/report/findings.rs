@@ -2,6 +2,7 @@
 
 mod baseline;
 mod documents;
+mod html;
 mod live;
 mod text;
 
@@ -11,13 +12,14 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
-use kafkascope_analysis::pipeline::{self, Input, Summary};
+use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
 use kafkascope_base::units;
 
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::live::watch;
 pub(crate) use self::text::{explain, list};
 use super::format::FormatOptions;
+use super::html::{Contents, Subject};
 
 /// Output formats of `check`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -32,6 +34,8 @@ pub(crate) enum CheckFormat {
     Junit,
     /// For issues and pull requests
     Markdown,
+    /// A web page with evidence, a timeline and tables
+    Html,
 }
 
 /// What to check, and how to write it.
@@ -46,6 +50,9 @@ pub(crate) struct CheckOptions {
     pub(crate) height: usize,
     /// Name of the capture.
     pub(crate) source: PathBuf,
+    pub(crate) subject: Subject,
+    /// Of the records in a web page.
+    pub(crate) contents: Contents,
     /// Set before the report is written, which may fail.
     pub(crate) verdict: Cell<Option<Verdict>>,
 }
@@ -126,6 +133,10 @@ pub(crate) fn write<'p>(
 ) -> io::Result<Summary> {
     let decoding = options.decoding;
     let is_filtered = input.is_filtered();
+    let replay = match &input {
+        Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input, decoding)),
+        _ => None,
+    };
     let mut checker = Checker::new(decoding.catalog, check.thresholds.clone(), decoding.show_secrets, is_filtered);
     let summary = pipeline::run_relayed(input, &mut checker)?;
     let (all, is_limited) = checker.findings();
@@ -143,6 +154,7 @@ pub(crate) fn write<'p>(
         CheckFormat::Sarif => documents::sarif(&results, &check.source),
         CheckFormat::Junit => documents::junit(&results),
         CheckFormat::Markdown => documents::markdown(&results.findings, &text::closing(&results)),
+        CheckFormat::Html => html::report(&results, &replay.ok_or(io::ErrorKind::NotSeekable)?, check, options)?,
     };
     out.write_all(text.as_bytes())?;
     Ok(summary)

@@ -38,6 +38,11 @@ pub fn legend(width: usize, colors: Colors) -> Vec<String> {
     lines
 }
 
+/// Returns the headings of the columns of [`write_annotated_hex`].
+pub(super) fn ruler() -> String {
+    (0..ROW).fold(String::new(), |text, byte| format!("{text:width$}{byte:X}", width = "0000   ".len() + column(byte)))
+}
+
 /// Writes bytes in hexadecimal, 16 per row after the offset. Below each row are the names of the regions.
 pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], colors: Colors) {
     for (index, row) in frame.chunks(ROW).enumerate() {

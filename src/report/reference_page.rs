@@ -8,14 +8,14 @@ use std::fmt::Write;
 use kafkascope_base::table::{Align, Table, wrap};
 use kafkascope_protocol::dissect::{DecodeOptions, Member, MessageLayout, Part, Span, Tree, Value, Visitor, dissect};
 use kafkascope_protocol::encode;
-use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Schema, Side};
-use kafkascope_protocol::render::regions::{RegionRun, regions};
-use kafkascope_protocol::render::schema_text::write_schema;
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Schema, Side, VersionNote, VersionRange};
+use kafkascope_protocol::render::regions::{RegionRun, region_runs};
+use kafkascope_protocol::render::schema_text::write_annotated_schema;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
 
 use super::colors::Colors;
-use super::hex_dump::{legend, write_annotated_hex};
+use super::hex_dump::{legend, ruler, write_annotated_hex};
 
 pub use batch::{BatchPage, write_batch_page};
 
@@ -60,6 +60,8 @@ pub struct MessageExample<'c> {
     pub tree: Tree<'c>,
     /// The schema of the newest release that has this version, with descriptions.
     pub schema: Schema,
+    /// What each version of the message changed.
+    pub(super) history: Vec<VersionNote>,
     /// Name and type of the tree's root.
     title: (String, String),
     header_version: i16,
@@ -126,6 +128,22 @@ impl<'c> ReferencePage<'c> {
     }
 }
 
+/// The versions that both messages of an API have. With the user's schemas, it can have only one of them.
+pub(crate) fn versions(catalog: &Catalog, api: &Api) -> VersionRange {
+    of_both(catalog, api, Catalog::versions)
+}
+
+/// The newest version that the current release has, or else the newest of all.
+pub(crate) fn default_version(catalog: &Catalog, api: &Api) -> i16 {
+    let (known, newest) = (versions(catalog, api), of_both(catalog, api, Catalog::current_versions).last);
+    if known.contains(newest) { newest } else { known.last }
+}
+
+fn of_both(catalog: &Catalog, api: &Api, versions: fn(&Catalog, &str) -> VersionRange) -> VersionRange {
+    let names = [Side::Request, Side::Response].map(|side| catalog.api_schema_name(api.key, side));
+    names.iter().flatten().fold(VersionRange::ALL, |both, name| both.intersect(versions(catalog, name)))
+}
+
 /// Follows the introduction.
 const API_VERSIONS_HEADER: &str = " Responses have header version 0 in every version, without tagged fields: clients \
     send this request first, and must be able to read the response before they know which versions the broker supports \
@@ -158,7 +176,8 @@ impl<'c> MessageExample<'c> {
                 frame.len()
             ),
             title: (name.clone(), format!("message v{version}")),
-            regions: regions(decoding, &layout, &frame),
+            regions: region_runs(&tree),
+            history: catalog.history(&name),
             schema: catalog.glossary().explain(schema),
             header_version: header.version,
             has_records: body.has_records(),
@@ -172,7 +191,11 @@ impl<'c> MessageExample<'c> {
 
     /// Writes the tree.
     pub fn write_tree(&self, out: &mut String, catalog: &'c Catalog, options: TreeOptions) {
-        let formatter = TreeFormatter {
+        write_tree(out, &self.formatter(catalog), options);
+    }
+
+    pub(super) fn formatter(&self, catalog: &'c Catalog) -> TreeFormatter<'_, 'c> {
+        TreeFormatter {
             catalog,
             tree: &self.tree,
             frame: &self.frame,
@@ -180,8 +203,7 @@ impl<'c> MessageExample<'c> {
             sample: self.values == SampleValues::Minimal,
             topics: None,
             is_brief: false,
-        };
-        write_tree(out, &formatter, options);
+        }
     }
 }
 
@@ -278,9 +300,10 @@ fn write_example<'c>(out: &mut String, catalog: &'c Catalog, example: &MessageEx
     let rule = if colors.enabled { String::new() } else { format!("{}\n", "=".repeat(example.headline.len())) };
     // Writing into a string cannot fail.
     let _ = write!(out, "\n\n{}\n{rule}\n", colors.heading(&example.headline));
+    let _ = writeln!(out, "{}\n{}", colors.heading("Bytes"), colors.dim(ruler()));
     write_annotated_hex(out, &example.frame, &example.regions, colors);
-    out.push('\n');
+    let _ = writeln!(out, "\n{}", colors.heading("Object tree"));
     example.write_tree(out, catalog, options.tree);
-    out.push('\n');
-    write_schema(out, &example.schema);
+    let _ = writeln!(out, "\n{}", colors.heading("Schema"));
+    write_annotated_schema(out, &example.schema, &example.history);
 }

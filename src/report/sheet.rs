@@ -17,7 +17,7 @@ const MAX_CELL: usize = 100;
 /// Texts are not shortened further than this. Less important columns are left out instead.
 const MIN_TEXT: usize = 24;
 
-fn is_text(cell: &Cell) -> bool {
+pub(super) fn is_text(cell: &Cell) -> bool {
     matches!(cell, Cell::Text(_) | Cell::Names(..))
 }
 

@@ -1,6 +1,7 @@
 //! Statistics of captures as text, JSON, CSV and Markdown.
 
 mod connections;
+mod digest;
 mod models;
 mod tables;
 
@@ -21,6 +22,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::json::{close_bracket, integer, string};
 
 pub(crate) use self::connections::{ConnectionKey, ConnectionTable};
+pub(crate) use self::digest::Digest;
 use self::tables::Tables;
 use super::colors::Colors;
 use super::format::FormatOptions;
@@ -88,6 +90,35 @@ pub(crate) enum StatsFormat {
     Markdown,
 }
 
+/// The statistics of the messages that match a filter.
+#[derive(Debug)]
+struct Collected<'p> {
+    statistics: Statistics<'p>,
+    is_filtered: bool,
+    has_all_versions: bool,
+}
+
+impl<'p> Collected<'p> {
+    fn read(
+        input: Input<'_, 'p>,
+        needs: Needs,
+        interval: Option<i64>,
+        options: &FormatOptions<'p>,
+    ) -> io::Result<(Self, Summary)> {
+        let filter = input.filter().map(Matcher::filter);
+        let (is_filtered, has_all_versions) = (filter.is_some(), filter.is_none_or(Filter::selects_clients));
+        let mut statistics = Statistics::new(options.decoding, needs, filter, interval);
+        let mut summary = pipeline::run(input, &mut statistics)?;
+        summary.limits.extend(statistics.follower.limits());
+        Ok((Self { statistics, is_filtered, has_all_versions }, summary))
+    }
+
+    fn tables<'s>(&'s self, options: &'s FormatOptions<'p>) -> Tables<'s, 'p> {
+        let tables = tables_of_index(&self.statistics, options.decoding, &options.zone, self.is_filtered);
+        Tables { has_all_versions: self.has_all_versions, ..tables }
+    }
+}
+
 /// Reads messages and writes their statistics.
 pub(crate) fn write<'p>(
     input: Input<'_, 'p>,
@@ -96,21 +127,9 @@ pub(crate) fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let catalog = options.decoding.catalog;
     let interval = if let StatsView::Intervals(length) = view { Some(length) } else { None };
-    let filter = input.filter().map(Matcher::filter);
-    let (is_filtered, has_all_versions) = (filter.is_some(), filter.is_none_or(Filter::selects_clients));
-    let mut statistics = Statistics::new(options.decoding, view.needs(), filter, interval);
-    let mut summary = pipeline::run(input, &mut statistics)?;
-    summary.limits.extend(statistics.follower.limits());
-    let tables = Tables {
-        statistics: &statistics,
-        catalog,
-        zone: &options.zone,
-        show_secrets: options.decoding.show_secrets,
-        is_filtered,
-        has_all_versions,
-    };
+    let (collected, summary) = Collected::read(input, view.needs(), interval, options)?;
+    let (tables, is_filtered) = (collected.tables(options), collected.is_filtered);
     let colors = Colors { enabled: options.color };
     let (sheet, rows) = match view {
         StatsView::Overview => return overview(tables, &summary, format, options, out).map(|()| summary),

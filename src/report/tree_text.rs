@@ -36,26 +36,37 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
         part: &mut Vec<u8>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        let FormatOptions { decoding, zone, width, verbose, .. } = self.options;
-        let mut tree = Tree::with_options(decoding.with_topics(message.topics));
-        dissect(&message.layout, message.frame, &mut tree);
-        let title = title(decoding.catalog, message);
-        let formatter = TreeFormatter::new(decoding.catalog, &tree, message, &title);
+        let FormatOptions { zone, width, verbose, .. } = self.options;
         let mut text = String::new();
         heading(&mut text, message, zone);
         // On a terminal, notes are truncated to fit.
         let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
-        write_tree_with(&mut text, &formatter, options, |text| {
-            if text.len() > LARGE {
-                part.extend_from_slice(text.as_bytes());
-                text.clear();
-                flush(part);
-            }
+        let ((), faults) = with_formatter(message, self.options, |formatter| {
+            write_tree_with(&mut text, formatter, options, |text| {
+                if text.len() > LARGE {
+                    part.extend_from_slice(text.as_bytes());
+                    text.clear();
+                    flush(part);
+                }
+            });
         });
         text.push('\n');
         part.extend_from_slice(text.as_bytes());
-        FaultSummary::of(tree.faults())
+        faults
     }
+}
+
+/// Decodes a message, and passes its tree to a function.
+pub(super) fn with_formatter<'p, T>(
+    message: &Message<'_, 'p>,
+    options: &FormatOptions<'p>,
+    function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
+) -> (T, FaultSummary) {
+    let catalog = options.decoding.catalog;
+    let mut tree = Tree::with_options(options.decoding.with_topics(message.topics));
+    dissect(&message.layout, message.frame, &mut tree);
+    let result = function(&TreeFormatter::new(catalog, &tree, message, &title(catalog, message)));
+    (result, FaultSummary::of(tree.faults()))
 }
 
 /// Writes the heading of a message's tree: number, time, endpoints, interfaces, latency and notes.

@@ -20,6 +20,7 @@ mod filter;
 #[cfg(unix)]
 mod follow;
 mod help;
+mod html;
 mod incidents;
 mod jobs;
 mod layout;

@@ -10,6 +10,7 @@ mod collector;
 mod coverage;
 mod filtering;
 mod relay;
+mod replay;
 mod selection;
 
 use std::io;
@@ -29,6 +30,7 @@ use crate::history::{History, Patience};
 use crate::pool::{Feeder, Pool};
 use collector::{Collector, PoolOf};
 pub use relay::run_relayed;
+pub use replay::Replay;
 pub use selection::{Numbers, Selection};
 
 /// What a command does with the messages of a capture.

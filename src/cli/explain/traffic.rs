@@ -12,8 +12,9 @@ use kafkascope_traffic::conversation::{Envelope, MessageKind};
 use kafkascope_traffic::dumps::{Conversations, DumpedMessage};
 use serde_json::{Value, json};
 
-use super::{write_formatted, write_parts};
-use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
+use super::printer::Printer;
+use super::write_parts;
+use crate::cli::args::{ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
 use crate::report::ndjson::write_faults;
 
@@ -21,37 +22,36 @@ pub(super) fn write(
     found: &Conversations<'_>,
     hint: &Hint,
     arguments: &ExplainArgs,
-    common: &Common,
+    mut printer: Printer<'_>,
 ) -> anyhow::Result<End> {
+    let common = printer.common;
     if found.messages.is_empty() && found.pieces.is_empty() {
         bail!("no Kafka messages found: {}", found.notes.join("; "));
     }
-    common::note(&found.notes.join("; "), common);
+    printer.note(&found.notes.join("; "));
     if found.messages.is_empty() {
         let parts = found.pieces.iter().map(|piece| (format!("TCP data of length {}", piece.len()), piece.as_slice()));
-        return write_parts(&parts.collect::<Vec<_>>(), hint, arguments, common);
+        return write_parts(&parts.collect::<Vec<_>>(), hint, arguments, printer);
     }
     common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
     let catalog = common::catalog(common)?;
     let decoding = common::decoding(catalog, common).with_topics(&found.topics);
-    let text_options = (arguments.format == ExplainFormat::Text).then(|| common::tree_options(common));
     for (number, DumpedMessage { envelope, frame, .. }) in (1..).zip(&found.messages) {
-        if envelope.inferred {
-            common::note(
-                &format!("message {number}: its start or API is guessed, because earlier data is missing"),
-                common,
-            );
+        let guess =
+            envelope.inferred.then(|| "its start or API is guessed, because earlier data is missing".to_owned());
+        if let Some(guess) = &guess {
+            common::note(&format!("message {number}: {guess}"), common);
         }
         if arguments.format == ExplainFormat::Json {
             out.write_all(&json_line(decoding, envelope, frame))?;
             continue;
         }
-        if text_options.is_some() && found.messages.len() > 1 {
-            let ends = known(envelope.client).zip(known(envelope.broker));
-            let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
-            let space = if number > 1 { "\n" } else { "" };
-            writeln!(out, "{space}# message {number}, connection {}{ends}", envelope.connection.0)?;
+        let ends = known(envelope.client).zip(known(envelope.broker));
+        let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
+        let heading = format!("message {number}, connection {}{ends}", envelope.connection.0);
+        if arguments.format == ExplainFormat::Text && found.messages.len() > 1 {
+            writeln!(out, "{}# {heading}", if number > 1 { "\n" } else { "" })?;
         }
         let mut tree = Tree::with_options(decoding);
         dissect(&envelope.layout, frame, &mut tree);
@@ -61,9 +61,9 @@ pub(super) fn write(
         };
         let (title, topics) = ((name.as_str(), ty.as_str()), Some(&found.topics));
         let formatter = TreeFormatter { catalog, tree: &tree, frame, title, sample: false, topics, is_brief: false };
-        write_formatted(&mut out, &formatter, text_options)?;
+        printer.tree(&mut out, &formatter, &heading, guess.as_slice())?;
     }
-    out.flush()?;
+    printer.finish(&mut out)?;
     out.publish()?;
     Ok(End::Done)
 }

@@ -158,11 +158,14 @@ fn details(finding: &Finding) -> String {
 }
 
 /// `messages 3, 5; packets 17`.
-fn cited(finding: &Finding) -> String {
+pub(super) fn cited(finding: &Finding) -> String {
     let messages: Vec<_> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
     let packets: Vec<_> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
-    let lists = [("messages", messages), ("packets", packets)].into_iter().filter(|(_, numbers)| !numbers.is_empty());
-    lists.map(|(what, numbers)| format!("{what} {}", numbers.join(", "))).collect::<Vec<_>>().join("; ")
+    let lists = [("message", messages), ("packet", packets)].into_iter().filter(|(_, numbers)| !numbers.is_empty());
+    let text = |(what, numbers): (&str, Vec<String>)| {
+        format!("{what}{} {}", if numbers.len() == 1 { "" } else { "s" }, numbers.join(", "))
+    };
+    lists.map(text).collect::<Vec<_>>().join("; ")
 }
 
 /// A list of findings, and what was examined.

@@ -3,7 +3,7 @@
 use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_records};
 use kafkascope_protocol::encode::{Record, RecordBatch};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::render::regions::record_regions;
+use kafkascope_protocol::render::regions::region_runs;
 
 use super::{MessageExample, PageOptions, SampleValues, write_example, write_header};
 
@@ -18,10 +18,6 @@ pub struct BatchPage<'c> {
     pub batch: MessageExample<'c>,
 }
 
-/// The only format with record batches.
-const MAGIC: i16 = 2;
-const ABOUT: &str = "A sequence of records with a common header. Produce requests, Fetch responses and log segments \
-    contain record batches.";
 const INTRO: &str = "This page encodes one batch with one record, without a surrounding message";
 const MINIMAL: &str = ": the record's key and value and the name and value of its only header are empty, and its \
     offset and timestamp are those of the batch";
@@ -29,6 +25,11 @@ const ENCODING: &str = ". Lengths and deltas in records are zigzag varints. If t
     everything after the record count is compressed as one block.";
 
 impl<'c> BatchPage<'c> {
+    /// The only format with record batches.
+    pub(crate) const VERSION: i16 = 2;
+    pub(crate) const ABOUT: &'static str = "A sequence of records with a common header. Produce requests, Fetch \
+        responses and log segments contain record batches.";
+
     /// Creates the page. Returns None if the catalog has no record batches.
     pub fn new(catalog: &'c Catalog, values: SampleValues) -> Option<Self> {
         let is_typical = values == SampleValues::Typical;
@@ -47,14 +48,15 @@ impl<'c> BatchPage<'c> {
         let mut tree = Tree::with_options(decoding);
         dissect_records(&frame, &mut tree);
         let facts = vec![
-            ("Format", format!("{MAGIC} (magic), since Kafka 0.11")),
+            ("Format", format!("{} (magic), since Kafka 0.11", Self::VERSION)),
             ("Batch without records", format!("{empty} bytes")),
             ("Record with its length", format!("{} bytes", frame.len() - empty)),
             ("Size", format!("{} bytes", frame.len())),
         ];
         let batch = MessageExample {
-            headline: format!("RecordBatch v{MAGIC} with one Record, {} bytes", frame.len()),
-            regions: record_regions(decoding, &frame),
+            headline: format!("RecordBatch v{} with one Record, {} bytes", Self::VERSION, frame.len()),
+            regions: region_runs(&tree),
+            history: Vec::new(),
             schema: catalog.glossary().explain(schema),
             title: ("Records".to_owned(), "records".to_owned()),
             header_version: 0,
@@ -72,6 +74,6 @@ impl<'c> BatchPage<'c> {
 
 /// Writes a page.
 pub fn write_batch_page<'c>(out: &mut String, catalog: &'c Catalog, page: &BatchPage<'c>, options: PageOptions) {
-    write_header(out, ("RecordBatch", Some(ABOUT), &page.intro), &page.facts, options);
+    write_header(out, ("RecordBatch", Some(BatchPage::ABOUT), &page.intro), &page.facts, options);
     write_example(out, catalog, &page.batch, options);
 }

@@ -99,6 +99,23 @@ impl ConnectionTable {
         sheet::lines_by_priority(&self.sheet, room, limit, colors, |column| self.priority(column))
     }
 
+    /// The table with nulls in the columns that even a wide terminal can do without.
+    pub(super) fn brief(&self) -> Sheet {
+        const LEAST: u8 = 12;
+        let mut sheet = self.sheet.clone();
+        for position in
+            (0..COLUMNS.len()).filter(|position| self.priority(*position).is_none_or(|priority| priority > LEAST))
+        {
+            sheet
+                .rows
+                .iter_mut()
+                .chain(&mut sheet.others)
+                .filter_map(|row| row.get_mut(position))
+                .for_each(|cell| *cell = Cell::Null);
+        }
+        sheet
+    }
+
     /// Titles and values of all that is known about a row, in groups. Values are truncated to `room` columns.
     pub(crate) fn details(&self, row: usize, room: usize) -> Vec<Vec<(&'static str, String)>> {
         let cells = || COLUMNS.iter().zip(self.sheet.rows.get(row).into_iter().flatten());

@@ -40,7 +40,8 @@ pub struct Finding {
     /// Evidence that is no message.
     pub packets: Vec<Mark>,
     pub(super) scope: Scope,
-    pub(super) times: Option<(Time, Time)>,
+    /// When it began and ended.
+    pub times: Option<(Time, Time)>,
 }
 
 impl Finding {

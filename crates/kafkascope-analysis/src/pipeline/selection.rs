@@ -11,6 +11,12 @@ pub struct Numbers {
     last: Option<u64>,
 }
 
+impl Numbers {
+    pub(super) fn one(number: u64) -> Self {
+        Self { first: number, last: Some(number) }
+    }
+}
+
 impl FromStr for Numbers {
     type Err = &'static str;
 

@@ -147,6 +147,13 @@ impl<'p> Tree<'p> {
         Children { nodes: &self.nodes, next: index + 1, end: end + 1 }
     }
 
+    /// A node, its parent and so on up to the root.
+    pub fn ancestors(&self, index: usize) -> impl Iterator<Item = &Node<'p>> {
+        std::iter::successors(self.nodes.get(index), |node| {
+            self.nodes.get(node.parent as usize).filter(|_| node.depth > 0)
+        })
+    }
+
     fn push(&mut self, kind: NodeKind<'p>, span: Span) -> u32 {
         let index = self.nodes.len() as u32;
         let parent = self.open_scopes.last().copied().unwrap_or(index);

@@ -1,9 +1,7 @@
 //! Maps the bytes of a message to regions: frame, header, body, records, tagged fields.
 
-use crate::dissect::{
-    DecodeOptions, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect, dissect_records,
-};
-use crate::protocol::{Plan, SchemaKind};
+use crate::dissect::{DecodeOptions, Member, MessageLayout, NodeKind, Part, Scope, Tree, dissect, dissect_records};
+use crate::protocol::SchemaKind;
 
 /// The part of a message that a byte belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -87,104 +85,65 @@ pub struct RegionRun {
     pub region: Region,
 }
 
-/// Returns the regions of a frame, in order and without gaps. Records must not be compressed.
+/// Returns the regions of a frame, in order and without gaps.
 pub fn regions<'p>(decoding: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Vec<RegionRun> {
-    let mut visitor = RegionVisitor::new(decoding);
-    dissect::<dyn Visitor>(layout, frame, &mut visitor);
-    visitor.runs
+    let mut tree = Tree::with_options(decoding);
+    dissect(layout, frame, &mut tree);
+    region_runs(&tree)
 }
 
 /// Returns the regions of record batches.
 pub fn record_regions(decoding: DecodeOptions<'_>, records: &[u8]) -> Vec<RegionRun> {
-    let mut visitor = RegionVisitor::new(decoding);
-    dissect_records::<dyn Visitor>(records, &mut visitor);
-    visitor.runs
+    let mut tree = Tree::with_options(decoding);
+    dissect_records(records, &mut tree);
+    region_runs(&tree)
 }
 
-#[derive(Debug)]
-struct RegionVisitor<'p> {
-    decoding: DecodeOptions<'p>,
-    runs: Vec<RegionRun>,
-    base: Option<Region>,
-    /// Number of open structs and arrays inside tagged fields.
-    tagged: u32,
-    /// Number of open batches, and of structs inside them: records and their headers.
-    batches: u32,
-    records: u32,
-}
-
-impl<'p> RegionVisitor<'p> {
-    fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, runs: Vec::new(), base: None, tagged: 0, batches: 0, records: 0 }
-    }
-
-    fn push(&mut self, start: u32, len: u32, region: Region) {
-        match self.runs.last_mut() {
-            _ if len == 0 => {}
-            Some(last) if last.region == region => last.len += len,
-            _ => self.runs.push(RegionRun { start, len, region }),
+/// Returns the regions of the frame that a tree was decoded from, in order and without gaps.
+pub fn region_runs(tree: &Tree<'_>) -> Vec<RegionRun> {
+    let mut runs: Vec<RegionRun> = Vec::new();
+    for (index, node) in tree.nodes().iter().enumerate() {
+        if !node.is_leaf() || node.span.buffer != 0 || node.span.len == 0 {
+            continue;
+        }
+        let region = region_of(tree, index).unwrap_or(Region::ResponseBody);
+        match runs.last_mut() {
+            Some(last) if last.region == region => last.len += node.span.len,
+            _ => runs.push(RegionRun { start: node.span.start, len: node.span.len, region }),
         }
     }
-
-    fn region(&self) -> Region {
-        match (self.records, self.batches, self.tagged) {
-            (1.., ..) => Region::Record,
-            (_, 1.., _) => Region::RecordBatch,
-            (.., 1..) => Region::TaggedFields,
-            _ => self.base.unwrap_or(Region::Frame),
-        }
-    }
+    runs
 }
 
-fn body_region(plan: &Plan) -> Region {
-    if plan.kind == SchemaKind::Request { Region::RequestBody } else { Region::ResponseBody }
-}
-
-fn is_tagged(member: Member<'_>) -> bool {
-    member.field().is_some_and(|field| field.tag.is_some())
-}
-
-impl<'p> Visitor<'p> for RegionVisitor<'p> {
-    fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(self.decoding)
-    }
-
-    fn enter(&mut self, scope: Scope<'p>, _: u32) {
-        match scope {
-            Scope::Message | Scope::Frame => self.base = Some(Region::Frame),
-            Scope::Header(..) => self.base = Some(Region::Header),
-            Scope::Body(plan) => self.base = Some(body_region(plan)),
-            Scope::Batch(..) => self.batches += 1,
-            Scope::LegacyRecord => self.records += 1,
-            Scope::Struct(..) if self.batches > 0 => self.records += 1,
-            Scope::Struct(member, _) | Scope::Array(member, ..) => {
-                self.tagged += u32::from(self.tagged > 0 || is_tagged(member));
+/// Returns the region of a node. `None` in a body that is neither a request nor a response, such as a SASL token.
+pub fn region_of(tree: &Tree<'_>, index: usize) -> Option<Region> {
+    for node in tree.ancestors(index) {
+        let field = node.kind.member().and_then(Member::field);
+        return Some(match node.kind {
+            NodeKind::Scope(Scope::Message | Scope::Frame) => Region::Frame,
+            NodeKind::Scope(Scope::Header(..)) => Region::Header,
+            NodeKind::Scope(Scope::Body(plan)) => match plan.kind {
+                SchemaKind::Request => Region::RequestBody,
+                SchemaKind::Response => Region::ResponseBody,
+                _ => return None,
+            },
+            NodeKind::Scope(Scope::Batch(..) | Scope::Inflated(_)) | NodeKind::Part(Part::Partial(_)) => {
+                Region::RecordBatch
             }
-            Scope::Records(..) | Scope::Payload(..) | Scope::Inflated(_) => {}
-        }
+            NodeKind::Scope(Scope::Struct(_, of)) if &*of.name == "Record" => Region::Record,
+            NodeKind::Part(Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) | Part::UnknownTag(..)) => {
+                Region::TaggedFields
+            }
+            _ if field.is_some_and(|field| field.tag.is_some()) => Region::TaggedFields,
+            // Legacy formats have no struct around these.
+            _ if field.is_some_and(|field| {
+                matches!(&*field.path, "MessageSet.Messages.Key" | "MessageSet.Messages.Value")
+            }) =>
+            {
+                Region::Record
+            }
+            _ => continue,
+        });
     }
-
-    fn leave(&mut self, scope: Scope<'p>, _: u32) {
-        match scope {
-            Scope::Batch(..) => self.batches -= 1,
-            Scope::LegacyRecord => self.records -= 1,
-            Scope::Struct(..) if self.batches > 0 => self.records -= 1,
-            Scope::Struct(..) | Scope::Array(..) => self.tagged = self.tagged.saturating_sub(1),
-            _ => {}
-        }
-    }
-
-    fn value(&mut self, member: Member<'p>, _: Value<'_>, span: Span) {
-        let region = if is_tagged(member) { Region::TaggedFields } else { self.region() };
-        self.push(span.start, span.len, region);
-    }
-
-    fn part(&mut self, part: Part<'_>, span: Span) {
-        let region = match part {
-            Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) | Part::UnknownTag(..) => Region::TaggedFields,
-            Part::Partial(_) => Region::RecordBatch,
-            _ => self.region(),
-        };
-        self.push(span.start, span.len, region);
-    }
+    None
 }

@@ -330,18 +330,8 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
 
     /// Returns the bytes of the batch that contains a node.
     fn batch_bytes(&self, index: usize) -> Option<&[u8]> {
-        let nodes = self.tree.nodes();
-        let mut at = index;
-        loop {
-            let node = nodes.get(at)?;
-            if let NodeKind::Scope(Scope::Batch(..)) = node.kind {
-                return Some(self.tree.bytes(self.frame, node.span));
-            }
-            if node.parent as usize == at {
-                return None;
-            }
-            at = node.parent as usize;
-        }
+        let batch = self.tree.ancestors(index).find(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))))?;
+        Some(self.tree.bytes(self.frame, batch.span))
     }
 
     /// Returns the name of the topic whose id a field has.

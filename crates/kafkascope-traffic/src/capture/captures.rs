@@ -147,6 +147,23 @@ impl Captures {
         Ok(captures)
     }
 
+    /// Opens the [sources](Captures::sources) of other captures again. Of pipes and compressed files, they have what
+    /// was read so far.
+    ///
+    /// # Errors
+    /// If one needed [`Reread::Yes`], or is no capture any more.
+    pub fn reopen(sources: &[Source]) -> Result<Self, OpenError> {
+        let mut captures = Self::new();
+        for source in sources {
+            let error =
+                || OpenError::File { name: source.name().to_owned(), source: io::ErrorKind::NotSeekable.into() };
+            let file = source.file().ok_or_else(error)?;
+            let reader = Box::new(FileReader::new(Arc::clone(&file), None));
+            captures.add(source.clone(), Previewable::new(reader, Some(file)))?;
+        }
+        Ok(captures)
+    }
+
     /// Adds captures by path.
     ///
     /// # Errors

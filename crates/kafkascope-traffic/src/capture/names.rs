@@ -122,7 +122,8 @@ impl Names {
         self.shared.captures.fetch_add(1, Ordering::Relaxed);
     }
 
-    pub(super) fn uses_host_names(&self) -> bool {
+    /// Whether host names are stored.
+    pub fn uses_host_names(&self) -> bool {
         self.shared.uses_host_names.load(Ordering::Relaxed)
     }
 

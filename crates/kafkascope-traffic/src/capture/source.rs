@@ -74,6 +74,11 @@ impl Source {
         &self.name
     }
 
+    /// None if it can be read only once.
+    pub(super) fn file(&self) -> Option<Arc<File>> {
+        self.file.clone()
+    }
+
     /// Fills the buffer with the bytes at `offset`.
     ///
     /// # Errors

@@ -62,7 +62,7 @@ const MAX_CHECKS: u32 = 16;
 const INTERVAL: Duration = Duration::from_millis(100);
 
 /// Known TLS secrets, and the growing files that they are read from.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct KeyLog {
     secrets: HashMap<Random, Box<Secrets>>,
     /// Connections, oldest first.
@@ -80,7 +80,7 @@ pub struct KeyLog {
 }
 
 /// A key log that may still be written.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct KeyLogFile {
     path: PathBuf,
     /// Size and modification time at the last check.

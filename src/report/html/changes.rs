@@ -1,0 +1,83 @@
+//! The differences between the layouts of two versions, as added and removed lines.
+
+use kafkascope_protocol::protocol::{Plan, Struct, Type};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Difference {
+    Added(String),
+    Removed(String),
+    /// A field that contains changed ones.
+    Context(String),
+}
+
+/// A property of the message, or a field.
+#[derive(Debug, PartialEq, Eq)]
+struct Line<'p> {
+    /// Empty for properties.
+    path: &'p str,
+    text: String,
+}
+
+/// How a line changed, if it did.
+type Change = Option<fn(String) -> Difference>;
+
+pub(super) fn differences(old: &Plan, new: &Plan) -> Vec<Difference> {
+    let (old, new) = (lines(old), lines(new));
+    let (mut old, mut new) = (old.as_slice(), new.as_slice());
+    let mut all: Vec<(&Line<'_>, Change)> = Vec::new();
+    loop {
+        match (old, new) {
+            ([before, rest_of_old @ ..], [after, rest @ ..]) if before == after => {
+                all.push((after, None));
+                (old, new) = (rest_of_old, rest);
+            }
+            ([before, rest @ ..], _) if !new.contains(before) => {
+                all.push((before, Some(Difference::Removed)));
+                old = rest;
+            }
+            (_, [after, rest @ ..]) => {
+                all.push((after, Some(Difference::Added)));
+                new = rest;
+            }
+            _ => break,
+        }
+    }
+    let has_changes = |parent: &Line<'_>| {
+        let is_inside = |line: &Line<'_>| line.path.strip_prefix(parent.path).is_some_and(|rest| rest.starts_with('.'));
+        all.iter().any(|(line, change)| change.is_some() && is_inside(line))
+    };
+    let difference = |(line, change): &(&Line<'_>, Change)| match change {
+        Some(change) => Some(change(line.text.clone())),
+        None => has_changes(line).then(|| Difference::Context(line.text.clone())),
+    };
+    all.iter().filter_map(difference).collect()
+}
+
+fn lines(plan: &Plan) -> Vec<Line<'_>> {
+    let header = plan.header_version.map(|version| format!("header v{version}"));
+    let flexible = plan.flexible.then(|| "flexible: compact lengths and tagged fields".to_owned());
+    let mut lines: Vec<Line<'_>> = header.into_iter().chain(flexible).map(|text| Line { path: "", text }).collect();
+    add_fields(&mut lines, plan, plan.top(), 0);
+    lines
+}
+
+fn add_fields<'p>(lines: &mut Vec<Line<'p>>, plan: &'p Plan, of: &Struct, indent: usize) {
+    for field in plan.untagged(of).iter().chain(plan.tagged(of)) {
+        let nullable = if field.nullable { ", nullable" } else { "" };
+        let tag = field.tag.map(|tag| format!(", tag {tag}")).unwrap_or_default();
+        let text = format!("{:indent$}{} {}{nullable}{tag}", "", field.name, field.type_name);
+        lines.push(Line { path: &field.path, text });
+        let ty = match field.ty {
+            Type::Array(element) | Type::CompactArray(element) => plan.element(element).ty,
+            ty => ty,
+        };
+        if let Type::Struct(inner) = ty {
+            add_fields(lines, plan, plan.structure(inner), indent + 2);
+        }
+    }
+}
+
+/// The names of all fields, also of nested ones.
+pub(super) fn field_names(plan: &Plan) -> Vec<&str> {
+    lines(plan).iter().filter_map(|line| Some(line.path.rsplit_once('.')?.1)).collect()
+}

@@ -1,0 +1,409 @@
+// Links the fields of each message to its bytes, and filters the index. Pages are complete without this script.
+
+const BYTES_PER_LINE = 16;
+const HINT = "Point at a field or a byte. Click or use the arrow keys to select it.";
+
+/**
+ * A row of the tree.
+ * @typedef {object} Field
+ * @property {HTMLElement} item The row and its children.
+ * @property {HTMLElement} row
+ * @property {Field | undefined} parent
+ * @property {number} buffer
+ * @property {number} start
+ * @property {number} length
+ */
+
+/**
+ * A cell of the grid.
+ * @typedef {object} Byte
+ * @property {HTMLElement[]} elements Its digits and its character.
+ * @property {number} buffer
+ * @property {number} offset
+ */
+
+/**
+ * @param {ParentNode} parent
+ * @param {string} selector
+ * @returns {HTMLElement[]}
+ */
+function all(parent, selector) {
+  return [.../** @type {NodeListOf<HTMLElement>} */ (parent.querySelectorAll(selector))];
+}
+
+/**
+ * @param {string} tag
+ * @param {string} text
+ * @param {string} [className]
+ * @returns {HTMLElement}
+ */
+function create(tag, text, className) {
+  return Object.assign(document.createElement(tag), { textContent: text }, className && { className });
+}
+
+/**
+ * @param {Field} field
+ * @param {Byte} byte
+ * @returns {boolean}
+ */
+function contains(field, byte) {
+  return field.buffer === byte.buffer && field.start <= byte.offset && byte.offset < field.start + field.length;
+}
+
+/** The tree and the bytes of one message. */
+class Dissection {
+  /** @type {Field[]} */
+  fields = [];
+  /** @type {Byte[]} */
+  bytes = [];
+  /** @type {Map<Element | null, Field>} */
+  fieldOf = new Map();
+  /** @type {Map<EventTarget | null, Byte>} */
+  byteOf = new Map();
+  /** @type {Map<string, HTMLElement[]>} The elements that have each class. */
+  marked = new Map();
+  /** @type {Field | undefined} */
+  selected;
+  /** @type {Byte | undefined} */
+  cursor;
+
+  /** @param {HTMLElement} root */
+  constructor(root) {
+    [this.pane] = all(root, ".bytes");
+    [this.tree] = all(root, ".tree > ul");
+    this.status = create("p", "", "status");
+    this.pane.after(this.status);
+    this.readFields();
+    this.readBytes();
+    this.describe(undefined, undefined);
+    this.tree.parentElement?.classList.add("linked");
+    Object.assign(this.tree, { tabIndex: 0, role: "tree", ariaLabel: "Fields" });
+    Object.assign(this.pane, { tabIndex: 0, role: "application", ariaLabel: "Bytes" });
+    root.addEventListener("mouseover", (event) => this.hover(event));
+    root.addEventListener("mouseleave", (event) => this.hover(event));
+    root.addEventListener("click", (event) => this.click(event));
+    this.tree.addEventListener("keydown", (event) => this.press(event, (key) => this.moveInTree(key)));
+    this.pane.addEventListener("keydown", (event) => this.press(event, (key) => this.moveInBytes(key)));
+  }
+
+  readFields() {
+    for (const item of all(this.tree, "li")) {
+      const [buffer, start, length] = (item.dataset.span ?? "").split(",").map(Number);
+      const row = /** @type {HTMLElement} */ (item.firstElementChild);
+      const parent = this.fieldOf.get(item.parentElement?.parentElement ?? null);
+      const field = { item, row, parent, buffer, start, length };
+      this.fields.push(field);
+      this.fieldOf.set(item, field);
+      item.role = "treeitem";
+      row.prepend(create("span", "", "toggle"));
+      all(row, "a").forEach((link) => (link.tabIndex = -1));
+      if (row.nextElementSibling) {
+        row.nextElementSibling.role = "group";
+        item.ariaExpanded = "true";
+      }
+    }
+  }
+
+  readBytes() {
+    for (const line of all(this.pane, "[data-offset]")) {
+      const [text] = all(line, "samp");
+      const characters = [...(text.textContent ?? "")].map((character) => create("i", character));
+      text.replaceChildren(...characters);
+      const [buffer, start] = [line.parentElement?.dataset.buffer, line.dataset.offset].map(Number);
+      all(line, "span > i").forEach((digits, column) => {
+        const byte = { elements: [digits, characters[column]], buffer, offset: start + column };
+        this.bytes.push(byte);
+        byte.elements.forEach((element) => this.byteOf.set(element, byte));
+      });
+    }
+  }
+
+  /**
+   * The innermost field of a byte. Faults overlap the fields that they are about.
+   * @param {Byte} byte
+   * @returns {Field | undefined}
+   */
+  owner(byte) {
+    return this.fields.filter((field) => contains(field, byte) && !field.row.classList.contains("fault")).pop();
+  }
+
+  /**
+   * @param {Event} event
+   * @returns {[Field | undefined, Byte | undefined]}
+   */
+  pointedAt(event) {
+    const byte = this.byteOf.get(event.target);
+    const row = /** @type {Element} */ (event.target).closest(".tree li > div");
+    return [byte ? this.owner(byte) : this.fieldOf.get(row?.parentElement ?? null), byte];
+  }
+
+  /**
+   * Moves a class to other elements.
+   * @param {string} name
+   * @param {HTMLElement[]} elements
+   */
+  mark(name, elements) {
+    this.marked.get(name)?.forEach((element) => element.classList.remove(name));
+    elements.forEach((element) => element.classList.add(name));
+    this.marked.set(name, elements);
+  }
+
+  /**
+   * @param {string} name
+   * @param {Field | undefined} field
+   * @returns {Byte | undefined} The first byte of the field that the grid has.
+   */
+  highlight(name, field) {
+    const bytes = field ? this.bytes.filter((byte) => contains(field, byte)) : [];
+    this.mark(name, field ? [field.row, ...bytes.flatMap((byte) => byte.elements)] : []);
+    return bytes[0];
+  }
+
+  /**
+   * Scrolls the grid, but not the page.
+   * @param {Byte | undefined} byte
+   */
+  reveal(byte) {
+    if (!byte) return;
+    const [cell, pane] = [byte.elements[0], this.pane].map((element) => element.getBoundingClientRect());
+    const top = pane.top + 2.5 * cell.height;
+    if (cell.top < top || cell.bottom > pane.bottom) this.pane.scrollTop += cell.top - (top + pane.bottom) / 2;
+  }
+
+  /**
+   * @param {Field | undefined} field
+   * @param {Byte | undefined} byte
+   */
+  describe(field, byte) {
+    if (!field) return this.status.replaceChildren(create("small", HINT));
+    /** @type {(of: Field, selector: string) => string} */
+    const text = (of, selector) => of.row.querySelector(selector)?.textContent ?? "";
+    const path = [];
+    for (let at = field.parent; at?.parent; at = at.parent) path.unshift(text(at, "b"));
+    const place = byte ? `byte 0x${byte.offset.toString(16).padStart(4, "0")} of ` : "";
+    this.status.replaceChildren(
+      create("b", `${text(field, "b")} ${text(field, "i")} ${text(field, "code")}`),
+      create("small", `${place}${text(field, "a")} ${path.join(" › ")}`),
+    );
+  }
+
+  /** @param {Event} event */
+  hover(event) {
+    const [field, byte] = this.pointedAt(event);
+    const first = this.highlight("hovered", field);
+    if (!byte) this.reveal(first);
+    this.describe(field ?? this.selected, byte);
+  }
+
+  /** @param {MouseEvent} event */
+  click(event) {
+    const [field, byte] = this.pointedAt(event);
+    if (!field) return;
+    const target = /** @type {Element} */ (event.target);
+    if (target.matches("a") && (event.ctrlKey || event.metaKey || event.shiftKey)) return;
+    event.preventDefault();
+    if (target.matches(".toggle") && field.item.ariaExpanded) {
+      field.item.ariaExpanded = String(field.item.ariaExpanded === "false");
+    }
+    this.select(field, byte);
+    this.publish();
+  }
+
+  /**
+   * @param {Field | undefined} field
+   * @param {Byte} [byte] The byte that was chosen, if the field wasn't.
+   */
+  select(field, byte) {
+    this.selected?.item.removeAttribute("aria-selected");
+    this.selected = field;
+    const first = this.highlight("selected", field);
+    this.cursor = byte ?? first;
+    this.mark("cursor", this.cursor?.elements ?? []);
+    this.describe(field, byte);
+    for (const widget of [this.tree, this.pane]) widget.setAttribute("aria-activedescendant", field?.item.id ?? "");
+    if (!field) return;
+    field.item.ariaSelected = "true";
+    for (let at = field.parent; at; at = at.parent) at.item.ariaExpanded = "true";
+    field.row.scrollIntoView({ block: "nearest" });
+    this.reveal(this.cursor);
+  }
+
+  /** Puts the address of the selected field into the address bar. */
+  publish() {
+    history.replaceState(null, "", this.selected ? `#${this.selected.item.id}` : location.pathname);
+  }
+
+  /**
+   * @param {KeyboardEvent} event
+   * @param {(key: string) => boolean} move Returns whether it knows the key.
+   */
+  press(event, move) {
+    if (event.altKey || event.ctrlKey || event.metaKey) return;
+    if (event.key === "Escape") this.select(undefined);
+    else if (event.key !== "Enter" && !move(event.key)) return;
+    event.preventDefault();
+    // Browsers limit how often the address may change, and keys repeat.
+    if (!event.repeat) this.publish();
+  }
+
+  /**
+   * @param {string} key
+   * @returns {boolean}
+   */
+  moveInTree(key) {
+    const visible = this.fields.filter((field) => field.row.offsetParent);
+    const current = this.selected;
+    const position = current ? visible.indexOf(current) : -1;
+    const expanded = current?.item.ariaExpanded;
+    if (current && expanded && key === (expanded === "true" ? "ArrowLeft" : "ArrowRight")) {
+      current.item.ariaExpanded = String(key === "ArrowRight");
+      return true;
+    }
+    const moves = new Map([
+      ["ArrowDown", visible[position + 1]],
+      ["ArrowUp", visible[position - 1]],
+      ["ArrowLeft", current?.parent],
+      ["ArrowRight", expanded ? visible[position + 1] : current],
+      ["Home", visible[0]],
+      ["End", visible.at(-1)],
+    ]);
+    if (moves.has(key)) this.select(moves.get(key) ?? current ?? visible[0]);
+    return moves.has(key);
+  }
+
+  /**
+   * @param {string} key
+   * @returns {boolean}
+   */
+  moveInBytes(key) {
+    const steps = new Map([
+      ["ArrowLeft", -1],
+      ["ArrowRight", 1],
+      ["ArrowUp", -BYTES_PER_LINE],
+      ["ArrowDown", BYTES_PER_LINE],
+      ["Home", -Infinity],
+      ["End", Infinity],
+    ]);
+    const step = steps.get(key);
+    if (step === undefined || this.bytes.length === 0) return false;
+    const position = this.cursor ? this.bytes.indexOf(this.cursor) + step : key === "End" ? step : 0;
+    const byte = this.bytes[Math.max(0, Math.min(position, this.bytes.length - 1))];
+    this.select(this.owner(byte), byte);
+    return true;
+  }
+}
+
+/** @type {Map<Element, Dissection>} */
+const dissections = new Map();
+
+/**
+ * @param {Element} root
+ * @returns {Dissection}
+ */
+function dissectionOf(root) {
+  const known = dissections.get(root) ?? new Dissection(/** @type {HTMLElement} */ (root));
+  dissections.set(root, known);
+  return known;
+}
+
+/** Shows what the address names: an element by its id, or a field by its name, as in `#MinBytes`. */
+function follow() {
+  const name = location.hash.slice(1);
+  if (!name) return;
+  const target =
+    document.getElementById(name) ??
+    all(document, ".tree b").find((field) => field.textContent === name)?.closest("li") ??
+    // Examples leave out tagged fields.
+    all(document, ".schema span").find((line) => line.textContent?.includes(`"name": "${name}"`));
+  if (!target) return;
+  target.closest("details")?.setAttribute("open", "");
+  const root = target.closest(".dissection");
+  if (root) {
+    const dissection = dissectionOf(root);
+    dissection.select(dissection.fieldOf.get(target));
+    dissection.tree.focus({ preventScroll: true });
+  } else if (target.matches(".schema span")) {
+    target.classList.add("selected");
+    target.scrollIntoView({ block: "center" });
+  }
+}
+
+/**
+ * Ignores case and the separators of words.
+ * @param {string} text
+ * @returns {string}
+ */
+function plain(text) {
+  return text.toLowerCase().replace(/[\s_]|(?<=\w)-/g, "");
+}
+
+/**
+ * Links to the fields and KIPs of an API that match.
+ * @param {HTMLElement} row Has `data-terms`, such as `MinBytes:18 KIP-951:16`: each with a version that has it.
+ * @param {string} query
+ * @returns {HTMLElement[]}
+ */
+function matchingTerms(row, query) {
+  const isKip = /^kip\d+$/.test(query);
+  const terms = (row.dataset.terms?.split(" ") ?? []).map((term) => term.split(":"));
+  const file = row.querySelector("a")?.getAttribute("href") ?? "";
+  return terms
+    .filter(([term]) => (isKip ? plain(term) === query : query.length > 2 && plain(term).includes(query)))
+    .map(([term, version]) => {
+      const isField = !term.startsWith("KIP-");
+      const href = file.replace(/\d+\.html$/, `${version}.html#${isField ? term : "history"}`);
+      return Object.assign(create("a", isField ? term : `${term} in v${version}`), { href });
+    });
+}
+
+/** @param {HTMLElement} box */
+function enableSearch(box) {
+  const input = /** @type {HTMLInputElement} */ (box.querySelector("input"));
+  const rows = all(document, "[data-searched] tbody tr").map((row) => {
+    const [number, name, , about] = [...row.children].map((cell) => plain(cell.textContent ?? ""));
+    const matches = create("div", "", "matches");
+    row.lastElementChild?.append(matches);
+    return { row, number, name, about, matches };
+  });
+  const filter = () => {
+    const query = plain(input.value);
+    const isNumber = /^-?\d+$/.test(query);
+    for (const { row, number, name, about, matches } of rows) {
+      matches.replaceChildren(...(isNumber ? [] : matchingTerms(row, query)));
+      const isMatch = isNumber ? number === query : name.includes(query) || about.includes(query);
+      row.hidden = !isMatch && !matches.hasChildNodes();
+    }
+    for (const section of all(document, "[data-searched]")) {
+      section.hidden = !section.querySelector("tbody tr:not([hidden])");
+    }
+    const count = rows.filter(({ row }) => !row.hidden).length;
+    all(box, "[role=status]")[0].textContent = query && `${count} ${count === 1 ? "result" : "results"}`;
+  };
+  input.addEventListener("input", filter);
+  input.addEventListener("keydown", (event) => {
+    if (event.key !== "Enter") return;
+    const found = rows.filter(({ row }) => !row.hidden);
+    const best = found.find(({ row }) => plain(all(row, "a")[0].textContent ?? "") === plain(input.value));
+    const first = best?.row ?? (found[0]?.matches.hasChildNodes() ? found[0].matches : found[0]?.row);
+    first?.querySelector("a")?.click();
+  });
+  input.value = new URLSearchParams(location.search).get("q") ?? "";
+  box.hidden = false;
+  filter();
+}
+
+// A page can have hundreds of messages, so each is linked when it comes near.
+const observer = new IntersectionObserver(
+  (entries) => entries.filter((entry) => entry.isIntersecting).forEach((entry) => dissectionOf(entry.target)),
+  { rootMargin: "200% 0px" },
+);
+all(document, ".dissection").forEach((root) => observer.observe(root));
+all(document, ".search").forEach(enableSearch);
+addEventListener("hashchange", follow);
+addEventListener("keydown", (event) => {
+  const [input] = all(document, "input[type=search]");
+  if (event.key !== "/" || !input || event.target === input) return;
+  event.preventDefault();
+  input.focus();
+});
+follow();
