@@ -6,10 +6,10 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Member, Node, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
+    DecodeOptions, Member, Node, NodeKind, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_protocol::render::regions::Region;
+use kafkascope_protocol::render::regions::{Region, region_of};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Message};
@@ -291,34 +291,6 @@ impl<'p> DecodedMessage<'p> {
     /// The part of the message that a node belongs to, which determines its color.
     pub(crate) fn region(&self, node: u32) -> Region {
         let body = if self.side == Side::Request { Region::RequestBody } else { Region::ResponseBody };
-        let is_tagged = |member: Member<'p>| member.field().is_some_and(|field| field.tag.is_some());
-        let mut at = Some(node);
-        while let Some(kind) = at.and_then(|node| self.kind(node)) {
-            match kind {
-                NodeKind::Scope(Scope::Frame | Scope::Message) => return Region::Frame,
-                NodeKind::Scope(Scope::Header(..)) => return Region::Header,
-                NodeKind::Scope(Scope::Body(_)) => return body,
-                NodeKind::Scope(Scope::Batch(..) | Scope::Inflated(_)) => return Region::RecordBatch,
-                NodeKind::Scope(Scope::Struct(member, of)) if is_record(&of.name, member) => return Region::Record,
-                NodeKind::Scope(Scope::Struct(member, _) | Scope::Array(member, ..) | Scope::Payload(member, _))
-                | NodeKind::Value(member)
-                | NodeKind::Null(member)
-                    if is_tagged(member) =>
-                {
-                    return Region::TaggedFields;
-                }
-                NodeKind::Part(Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) | Part::UnknownTag(..)) => {
-                    return Region::TaggedFields;
-                }
-                _ => {}
-            }
-            at = at.and_then(|node| self.parent(node));
-        }
-        body
+        region_of(&self.tree, node as usize).unwrap_or(body)
     }
-}
-
-/// Whether a struct is a record of a batch.
-fn is_record(name: &str, member: Member<'_>) -> bool {
-    name == "Record" && member.field().is_none_or(|field| field.path.starts_with("RecordBatch."))
 }

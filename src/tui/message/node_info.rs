@@ -158,7 +158,7 @@ fn schema(catalog: &Catalog, field: &Field) -> String {
         texts.push(format!("tag {tag} in {}", versions(found.tagged.to_string())));
     }
     if !found.nullable.is_empty() {
-        texts.push(format!("nullable in {}", versions(found.nullable.to_string())));
+        texts.push(format!("nullable in {}", versions(found.nullable.intersect(found.versions).to_string())));
     }
     if let Some(default) = &found.default {
         texts.push(format!("default {default}"));
