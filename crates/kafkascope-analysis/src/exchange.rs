@@ -22,7 +22,7 @@ pub use self::link::{Link, LinkReader};
 pub use self::resends::Resend;
 use self::resends::{Fate, Resends};
 
-/// A request or response.
+/// A request or response. It is passed around in a box, because moving it would take longer than examining it.
 #[derive(Debug)]
 pub struct Half<T> {
     pub link: Link,
@@ -35,8 +35,8 @@ pub struct Half<T> {
 #[derive(Debug)]
 pub struct Exchange<T> {
     /// `None` if it wasn't captured.
-    pub request: Option<Half<T>>,
-    pub response: Option<Half<T>>,
+    pub request: Option<Box<Half<T>>>,
+    pub response: Option<Box<Half<T>>>,
     pub outcome: Outcome,
     /// The last request that sent one of its batches before.
     pub resends: Option<Resend>,
@@ -91,7 +91,7 @@ impl Outcome {
 }
 
 impl<T> Exchange<T> {
-    fn new(request: Option<Half<T>>, response: Option<Half<T>>, outcome: Outcome) -> Box<Self> {
+    fn new(request: Option<Box<Half<T>>>, response: Option<Box<Half<T>>>, outcome: Outcome) -> Box<Self> {
         let copies = Vec::new();
         Box::new(Self { request, response, outcome, resends: None, resent_as: None, copies, is_undecided: false })
     }
@@ -105,7 +105,7 @@ impl<T> Exchange<T> {
     }
 
     pub fn halves(&self) -> impl Iterator<Item = &Half<T>> {
-        self.request.iter().chain(&self.response)
+        self.request.as_deref().into_iter().chain(self.response.as_deref())
     }
 
     /// The number of its first message.
@@ -120,7 +120,7 @@ impl<T> Exchange<T> {
     }
 
     fn size(&self) -> usize {
-        size_of::<Self>() + self.halves().map(|half| half.size + half.link.size()).sum::<usize>()
+        size_of::<Self>() + self.halves().map(|half| size_of::<Half<T>>() + half.size + half.link.size()).sum::<usize>()
     }
 }
 
@@ -147,7 +147,7 @@ impl<T> Default for Exchanges<T> {
 
 impl<T> Exchanges<T> {
     /// Adds the next message.
-    pub fn add(&mut self, half: Half<T>) {
+    pub fn add(&mut self, half: Box<Half<T>>) {
         if half.link.side == Side::Request {
             self.request(half);
         } else if let Some(exchange) = half.link.request.and_then(|request| self.take(request)) {
@@ -185,7 +185,7 @@ impl<T> Exchanges<T> {
         (self.has_overflowed || self.resends.has_forgotten()).then_some("requests without a response")
     }
 
-    fn request(&mut self, half: Half<T>) {
+    fn request(&mut self, half: Box<Half<T>>) {
         let (number, expects_response) = (half.link.number, half.link.expects_response);
         let suspicion = self.resends.request(&half.link);
         let mut exchange = Exchange::new(Some(half), None, Outcome::Pending);
@@ -229,7 +229,7 @@ impl<T> Exchanges<T> {
     }
 
     /// Sets the outcome of an exchange, which decides whether its copies were resends.
-    fn end(&mut self, mut exchange: Box<Exchange<T>>, outcome: Outcome, response: Option<Half<T>>) {
+    fn end(&mut self, mut exchange: Box<Exchange<T>>, outcome: Outcome, response: Option<Box<Half<T>>>) {
         let fate = match &response {
             Some(response) if response.link.has_error => Fate::Rejected,
             Some(_) => Fate::Accepted,

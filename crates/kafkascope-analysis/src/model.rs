@@ -22,7 +22,10 @@ pub use self::partitions::{Lag, Partition, Partitions, Role, Topic, Volume};
 pub use self::spread::Spread;
 use crate::bounded::Names;
 use crate::exchange::{Exchange, Exchanges, Half, Link};
-use crate::observation::{Needs, Observation, ObservationReader, SpareBuffers, Symbol, Symbols};
+use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols};
+
+/// Messages of a part that are kept for their memory.
+const MAX_SPARE: usize = 2048;
 
 /// What is known so far.
 #[derive(Debug, Default)]
@@ -94,7 +97,9 @@ impl<'p> Follower<'p> {
             while let Some(exchange) = self.exchanges.pop() {
                 self.exchange(&exchange, listener);
                 let Exchange { request, response, .. } = *exchange;
-                request.into_iter().chain(response).for_each(|half| part.spare.add(half.data));
+                let room = MAX_SPARE.saturating_sub(part.spare.len());
+                part.spare
+                    .extend(request.into_iter().chain(response).filter(|half| half.data.is_reusable()).take(room));
             }
         }
         part.names.clear();
@@ -160,18 +165,27 @@ pub struct Observer<'p> {
 impl<'p> Observer<'p> {
     /// Reads a message. Its names are those of `part`.
     pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
-        self.reader.read(message, &mut part.names, &mut part.spare)
+        let mut discarded = part.discarded.take();
+        let spare = discarded.as_mut().or_else(|| part.spare.last_mut().map(|half| &mut half.data));
+        self.reader.read(message, &mut part.names, spare)
     }
 
     /// Adds what was read from a message.
     pub fn add(message: &Message<'_, 'p>, observation: Observation<'p>, part: &mut Observations<'p>) {
+        let mut spare = part.spare.pop();
         let half = Half {
-            link: Link::observed(message, &observation, &part.names),
+            link: Link::observed(message, &observation, &part.names, spare.as_mut().map(|half| &mut half.link)),
             size: observation.size(),
             data: observation,
         };
         part.size += half.size;
-        part.items.push(Item::Message(half));
+        part.items.push(Item::Message(match spare {
+            Some(mut spare) => {
+                *spare = half;
+                spare
+            }
+            None => Box::new(half),
+        }));
     }
 }
 
@@ -179,19 +193,28 @@ impl<'p> Observer<'p> {
 #[derive(Debug, Default)]
 pub struct Observations<'p> {
     names: Names,
-    pub spare: SpareBuffers<'p>,
-    items: Vec<Item<Half<Observation<'p>>>>,
+    /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
+    #[allow(clippy::vec_box, reason = "the boxes are used again")]
+    spare: Vec<Box<Half<Observation<'p>>>>,
+    /// The last one that was read but not added, also for its memory.
+    discarded: Option<Observation<'p>>,
+    items: Vec<Item<Box<Half<Observation<'p>>>>>,
     size: usize,
 }
 
-impl Observations<'_> {
+impl<'p> Observations<'p> {
+    /// Takes back what was read from a message that no model needs.
+    pub fn discard(&mut self, observation: Observation<'p>) {
+        self.discarded = Some(observation).filter(Observation::is_reusable);
+    }
+
     /// A name in an observation that wasn't merged yet.
     pub fn name(&self, name: Symbol) -> Option<&[u8]> {
         self.names.get(name.0).0
     }
 
     pub fn add_event(&mut self, event: &Event) {
-        self.size += size_of::<Item<Half<Observation<'_>>>>();
+        self.size += size_of::<Item<()>>();
         self.items.push(Item::Event(*event));
     }
 

@@ -17,7 +17,7 @@ use kafkascope_protocol::wire::{self, batch::batch_header};
 use kafkascope_traffic::conversation::AnsweredRequest;
 
 pub use self::fields::{Field, Needs};
-pub use self::reader::{ObservationReader, SpareBuffers};
+pub use self::reader::ObservationReader;
 pub use self::symbols::{Client, Symbol, Symbols};
 
 /// A message, reduced to what models and findings need.

@@ -43,7 +43,7 @@ impl<T> InOrder<T> {
         match item {
             Item::Message(half) => {
                 self.last = (half.link.number, 0);
-                self.exchanges.add(half);
+                self.exchanges.add(Box::new(half));
             }
             Item::Event(event) => self.exchanges.event(&event),
             Item::Comment(text) => {

@@ -51,9 +51,16 @@ impl Link {
         }
     }
 
-    /// Saves reading a message again that was observed with the same names.
-    pub fn observed(message: &Message<'_, '_>, observation: &Observation<'_>, names: &Names) -> Self {
-        let mut link = Self::new(message, observation.expects_response());
+    /// Saves reading a message again that was observed with the same names. Takes the buffer of a `spare` link.
+    pub fn observed(
+        message: &Message<'_, '_>,
+        observation: &Observation<'_>,
+        names: &Names,
+        spare: Option<&mut Self>,
+    ) -> Self {
+        let batches = spare.map(|spare| std::mem::take(&mut spare.batches)).unwrap_or_default();
+        let mut link = Self { batches, ..Self::new(message, observation.expects_response()) };
+        link.batches.clear();
         link.has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
         if link.expects_response && observation.carried.iter().any(|carried| carried.identity.is_some()) {
             link.batches.extend(observation.partitions().filter_map(|(row, (topic, partition))| {

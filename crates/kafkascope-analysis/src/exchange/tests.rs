@@ -60,8 +60,9 @@ fn run(mut exchanges: InOrder<()>, items: Vec<Item<Half<()>>>) -> Vec<String> {
                 lines.push("comment".to_owned());
                 continue;
             };
-            let number =
-                |half: &Option<Half<()>>| half.as_ref().map_or("-".to_owned(), |half| half.link.number.to_string());
+            let number = |half: &Option<Box<Half<()>>>| {
+                half.as_ref().map_or("-".to_owned(), |half| half.link.number.to_string())
+            };
             let mut line = format!("{} {}", number(&exchange.request), number(&exchange.response));
             line.extend(exchange.resends.map(|resend| format!(" resends {}", resend.request)));
             line.extend(exchange.resent_as.map(|number| format!(" resent as {number}")));
@@ -156,7 +157,7 @@ fn reports_when_too_many_requests_wait() {
     let mut exchanges = Exchanges::default();
     for number in 1..=4 {
         assert_eq!(exchanges.limit(), None);
-        exchanges.add(Half { link: link(number, Side::Request, None), data: (), size: MAX_OPEN / 4 });
+        exchanges.add(Box::new(Half { link: link(number, Side::Request, None), data: (), size: MAX_OPEN / 4 }));
     }
     assert_eq!(exchanges.pop().map(|exchange| (exchange.number(), exchange.outcome)), Some((1, Outcome::Pending)));
     assert_eq!(exchanges.limit(), Some("requests without a response"));
@@ -178,7 +179,7 @@ fn filters_combine_both_halves() {
             let link = Link { conditions: Conditions { evaluated: u64::MAX, met }, ..link(met, side, None) };
             Some(Half { link, data: (), size: 0 })
         });
-        let exchange = Exchange::new(request, response, Outcome::Answered);
+        let exchange = Exchange::new(request.map(Box::new), response.map(Box::new), Outcome::Answered);
         let matches = exchange.halves().map(|half| ExchangeFilter::new(&filter).matches_half(&exchange, &half.link));
         assert_eq!(matches.collect::<Vec<_>>(), expected, "{text}");
     }

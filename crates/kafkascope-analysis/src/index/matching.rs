@@ -145,7 +145,7 @@ impl FilterReport<'_, '_> {
         if is_listed {
             self.matches.changes.insert(link.number, true);
         }
-        self.exchanges.add(Half { link, data: is_listed, size: 0 });
+        self.exchanges.add(Box::new(Half { link, data: is_listed, size: 0 }));
         self.take_complete();
     }
 

@@ -25,23 +25,19 @@ const SAMPLE: usize = 1024;
 /// Size of a Metadata response with about a hundred partitions.
 const MAX_ROUTINE: usize = 4096;
 
-/// Buffers of examined observations. Freeing them on another thread would take longer than examining them.
-#[derive(Debug, Default)]
-pub struct SpareBuffers<'p>(Vec<Buffers<'p>>);
-
-type Buffers<'p> = (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>);
-
-impl<'p> SpareBuffers<'p> {
-    pub fn add(&mut self, Observation { mut rows, mut facts, mut carried, mut batches, .. }: Observation<'p>) {
-        const MAX_BUFFERS: usize = 2048;
+impl<'p> Observation<'p> {
+    /// Whether its buffers are small enough to be kept for another message.
+    pub(crate) fn is_reusable(&self) -> bool {
         const MAX_CAPACITY: usize = 32;
-        if self.0.len() < MAX_BUFFERS && rows.capacity().max(facts.capacity()).max(batches.capacity()) <= MAX_CAPACITY {
-            rows.clear();
-            facts.clear();
-            carried.clear();
-            batches.clear();
-            self.0.push((rows, facts, carried, batches));
+        self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity()) <= MAX_CAPACITY
+    }
+
+    fn take_buffers(&mut self) -> (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>) {
+        fn emptied<T>(buffer: &mut Vec<T>) -> Vec<T> {
+            buffer.clear();
+            std::mem::take(buffer)
         }
+        (emptied(&mut self.rows), emptied(&mut self.facts), emptied(&mut self.carried), emptied(&mut self.batches))
     }
 }
 
@@ -63,18 +59,18 @@ impl<'p> ObservationReader<'p> {
         Self { catalog, show_secrets, needs, selections: PlanMap::default(), oldest }
     }
 
-    /// Reads a message. Its names are added to `names`.
+    /// Reads a message. Its names are added to `names`. Takes the buffers of a `spare` observation.
     pub fn read(
         &mut self,
         message: &Message<'_, 'p>,
         names: &mut Names,
-        spare: &mut SpareBuffers<'p>,
+        spare: Option<&mut Observation<'p>>,
     ) -> Observation<'p> {
         let shown = message
             .client_id()
             .map(|id| id.get(self.show_secrets).unwrap_or(b"(withheld)"))
             .filter(|id| !id.is_empty());
-        let (rows, facts, carried, batches) = spare.0.pop().unwrap_or_default();
+        let (rows, facts, carried, batches) = spare.map(Observation::take_buffers).unwrap_or_default();
         let observation = Observation {
             index: message.index,
             time: message.time,

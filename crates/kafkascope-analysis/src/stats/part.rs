@@ -151,7 +151,7 @@ impl<'p> Renderer<'p> for StatsRenderer<'p> {
     ) -> FaultSummary {
         let observation = self.observer.read(message, &mut part.observations);
         let faults = self.count(message, &observation, part);
-        part.observations.spare.add(observation);
+        part.observations.discard(observation);
         faults
     }
 
@@ -166,7 +166,7 @@ impl<'p> Renderer<'p> for StatsRenderer<'p> {
         observation.is_match = rows.is_match;
         let faults = if rows.is_match { self.count(message, &observation, part) } else { FaultSummary::default() };
         if !self.needs.concerns(&observation) {
-            part.observations.spare.add(observation);
+            part.observations.discard(observation);
             return faults;
         }
         if let Some(filter) = self.filter.as_deref().filter(|_| self.needs.partitions) {
