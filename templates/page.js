@@ -69,8 +69,8 @@ class Dissection {
 
   /** @param {HTMLElement} root */
   constructor(root) {
-    [this.pane] = all(root, ".bytes");
-    [this.tree] = all(root, ".tree > ul");
+    this.pane = all(root, ".bytes")[0];
+    this.tree = all(root, ".tree > ul")[0];
     this.status = create("p", "", "status");
     this.pane.after(this.status);
     this.readFields();
@@ -180,10 +180,12 @@ class Dissection {
     const text = (of, selector) => of.row.querySelector(selector)?.textContent ?? "";
     const path = [];
     for (let at = field.parent; at?.parent; at = at.parent) path.unshift(text(at, "b"));
+    if (path.length > 2) path.splice(0, path.length - 2, "…");
     const place = byte ? `byte 0x${byte.offset.toString(16).padStart(4, "0")} of ` : "";
     this.status.replaceChildren(
       create("b", `${text(field, "b")} ${text(field, "i")} ${text(field, "code")}`),
       create("small", `${place}${text(field, "a")} ${path.join(" › ")}`),
+      create("span", text(field, "small")),
     );
   }
 
@@ -312,7 +314,7 @@ function follow() {
   if (!name) return;
   const target =
     document.getElementById(name) ??
-    all(document, ".tree b").find((field) => field.textContent === name)?.closest("li") ??
+    all(document, ".tree b").find((field) => plain(field.textContent ?? "") === plain(name))?.closest("li") ??
     // Examples leave out tagged fields.
     all(document, ".schema span").find((line) => line.textContent?.includes(`"name": "${name}"`));
   if (!target) return;
@@ -338,22 +340,32 @@ function plain(text) {
 }
 
 /**
- * Links to the fields and KIPs of an API that match.
+ * Links to what matches in an API: fields, KIPs, or a message or version as in `FetchRequest v12`.
  * @param {HTMLElement} row Has `data-terms`, such as `MinBytes:18 KIP-951:16`: each with a version that has it.
  * @param {string} query
  * @returns {HTMLElement[]}
  */
-function matchingTerms(row, query) {
-  const isKip = /^kip\d+$/.test(query);
-  const terms = (row.dataset.terms?.split(" ") ?? []).map((term) => term.split(":"));
-  const file = row.querySelector("a")?.getAttribute("href") ?? "";
-  return terms
-    .filter(([term]) => (isKip ? plain(term) === query : query.length > 2 && plain(term).includes(query)))
-    .map(([term, version]) => {
-      const isField = !term.startsWith("KIP-");
-      const href = file.replace(/\d+\.html$/, `${version}.html#${isField ? term : "history"}`);
-      return Object.assign(create("a", isField ? term : `${term} in v${version}`), { href });
-    });
+function matchingLinks(row, query) {
+  const [link] = all(row, "a");
+  const file = (link.getAttribute("href") ?? "").replace(/#.*/, "");
+  /** @type {(text: string, version: string | undefined, anchor: string) => HTMLElement} */
+  const linkTo = (text, version, anchor) => {
+    const href = `${version ? file.replace(/\d+(?=\.html$)/, version) : file}#${anchor}`;
+    return Object.assign(create("a", text), { href });
+  };
+  const [, api, side = "", version] = query.match(/^(.*?)(request|response)?(?:v(\d+))?$/s) ?? [];
+  const [first, last = first] = (row.children[2].textContent ?? "").split("-").map(parseFloat);
+  const hasVersion = first <= Number(version ?? first) && Number(version ?? first) <= last;
+  if (api !== query && api === plain(link.textContent ?? "") && hasVersion) {
+    return [linkTo([link.textContent, side, version && `v${version}`].join(" "), version, side)];
+  }
+  const kip = query.match(/^(?:kip)?(\d+)$/)?.[1];
+  return (row.dataset.terms?.split(" ") ?? [])
+    .map((term) => term.split(":"))
+    .filter(([term]) => (kip ? term === `KIP-${kip}` : query.length > 2 && plain(term).includes(query)))
+    .map(([term, version]) =>
+      term.startsWith("KIP-") ? linkTo(`${term} in v${version}`, version, "history") : linkTo(term, version, term),
+    );
 }
 
 /** @param {HTMLElement} box */
@@ -365,12 +377,13 @@ function enableSearch(box) {
     row.lastElementChild?.append(matches);
     return { row, number, name, about, matches };
   });
+  // Logs have exceptions with their packages.
+  const wanted = () => plain(input.value).replace(/^org\.apache\.kafka\.(\w+\.)*/, "");
   const filter = () => {
-    const query = plain(input.value);
-    const isNumber = /^-?\d+$/.test(query);
+    const query = wanted();
     for (const { row, number, name, about, matches } of rows) {
-      matches.replaceChildren(...(isNumber ? [] : matchingTerms(row, query)));
-      const isMatch = isNumber ? number === query : name.includes(query) || about.includes(query);
+      matches.replaceChildren(...matchingLinks(row, query));
+      const isMatch = /^-?\d+$/.test(query) ? number === query : name.includes(query) || about.includes(query);
       row.hidden = !isMatch && !matches.hasChildNodes();
     }
     for (const section of all(document, "[data-searched]")) {
@@ -383,10 +396,16 @@ function enableSearch(box) {
   input.addEventListener("keydown", (event) => {
     if (event.key !== "Enter") return;
     const found = rows.filter(({ row }) => !row.hidden);
-    const best = found.find(({ row }) => plain(all(row, "a")[0].textContent ?? "") === plain(input.value));
+    const best = found.find(({ row }) => plain(all(row, "a")[0].textContent ?? "") === wanted());
     const first = best?.row ?? (found[0]?.matches.hasChildNodes() ? found[0].matches : found[0]?.row);
     first?.querySelector("a")?.click();
   });
+  all(document, ".contents")[0].addEventListener("click", () => {
+    input.value = "";
+    filter();
+  });
+  // After Back, the browser restores the text.
+  addEventListener("pageshow", () => setTimeout(filter));
   input.value = new URLSearchParams(location.search).get("q") ?? "";
   box.hidden = false;
   filter();
@@ -406,4 +425,5 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   input.focus();
 });
-follow();
+// Until then, the browser may move the focus to the address itself.
+addEventListener("load", () => setTimeout(follow));

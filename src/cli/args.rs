@@ -657,7 +657,7 @@ pub(crate) struct ExplainArgs {
     #[arg(long = "as", value_name = "NAME[:N]", conflicts_with_all = ["response_of", "request"])]
     pub(crate) payload: Option<String>,
     /// Output format
-    #[arg(long, value_name = "FORMAT", default_value = "text")]
+    #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
     pub(crate) format: ExplainFormat,
 }
 

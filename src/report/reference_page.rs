@@ -94,7 +94,7 @@ impl<'c> ReferencePage<'c> {
             ("Headers", headers.join(", ")),
         ];
         if values == SampleValues::Minimal && known().any(|(_, example)| example.has_records) {
-            facts.push(("Record", "none in an empty batch; kafkascope layout RecordBatch shows one".to_owned()));
+            facts.push((RECORD_FACT, "none in an empty batch; kafkascope layout RecordBatch shows one".to_owned()));
         }
         for (name, example) in [("Request versions", &request), ("Response versions", &response)] {
             let versions = example.as_ref().map(|example| catalog.current_versions(&example.name).to_string());
@@ -143,6 +143,9 @@ fn of_both(catalog: &Catalog, api: &Api, versions: fn(&Catalog, &str) -> Version
     let names = [Side::Request, Side::Response].map(|side| catalog.api_schema_name(api.key, side));
     names.iter().flatten().fold(VersionRange::ALL, |both, name| both.intersect(versions(catalog, name)))
 }
+
+/// The name of the fact that refers to the page of record batches.
+pub(super) const RECORD_FACT: &str = "Record";
 
 /// Follows the introduction.
 const API_VERSIONS_HEADER: &str = " Responses have header version 0 in every version, without tagged fields: clients \

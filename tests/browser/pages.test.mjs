@@ -36,7 +36,9 @@ function run(...words) {
 }
 
 before(async () => {
-  for (const [name, words] of Object.entries(COMMANDS)) run(...words, "-q", "--format", "html", "-o", join(folder, name));
+  for (const [name, words] of Object.entries(COMMANDS)) {
+    run(...words, "-q", "--format", "html", "-o", join(folder, name));
+  }
   const args = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"];
   browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args });
 });
@@ -69,7 +71,8 @@ async function visit(address, options, steps) {
 
 const row = (page, id) => page.locator(`[id="${id}"] > div`);
 const byte = (scope, offset) => scope.locator(`[data-offset="${offset - (offset % 16)}"] span > i`).nth(offset % 16);
-const fields = (page, state) => page.locator(`.tree div.${state}`).evaluateAll((rows) => rows.map((row) => row.parentElement.id));
+const fields = (page, state) =>
+  page.locator(`.tree div.${state}`).evaluateAll((rows) => rows.map((row) => row.parentElement.id));
 const hash = (page) => page.evaluate(() => location.hash);
 
 /** The buffer and offset of each byte in a state. */
@@ -134,8 +137,11 @@ test("the keyboard moves through fields and bytes", () =>
 
 test("an address selects its field", async () => {
   await visit("layout.html#response.brokers.0.port", {}, async (page) => {
+    await page.locator(".tree .selected").waitFor();
     assert.deepEqual(await fields(page, "selected"), ["response.brokers.0.port"]);
     assert.equal((await bytes(page, "selected")).length, 4);
+    await page.keyboard.press("ArrowUp");
+    assert.deepEqual(await fields(page, "selected"), ["response.brokers.0.host"]);
   });
   await visit("check.html", {}, async (page) => {
     await page.locator("#f1 .signpost a").click();
@@ -154,13 +160,23 @@ test("search finds APIs, fields, KIPs and errors", () =>
     assert.deepEqual(await search("sasl hand"), ["SaslHandshake"]);
     assert.deepEqual(await search("27"), ["WriteTxnMarkers", "REBALANCE_IN_PROGRESS"]);
     assert.deepEqual(await search("-1"), ["UNKNOWN_SERVER_ERROR"]);
-    assert.deepEqual(await search("NotLeaderOrFollowerException"), ["NOT_LEADER_OR_FOLLOWER"]);
+    for (const name of ["org.apache.kafka.common.errors.NotLeaderOrFollowerException", "NOT_LEADER_FOR_PARTITION"]) {
+      assert.deepEqual(await search(name), ["NOT_LEADER_OR_FOLLOWER"]);
+    }
+    assert.deepEqual(await search("correlation_id"), ["RequestHeader", "ResponseHeader"]);
+    assert.ok((await search("crc")).includes("RecordBatch"));
+    assert.deepEqual(await search("FetchResponse v12"), ["Fetch"]);
+    assert.equal(await page.locator(".matches a").getAttribute("href"), "Fetch-v12.html#response");
+    assert.deepEqual(await search("Fetch v99"), []);
     assert.ok((await search("KIP-1073")).includes("DescribeCluster"));
     assert.deepEqual(await search("no such thing"), []);
     assert.deepEqual(await search("IncludeFencedBrokers"), ["DescribeCluster"]);
     await page.keyboard.press("Enter");
     await page.locator(".tree .selected").waitFor();
     assert.deepEqual(await fields(page, "selected"), ["request.includeFencedBrokers"]);
+    await page.goBack();
+    await page.getByText("1 result").waitFor();
+    await page.goForward();
 
     await page.locator(".versions a", { hasText: "v1" }).click();
     await page.waitForURL(/DescribeCluster-v1\.html/);

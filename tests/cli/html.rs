@@ -228,6 +228,18 @@ fn reports_have_records_only_on_request() {
     assert!(count >= 4, "{count}");
 }
 
+#[test]
+fn reports_leave_out_what_follows_a_wrong_length() {
+    let cases =
+        [("swallow", "4111-1111"), ("key", "4111-1111"), ("name", "4111-1111"), ("int", "me\":"), ("sasl", "hunter2")];
+    for (name, content) in cases {
+        let capture = format!("tests/data/defects/misaligned-{name}.pcap.gz");
+        assert!(!reveals(&page(&["check", &capture]), content), "{name}");
+        assert!(reveals(&page(&["check", "--show-records", "--show-secrets", &capture]), content), "{name}");
+    }
+    assert!(!reveals(&page(&["show", "tests/data/defects/misaligned-sasl.pcap.gz"]), "hunter2"));
+}
+
 /// Metadata v0 for many topics, of which one isn't authorized.
 fn large_exchange(topics: u32, denied: u32, correlation: u32) -> [Vec<u8>; 2] {
     let topic = |number| {

@@ -91,9 +91,9 @@ impl Outcome {
 }
 
 impl<T> Exchange<T> {
-    fn new(request: Option<Box<Half<T>>>, response: Option<Box<Half<T>>>, outcome: Outcome) -> Box<Self> {
+    fn new(request: Option<Box<Half<T>>>, response: Option<Box<Half<T>>>, outcome: Outcome) -> Self {
         let copies = Vec::new();
-        Box::new(Self { request, response, outcome, resends: None, resent_as: None, copies, is_undecided: false })
+        Self { request, response, outcome, resends: None, resent_as: None, copies, is_undecided: false }
     }
 
     pub fn request(&self) -> Option<&T> {
@@ -131,9 +131,9 @@ const MAX_OPEN: usize = 64 << 20;
 #[derive(Debug)]
 pub struct Exchanges<T> {
     /// By the number of the request.
-    open: BTreeMap<u64, Box<Exchange<T>>>,
+    open: BTreeMap<u64, Exchange<T>>,
     open_size: usize,
-    complete: VecDeque<Box<Exchange<T>>>,
+    complete: VecDeque<Exchange<T>>,
     resends: Resends,
     has_overflowed: bool,
 }
@@ -171,7 +171,7 @@ impl<T> Exchanges<T> {
     }
 
     /// The next complete exchange.
-    pub fn pop(&mut self) -> Option<Box<Exchange<T>>> {
+    pub fn pop(&mut self) -> Option<Exchange<T>> {
         self.complete.pop_front()
     }
 
@@ -217,19 +217,19 @@ impl<T> Exchanges<T> {
         true
     }
 
-    fn put(&mut self, exchange: Box<Exchange<T>>) {
+    fn put(&mut self, exchange: Exchange<T>) {
         self.open_size += exchange.size();
         self.open.insert(exchange.number(), exchange);
     }
 
-    fn take(&mut self, request: u64) -> Option<Box<Exchange<T>>> {
+    fn take(&mut self, request: u64) -> Option<Exchange<T>> {
         let exchange = self.open.remove(&request)?;
         self.open_size -= exchange.size();
         Some(exchange)
     }
 
     /// Sets the outcome of an exchange, which decides whether its copies were resends.
-    fn end(&mut self, mut exchange: Box<Exchange<T>>, outcome: Outcome, response: Option<Box<Half<T>>>) {
+    fn end(&mut self, mut exchange: Exchange<T>, outcome: Outcome, response: Option<Box<Half<T>>>) {
         let fate = match &response {
             Some(response) if response.link.has_error => Fate::Rejected,
             Some(_) => Fate::Accepted,

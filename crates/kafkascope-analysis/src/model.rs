@@ -96,7 +96,7 @@ impl<'p> Follower<'p> {
             }
             while let Some(exchange) = self.exchanges.pop() {
                 self.exchange(&exchange, listener);
-                let Exchange { request, response, .. } = *exchange;
+                let Exchange { request, response, .. } = exchange;
                 let room = MAX_SPARE.saturating_sub(part.spare.len());
                 part.spare
                     .extend(request.into_iter().chain(response).filter(|half| half.data.is_reusable()).take(room));

@@ -79,7 +79,9 @@ fn kinds(findings: &[&Finding]) -> String {
 pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let examined = results.checker.examined();
     let Some((first, last)) = examined.times else {
-        let mut text = "No Kafka messages to examine".to_owned();
+        let is_filtered = examined.is_filtered && results.summary.messages.messages > 0;
+        let mut text =
+            if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
         if let count @ 1.. = results.checker.connections() {
             let is_certain = results.known == 0 && results.summary.streams.gaps == 0 && results.findings.is_empty();
             let verdict = if is_certain { "no problems with" } else { "examined" };

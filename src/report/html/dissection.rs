@@ -83,13 +83,12 @@ pub(super) fn render(formatter: &TreeFormatter<'_, '_>, anchor: &str, focus: Foc
 }
 
 impl Dissection {
-    /// The first rows that a reader looks for, the cited one alone if there is one.
+    /// The first rows that a reader looks for: the cited one and faults, or else faults and errors.
     fn signposts(&self) -> Vec<&Row> {
-        let with = |classes: &'static [&str]| {
-            self.rows.iter().filter(move |row| classes.iter().any(|class| row.class.contains(class)))
-        };
-        let cited: Vec<&Row> = with(&[CITED]).collect();
-        if cited.is_empty() { with(&[FAULT, FAILED]).take(MAX_SIGNPOSTS).collect() } else { cited }
+        let cited = self.rows.iter().find(|row| row.class.contains(CITED));
+        let is_problem = |row: &&Row| row.class.contains(FAULT) || cited.is_none() && row.class.contains(FAILED);
+        let problems = self.rows.iter().filter(is_problem).filter(|row| !row.class.contains(CITED));
+        cited.into_iter().chain(problems).take(MAX_SIGNPOSTS).collect()
     }
 
     fn new(formatter: &TreeFormatter<'_, '_>, anchor: &str, focus: Focus) -> Self {
@@ -105,7 +104,7 @@ impl Dissection {
             next_depth = row.depth;
         }
         let mut notes = Vec::new();
-        if entries.iter().any(|entry| matches!(entry, Entry::Omitted { .. })) {
+        if entries.iter().any(|entry| matches!(entry, Entry::Omitted { first, .. } if *first < privacy.end)) {
             notes.push("The tree is cut, because the message is large. The text format has all of it.".to_owned());
         }
         if focus.contents == Contents::Hidden && privacy.hides_contents() {
@@ -116,14 +115,16 @@ impl Dissection {
     }
 }
 
-/// The fault with this span, or else the innermost node that contains it.
+/// The fault with this span, or else the innermost field that contains it.
 fn cited_node(formatter: &TreeFormatter<'_, '_>, span: Span) -> Option<usize> {
     let nodes = formatter.tree.nodes();
     let contains =
         |node: &Node<'_>| node.span.buffer == 0 && node.span.start <= span.start && span.end() <= node.span.end();
     let fault =
         nodes.iter().position(|node| is_fault(node) && (node.span.start, node.span.len) == (span.start, span.len));
-    fault.or_else(|| nodes.iter().rposition(|node| !is_fault(node) && contains(node)))
+    fault.or_else(|| {
+        nodes.iter().rposition(|node| !matches!(node.kind, NodeKind::Fault(_) | NodeKind::Part(_)) && contains(node))
+    })
 }
 
 fn is_fault(node: &Node<'_>) -> bool {

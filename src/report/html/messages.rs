@@ -129,9 +129,9 @@ pub(crate) fn write<'p>(
 ) -> io::Result<Summary> {
     let mut report = PageReport { page: MessagePage::default(), options, is_full: Arc::default() };
     let summary = pipeline::run(input, &mut report)?;
-    if summary.unavailable.is_none() {
-        let mut page = report.page;
-        subject.selection.iter().for_each(|selection| page.note(selection));
+    let mut page = report.page;
+    if page.count() > 0 || summary.unavailable.is_none() {
+        subject.selection.iter().chain(&summary.unavailable).for_each(|note| page.note(note));
         let missing = summary.missing();
         // After an early stop, the counts would be wrong.
         if !summary.stopped_early && !missing.is_empty() {

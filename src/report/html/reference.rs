@@ -1,17 +1,17 @@
 //! The pages of `layout`: one for each version of an API, and their index.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use askama::Template;
-use kafkascope_protocol::protocol::{Api, Catalog, Code, Enumerations, Side, VersionNote};
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Code, Enumerations, Side, VersionNote};
 use kafkascope_protocol::render::schema_text::write_annotated_schema;
 
 use super::changes::{Difference, differences, field_names};
 use super::dissection::{self, Focus};
 use super::page;
 use crate::report::reference_page::{
-    BatchPage, MessageExample, ReferencePage, SampleValues, default_version, versions,
+    BatchPage, MessageExample, RECORD_FACT, ReferencePage, SampleValues, default_version, versions,
 };
 
 const BATCH_FILE: &str = "RecordBatch.html";
@@ -31,6 +31,12 @@ struct Reference<'a> {
     is_in_folder: bool,
 }
 
+impl Reference<'_> {
+    fn has_removed_versions(&self) -> bool {
+        self.history.iter().any(|entry| entry.is_removed)
+    }
+}
+
 /// The request or the response.
 struct Example<'a> {
     anchor: &'static str,
@@ -48,6 +54,8 @@ struct HistoryEntry {
     file: String,
     /// The Kafka releases that have it.
     releases: String,
+    /// Current brokers reject it.
+    is_removed: bool,
     /// One text for each example.
     changes: Vec<String>,
 }
@@ -56,6 +64,7 @@ struct HistoryEntry {
 #[template(path = "index.html", whitespace = "minimize")]
 struct Index<'a> {
     apis: Vec<IndexEntry<'a>>,
+    parts: Vec<PartEntry>,
     errors: &'a [Code],
 }
 
@@ -66,6 +75,16 @@ struct IndexEntry<'a> {
     versions: String,
     about: &'a str,
     /// Fields and KIPs for the search, each with a version that has it: `MinBytes:18 KIP-951:16`.
+    terms: String,
+}
+
+/// What many messages have.
+struct PartEntry {
+    name: &'static str,
+    /// A page that shows it.
+    file: String,
+    about: &'static str,
+    /// Its fields, for the search.
     terms: String,
 }
 
@@ -94,6 +113,7 @@ pub(crate) fn api_page<'c>(
         HistoryEntry {
             version,
             file: file_name(api, version),
+            is_removed: notes.clone().flatten().any(|note| note.removed.is_some()),
             releases: notes.clone().flatten().next().map(releases).unwrap_or_default(),
             changes: notes.map(|note| note.map(VersionNote::text_with_kips).unwrap_or_default()).collect(),
         }
@@ -162,7 +182,23 @@ pub(crate) fn all_pages(
         save(BATCH_FILE, &batch_page(catalog, &batch, true)?)?;
     }
     let errors = catalog.enumerations().by_name("ErrorCode").map_or(&[][..], |errors| &errors.codes);
-    save("index.html", &page("Kafka protocol reference", &Index { apis, errors })?)
+    save("index.html", &page("Kafka protocol reference", &Index { apis, parts: parts(catalog), errors })?)
+}
+
+fn parts(catalog: &Catalog) -> Vec<PartEntry> {
+    let metadata = catalog.api(ApiKey::METADATA).map(|api| file_name(api, default_version(catalog, api)));
+    let header = |side: Side| Some(format!("{}#{}.header", metadata.as_ref()?, side.as_str()));
+    let parts = [
+        ("RequestHeader", header(Side::Request), "Precedes every request"),
+        ("ResponseHeader", header(Side::Response), "Precedes every response"),
+        ("RecordBatch", Some(BATCH_FILE.to_owned()), BatchPage::ABOUT),
+    ];
+    let entry = |(name, file, about): (&'static str, Option<String>, &'static str)| {
+        let fields: BTreeSet<&str> =
+            field_names(catalog.plan(name, catalog.versions(name).last)?).into_iter().collect();
+        Some(PartEntry { name, file: file?, about, terms: Vec::from_iter(fields).join(" ") })
+    };
+    parts.into_iter().filter_map(entry).collect()
 }
 
 impl<'a> Example<'a> {

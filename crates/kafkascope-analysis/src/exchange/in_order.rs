@@ -9,7 +9,7 @@ use super::{Exchange, Exchanges, Half};
 /// A part of a list of exchanges.
 #[derive(Debug)]
 pub enum Listed<T> {
-    Exchange(Box<Exchange<T>>),
+    Exchange(Exchange<T>),
     /// The comment of a packet.
     Comment(Box<str>),
 }

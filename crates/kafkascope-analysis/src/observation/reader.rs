@@ -5,7 +5,7 @@ use std::hash::BuildHasher;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
-    dissect, uuid_text,
+    dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
@@ -115,6 +115,9 @@ impl<'p> ObservationReader<'p> {
                 let mut selector = Selector::new(selection, message.frame, collector);
                 dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
+                if plan.has_records() && collector.observation.fault.is_some() {
+                    collector.forget_invalid_topics();
+                }
             }
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut collector)),
         }
@@ -238,6 +241,16 @@ impl<'p> Collector<'_, '_, 'p> {
         {
             facts.push(Fact { field, value, schema: member.field(), span, row: self.current, previous: row.last });
             row.last = facts.len() as u32 - 1;
+        }
+    }
+
+    /// After a wrong length, what is read as the name of a topic can be a part of a record.
+    #[cold]
+    fn forget_invalid_topics(&mut self) {
+        for fact in self.observation.facts.iter_mut().filter(|fact| fact.field == Field::Topic) {
+            if fact.name().and_then(|name| self.names.get(name.0).0).is_some_and(|name| topic_name(name).is_none()) {
+                fact.value = FactValue::Int(0);
+            }
         }
     }
 

@@ -25,9 +25,14 @@ impl Enumerations {
         by_name(&wanted).or_else(by_other_name).or_else(|| by_name(wanted.strip_suffix("exception")?))
     }
 
+    /// The Java exception of an error code, and its names in older releases.
+    pub fn other_error_names(code: i64) -> impl Iterator<Item = &'static str> {
+        rows().filter(move |(known, _)| *known == code).flat_map(|(_, names)| names.split('\t'))
+    }
+
     /// The class, without its package, that the Java client throws for an error code.
     pub fn java_exception(code: i64) -> Option<&'static str> {
-        rows().find(|(known, _)| *known == code)?.1.split('\t').next()
+        Self::other_error_names(code).next()
     }
 }
 

@@ -119,7 +119,8 @@ impl Buffer {
         for (at, byte) in (offset..).zip(bytes) {
             let leaf = self.leaves.get(self.leaves.partition_point(|(_, span)| span.end() <= at));
             let leaf = leaf.filter(|(_, span)| span.start <= at).map(|(index, _)| *index);
-            let mark = self.marks.iter().find(|(range, _)| range.contains(&at)).map_or("", |(_, class)| class);
+            let mark = self.marks.iter().filter(|(range, _)| range.contains(&at)).min_by_key(|(range, _)| range.len());
+            let mark = mark.map_or("", |(_, class)| class);
             // Nothing is known about bytes without a leaf.
             let is_hidden = leaf.is_none_or(|leaf| privacy.is_hidden(leaf));
             if previous.replace((leaf, mark)) != Some((leaf, mark)) {

@@ -44,7 +44,7 @@ pub(super) fn entries(
     let (mut entries, mut index) = (Vec::new(), 0);
     while let (Some(node), Some(rank)) = (nodes.get(index), ranks.get(index)) {
         // The first elements alone can be too many in a schema that is deeply nested.
-        let is_shown = *rank < shown_ranks && entries.len() < 4 * limit;
+        let is_shown = *rank < shown_ranks && entries.len() < 4 * limit && index < privacy.end;
         if is_shown {
             entries.push(Entry::Node(index));
         } else {
