@@ -14,7 +14,7 @@ pub struct VersionNote {
     /// One or two sentences. The first starts with a verb and has the version as its subject: `Adds EndpointType.`
     /// Empty if unknown.
     pub text: String,
-    /// Numbers of the Kafka Improvement Proposals behind the change, as far as they are known.
+    /// Numbers of the Kafka Improvement Proposals for the change, as far as they are known.
     pub kips: Vec<u32>,
     /// The release that introduced the version, such as `2.8`. Followed by `or earlier` if it isn't known exactly.
     pub since: Option<String>,

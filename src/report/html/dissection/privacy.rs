@@ -24,7 +24,7 @@ enum Visibility {
 #[derive(Debug)]
 pub(super) struct Privacy {
     nodes: Vec<Visibility>,
-    /// From this node on, the decoder may have lost its way, so that even names and numbers can be parts of records.
+    /// From this node on, the data may be misaligned, so that even names and numbers can be parts of records.
     pub(super) end: usize,
 }
 
