@@ -146,6 +146,9 @@ fn only_areas_with_successful_traffic_are_healthy() {
     // All writes fail, and nobody reads.
     let text = stdout(&["check", "-q", &capture("repeated-errors.pcap")]);
     assert!(text.ends_with("; no problems with connections\n"), "{text}");
+    // A classic member works, but a share consumer is rejected.
+    let text = stdout(&["check", "-q", &defect("group-type-clash.pcap.gz")]);
+    assert!(text.ends_with("; no problems with connections\n"), "{text}");
 }
 
 #[test]

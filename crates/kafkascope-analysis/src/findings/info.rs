@@ -6,6 +6,7 @@ use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::infos;
+use crate::model::Groups;
 
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -49,13 +50,13 @@ impl Area {
     /// The area that an API belongs to.
     pub(super) fn of(api: ApiKey) -> Option<Self> {
         match api {
-            ApiKey::PRODUCE | ApiKey::INIT_PRODUCER_ID | ApiKey::END_TXN => Some(Self::Producing),
-            ApiKey::FETCH => Some(Self::Fetching),
-            ApiKey::JOIN_GROUP
-            | ApiKey::SYNC_GROUP
-            | ApiKey::HEARTBEAT
-            | ApiKey::OFFSET_COMMIT
-            | ApiKey::CONSUMER_GROUP_HEARTBEAT => Some(Self::Groups),
+            ApiKey::PRODUCE
+            | ApiKey::INIT_PRODUCER_ID
+            | ApiKey::ADD_PARTITIONS_TO_TXN
+            | ApiKey::ADD_OFFSETS_TO_TXN
+            | ApiKey::END_TXN => Some(Self::Producing),
+            ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE => Some(Self::Fetching),
+            _ if Groups::is_coordinator_api(api) => Some(Self::Groups),
             _ => None,
         }
     }
