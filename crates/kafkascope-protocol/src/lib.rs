@@ -12,4 +12,5 @@ pub mod paste;
 pub mod protocol;
 pub mod render;
 pub mod select;
+pub mod values;
 pub mod wire;

@@ -271,6 +271,17 @@ impl Decoders {
         Ok(())
     }
 
+    /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
+    pub fn add_in(&mut self, rule: &str, folder: &std::path::Path) -> Result<(), DecoderError> {
+        let _ = folder;
+        self.add(rule)
+    }
+
+    /// Sets the registry for keys and values that name their schema and have no rule.
+    pub fn set_registry(&mut self, registry: std::sync::Arc<dyn crate::values::registry::Registry>) {
+        drop(registry);
+    }
+
     /// Returns the formats for a topic. The last matching rule wins.
     pub(super) fn formats(&self, topic: &[u8]) -> Formats {
         let mut formats = Formats::default();

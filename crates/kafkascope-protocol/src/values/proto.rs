@@ -1,0 +1,96 @@
+//! Definitions of Protocol Buffers messages, from `.proto` text or file descriptors.
+
+/// The messages of a file and of its imports, with all names resolved. Types refer to each other by index.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Definitions {
+    /// All messages. Those of `google.protobuf` with a special JSON form are always included, for `Any`.
+    pub messages: Vec<Message>,
+    /// All enums.
+    pub enums: Vec<Enum>,
+    /// The top-level messages of the main file, in the order that message indexes count them.
+    pub top: Vec<usize>,
+}
+
+/// A message type.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Message {
+    /// Full name without a leading dot: `shop.Order.Line`.
+    pub name: String,
+    /// Fields and extensions, with unique numbers.
+    pub fields: Vec<Field>,
+    /// Nested messages, in the order that message indexes count them: without the entries that `map<>` implies.
+    pub nested: Vec<usize>,
+    /// The entry of a map, whether implied or declared: field 1 is the key, and field 2 the value.
+    pub is_map_entry: bool,
+}
+
+/// A field of a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Field {
+    /// Name as declared. Groups have theirs in lower case, extensions their full name in brackets.
+    pub name: String,
+    /// Field number.
+    pub number: u32,
+    /// Type of the value or, if the field is repeated, of its elements.
+    pub ty: FieldType,
+    /// Repeated, or a map.
+    pub is_repeated: bool,
+    /// Whether a zero value differs from an unset one. False for repeated fields and plain scalars of proto3.
+    pub has_presence: bool,
+    /// Index of the field's oneof in the message.
+    pub oneof: Option<u32>,
+    /// The comment before or after the field.
+    pub comment: Option<String>,
+}
+
+/// The type of a field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs, reason = "named as in .proto files")]
+pub enum FieldType {
+    Double,
+    Float,
+    Int32,
+    Int64,
+    Uint32,
+    Uint64,
+    Sint32,
+    Sint64,
+    Fixed32,
+    Fixed64,
+    Sfixed32,
+    Sfixed64,
+    Bool,
+    String,
+    Bytes,
+    Enum(usize),
+    Message(usize),
+    /// A message between a start and an end key.
+    Group(usize),
+}
+
+/// An enum type.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Enum {
+    /// Full name without a leading dot.
+    pub name: String,
+    /// Numbers and names in declaration order. Aliases repeat a number.
+    pub values: Vec<(i32, String)>,
+}
+
+impl Definitions {
+    /// Reads the text of a `.proto` file. `import` returns the text of an imported file, or `None` if there is no
+    /// such file. Errors are one line that names file, line and cause.
+    pub fn from_text(
+        name: &str,
+        text: &str,
+        import: &mut dyn FnMut(&str) -> Result<Option<String>, String>,
+    ) -> Result<Self, String> {
+        let _ = (text, import);
+        Err(format!("{name}: not supported"))
+    }
+
+    /// Reads a `.proto` file with its imports, or a file of descriptors.
+    pub fn from_file(path: &std::path::Path) -> Result<Self, String> {
+        Err(format!("{}: not supported", path.display()))
+    }
+}
