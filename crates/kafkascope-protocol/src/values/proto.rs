@@ -1,5 +1,30 @@
 //! Definitions of Protocol Buffers messages, from `.proto` text or file descriptors.
 
+mod built_in;
+mod descriptor;
+mod disk;
+mod files;
+mod link;
+mod simplify;
+#[cfg(test)]
+mod tests;
+mod text;
+
+/// Size of a file together with its imports.
+const MAX_BYTES: usize = 8 << 20;
+/// Number of files, including missing imports.
+const MAX_FILES: usize = 1000;
+/// Number of messages, fields, enums, enum values and imports in all files.
+const MAX_DECLARATIONS: usize = 100_000;
+/// Number of tokens in one text, without comments and options. The parser needs up to 400 bytes for each.
+const MAX_TOKENS: usize = 500_000;
+/// Levels of nested messages, as in protoc, and number of parts in the name of a package.
+const MAX_DEPTH: usize = 31;
+/// Length of a full name or an import path.
+const MAX_NAME: usize = 512;
+/// Longer comments are truncated.
+const MAX_COMMENT: usize = 1000;
+
 /// The messages of a file and of its imports, with all names resolved. Types refer to each other by index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Definitions {
@@ -85,12 +110,24 @@ impl Definitions {
         text: &str,
         import: &mut dyn FnMut(&str) -> Result<Option<String>, String>,
     ) -> Result<Self, String> {
-        let _ = (text, import);
-        Err(format!("{name}: not supported"))
+        files::read_text(name, text)
+            .and_then(|main| files::with_imports(main, text.len(), import))
+            .and_then(|files| link::link(&files))
+            .map_err(|error| one_line(&error))
     }
 
     /// Reads a `.proto` file with its imports, or a file of descriptors.
     pub fn from_file(path: &std::path::Path) -> Result<Self, String> {
-        Err(format!("{}: not supported", path.display()))
+        disk::read(path).and_then(|files| link::link(&files)).map_err(|error| one_line(&error))
     }
+}
+
+/// Errors quote the input, which can contain line ends and escape sequences.
+fn one_line(error: &str) -> String {
+    error.replace(char::is_control, " ")
+}
+
+/// The start of a text, with at most `limit` bytes.
+fn truncate(text: &str, limit: usize) -> &str {
+    text.get(..text.floor_char_boundary(limit)).unwrap_or_default()
 }
