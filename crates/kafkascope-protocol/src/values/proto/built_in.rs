@@ -109,13 +109,13 @@ pub(super) const FILES: [(&str, &str); 31] = [
     ),
     (
         "google/type/color.proto",
-        "import 'google/protobuf/wrappers.proto'; color';
+        "import 'google/protobuf/wrappers.proto';
          message Color { float red = 1; float green = 2; float blue = 3; google.protobuf.FloatValue alpha = 4; }",
     ),
     ("google/type/date.proto", "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"),
     (
         "google/type/datetime.proto",
-        "import 'google/protobuf/duration.proto'; datetime';
+        "import 'google/protobuf/duration.proto';
          message DateTime { int32 year = 1; int32 month = 2; int32 day = 3; int32 hours = 4; int32 minutes = 5;
          int32 seconds = 6; int32 nanos = 7; oneof time_offset { google.protobuf.Duration utc_offset = 8;
          TimeZone time_zone = 9; } }
@@ -134,7 +134,7 @@ pub(super) const FILES: [(&str, &str); 31] = [
     ("google/type/fraction.proto", "message Fraction { int64 numerator = 1; int64 denominator = 2; }"),
     (
         "google/type/interval.proto",
-        "import 'google/protobuf/timestamp.proto'; interval';
+        "import 'google/protobuf/timestamp.proto';
          message Interval { google.protobuf.Timestamp start_time = 1; google.protobuf.Timestamp end_time = 2; }",
     ),
     ("google/type/latlng.proto", "message LatLng { double latitude = 1; double longitude = 2; }"),

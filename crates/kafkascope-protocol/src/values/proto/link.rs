@@ -9,10 +9,14 @@ use super::{Definitions, Enum, Field, FieldType, MAX_COMMENT, MAX_DEPTH, MAX_NAM
 const MAX_FIELD_NUMBER: u32 = (1 << 29) - 1;
 /// Number of missing imports that an error lists.
 const MAX_LISTED: usize = 5;
+/// Number of copies of a type that a lookup checks for visibility.
+const MAX_COPIES: usize = 4;
 
 /// Links files. The first is the main file.
 pub(super) fn link(units: &[Unit]) -> Result<Definitions, String> {
-    let mut linker = Linker { units, out: Definitions::default(), symbols: HashMap::new(), numbers: HashMap::new() };
+    let is_complete = units.iter().all(|unit| !unit.imports.contains(&None));
+    let (symbols, numbers) = (HashMap::new(), HashMap::new());
+    let mut linker = Linker { units, is_complete, out: Definitions::default(), symbols, numbers };
     let mut files = Vec::new();
     // Built-in types come last, because they give way to others of the same name.
     let (built_in, given): (Vec<_>, Vec<_>) = units.iter().enumerate().partition(|it| it.1.origin == Origin::BuiltIn);
@@ -43,6 +47,8 @@ fn indexed_unit(units: &[Unit]) -> Result<usize, String> {
 
 struct Linker<'a> {
     units: &'a [Unit],
+    /// No import is missing.
+    is_complete: bool,
     out: Definitions,
     symbols: HashMap<String, Symbol<'a>>,
     /// The position of each field in its message, by message and number.
@@ -240,7 +246,7 @@ impl<'a> Linker<'a> {
             Some(FieldType::Message(index)) if !self.is_map_entry(index) => index,
             Some(_) => return Err(format!("{extendee} can't be extended")),
             // No field has this type, or it would be an error there.
-            None if self.units.iter().any(|unit| unit.imports.contains(&None)) => return Ok(()),
+            None if !self.is_complete => return Ok(()),
             None => return Err(self.unknown_type(&field.extendee)),
         };
         let plain = self.field(at, message, field)?;
@@ -317,7 +323,7 @@ impl<'a> Linker<'a> {
         let (mut scope, mut hidden) = (at.scope, None);
         loop {
             if let Some(symbol) = self.symbols.get(&join(scope, name)) {
-                if symbol.units.iter().any(|&unit| at.visible.get(unit) == Some(&true)) {
+                if symbol.units.iter().take(MAX_COPIES).any(|&unit| at.visible.get(unit) == Some(&true)) {
                     return Some(symbol.ty);
                 }
                 hidden = hidden.or(Some(symbol.ty));
