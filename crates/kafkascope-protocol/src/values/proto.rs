@@ -16,7 +16,7 @@ const MAX_BYTES: usize = 8 << 20;
 const MAX_FILES: usize = 1000;
 /// Number of messages, fields, enums, enum values and imports in all files.
 const MAX_DECLARATIONS: usize = 100_000;
-/// Number of tokens in one text, without comments and options. The parser needs up to 400 bytes for each.
+/// Number of tokens in one text, without comments and options. The parser needs about 300 bytes for each.
 const MAX_TOKENS: usize = 500_000;
 /// Levels of nested messages, as in protoc, and number of parts in the name of a package.
 const MAX_DEPTH: usize = 31;

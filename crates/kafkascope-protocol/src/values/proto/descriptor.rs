@@ -6,8 +6,8 @@ use prost::Message as _;
 pub(super) fn decode(bytes: &[u8]) -> Option<Vec<File>> {
     // Field 1 is the name in one and a file in the other. An encoded file always has control characters.
     let is_plausible = |file: &File| {
-        !file.name.contains(char::is_control)
-            && !(file.messages.is_empty() && file.enums.is_empty() && file.imports.is_empty() && file.name.is_empty())
+        let is_empty = file.name.is_empty() && file.count_declarations() == 0;
+        !is_empty && !file.name.contains(char::is_control)
     };
     let single = File::decode(bytes).ok().filter(is_plausible).map(|file| vec![file]);
     single

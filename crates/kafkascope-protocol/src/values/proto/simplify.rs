@@ -75,7 +75,7 @@ impl<'a> Rewriter<'a> {
                 }
                 // Editions reserve names without quotes.
                 (Kind::Word, _) if first == "reserved" && is_edition && is_reserved_name(text, previous) => {
-                    self.write("\"_\"");
+                    self.write("\"name\"");
                 }
                 _ => self.write(text),
             }
