@@ -1,6 +1,12 @@
 //! Schema registries: where schemas come from, and how records refer to them.
 
+mod row;
+mod saved;
+
 use std::fmt;
+
+pub use row::{Row, ServerError, Subject};
+pub use saved::SavedRegistry;
 
 /// How a record names its schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
