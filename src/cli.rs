@@ -22,6 +22,7 @@ mod show;
 mod slice;
 mod stats;
 mod summary;
+mod values;
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -30,6 +31,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use crate::registry::user_info;
 use crate::report::records;
 use args::{Command, Common, RecordsArgs};
 use common::End;
@@ -81,14 +83,18 @@ fn usage(mut error: clap::Error) -> u8 {
         return common::exit(printed.map(|()| End::Done).context("cannot write the help"));
     }
     // clap repeats arguments as they are and adds colors: escape both unless the arguments are printable.
+    // Credentials in URLs are hidden.
     let is_printable = |argument: OsString| {
         let argument = argument.to_string_lossy();
         common::visible(&argument) == argument
     };
-    let printed = if std::env::args_os().all(is_printable) {
+    let secret = |argument: OsString| user_info(&argument.to_string_lossy()).map(|info| format!("{info}@"));
+    let secrets: Vec<String> = std::env::args_os().filter_map(secret).collect();
+    let printed = if secrets.is_empty() && std::env::args_os().all(is_printable) {
         error.print()
     } else {
-        write!(io::stderr(), "{}", common::visible(&error.render().to_string()))
+        let text = secrets.iter().fold(error.render().to_string(), |text, secret| text.replace(secret, "***@"));
+        write!(io::stderr(), "{}", common::visible(&text))
     };
     // Nothing can be done about a closed standard error.
     drop(printed);

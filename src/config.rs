@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use kafkascope_analysis::findings::Thresholds;
 use kafkascope_base::suggest::did_you_mean;
@@ -20,6 +21,7 @@ pub(crate) mod keys;
 pub(crate) mod screen;
 #[cfg(test)]
 mod tests;
+pub(crate) mod values;
 
 /// Settings of the terminal UI.
 #[derive(Debug, Clone)]
@@ -88,7 +90,7 @@ const HEX_WIDTHS: &Choices<HexWidth> =
     &[("auto", HexWidth::Auto), ("8", HexWidth::Fixed(8)), ("16", HexWidth::Fixed(16)), ("32", HexWidth::Fixed(32))];
 const BOOLEANS: &Choices<bool> = &[("true", true), ("false", false)];
 
-const SECTIONS: [&str; 3] = ["check", "keys", "screen"];
+const SECTIONS: [&str; 5] = ["check", "decode", "keys", "registry", "screen"];
 const SCREEN: [&str; 8] = ["theme", "colors", "time", "layout", "hex-width", "detail", "mouse", "columns"];
 
 impl Config {
@@ -98,12 +100,7 @@ impl Config {
     /// When the file can't be read or has invalid settings. Only the default file may be missing.
     pub(crate) fn load(given: Option<&Path>, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
         let Some(path) = Self::path(given, variable) else { return Ok(Self::default()) };
-        let file = path.display().to_string();
-        match kafkascope_base::small_file::read_text(&path) {
-            Ok(text) => Self::parse(&file, &text),
-            Err(error) if error.kind() == io::ErrorKind::NotFound && given != Some(&path) => Ok(Self::default()),
-            Err(source) => Err(ConfigError::Unreadable { file, source }),
-        }
+        Self::parse(&path.display().to_string(), &read(&path, given)?)
     }
 
     /// Returns the given path, or else that of `kafkascope/config.toml` in the user's configuration folder.
@@ -115,22 +112,17 @@ impl Config {
 
     fn parse(file: &str, text: &str) -> Result<Self, ConfigError> {
         let reader = Reader { file, text };
-        let document = DeTable::parse(text).map_err(|error| {
-            let what = error.message().lines().next().unwrap_or_default().to_owned();
-            reader.invalid(error.span().unwrap_or(0..0), what)
-        })?;
         let mut config = Self::default();
-        for (name, value) in document.get_ref() {
-            let section = reader.known("section", name.get_ref(), name.span(), &SECTIONS)?;
-            let Some(table) = value.get_ref().as_table() else {
-                return Err(reader.invalid(value.span(), format!("{section} is a section; write [{section}]")));
-            };
+        reader.sections(|section, table| {
             match section {
                 "check" => reader.check("", table, &mut config.thresholds)?,
                 "keys" => config.keymap = reader.keys(table)?,
-                _ => reader.screen(table, &mut config)?,
+                "screen" => reader.screen(table, &mut config)?,
+                // `values` reads the others.
+                _ => {}
             }
-        }
+            Ok(())
+        })?;
         Ok(config)
     }
 }
@@ -153,6 +145,25 @@ impl Default for Config {
     }
 }
 
+/// Reads a settings file. If the default file is missing, its text is empty.
+fn read(path: &Path, given: Option<&Path>) -> Result<String, ConfigError> {
+    // Sections are loaded separately, but a pipe can only be read once.
+    static PIPE: OnceLock<(PathBuf, String)> = OnceLock::new();
+    if let Some((_, text)) = PIPE.get().filter(|(pipe, _)| pipe == path) {
+        return Ok(text.clone());
+    }
+    match kafkascope_base::small_file::read_text(path) {
+        Ok(text) => {
+            if !path.is_file() {
+                PIPE.get_or_init(|| (path.to_owned(), text.clone()));
+            }
+            Ok(text)
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound && given != Some(path) => Ok(String::new()),
+        Err(source) => Err(ConfigError::Unreadable { file: path.display().to_string(), source }),
+    }
+}
+
 /// Follows the XDG Base Directory Specification; on Windows, uses `%APPDATA%`.
 fn default_path(variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
     let folder = |name: &str| variable(name).map(PathBuf::from).filter(|path| path.is_absolute());
@@ -172,11 +183,31 @@ struct Reader<'t> {
 }
 
 impl Reader<'_> {
+    /// Parses the text and visits its sections.
+    fn sections(self, mut visit: impl FnMut(&str, &DeTable<'_>) -> Result<(), ConfigError>) -> Result<(), ConfigError> {
+        // The error's full text quotes the line, which may have a password.
+        let document = DeTable::parse(self.text).map_err(|error| {
+            let what = error.message().lines().next().unwrap_or_default().to_owned();
+            self.invalid(error.span().unwrap_or(0..0), what)
+        })?;
+        for (name, value) in document.get_ref() {
+            let section = self.known("section", name.get_ref(), name.span(), &SECTIONS)?;
+            let Some(table) = value.get_ref().as_table() else {
+                return Err(self.invalid(value.span(), format!("{section} is a section; write [{section}]")));
+            };
+            visit(section, table)?;
+        }
+        Ok(())
+    }
+
     #[cold]
     fn invalid(self, at: Range<usize>, what: String) -> ConfigError {
+        ConfigError::Invalid { file: self.file.to_owned(), line: self.line(at), what }
+    }
+
+    fn line(self, at: Range<usize>) -> usize {
         let before = self.text.as_bytes().get(..at.start).unwrap_or(self.text.as_bytes());
-        let line = 1 + memchr::memchr_iter(b'\n', before).count();
-        ConfigError::Invalid { file: self.file.to_owned(), line, what }
+        1 + memchr::memchr_iter(b'\n', before).count()
     }
 
     /// Looks up a name in a list.

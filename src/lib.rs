@@ -62,6 +62,8 @@ mod live;
 #[cfg(feature = "cli")]
 mod os;
 #[cfg(feature = "cli")]
+mod registry;
+#[cfg(feature = "cli")]
 mod report;
 #[cfg(feature = "cli")]
 mod slice;

@@ -1,6 +1,7 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
 mod schema;
+mod values;
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -25,7 +26,8 @@ use crate::report::stats::{StatsFormat, StatsTable};
 use crate::report::tables::{Table, TableFormat};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
-pub(crate) use schema::SchemaCommand;
+pub(crate) use schema::{FetchArgs, SchemaCommand};
+pub(crate) use values::ValueOptions;
 
 /// Maximum width of the help, in columns.
 pub(super) const HELP_WIDTH: usize = 100;
@@ -86,6 +88,8 @@ pub(crate) struct Common {
     /// Don't shorten notes in trees
     #[arg(short, long)]
     pub(crate) verbose: bool,
+    #[command(flatten)]
+    pub(crate) values: ValueOptions,
     /// Add message schemas from a file or folder
     ///
     /// Schemas are in the JSON notation of Kafka's sources and take precedence over built-in ones. Can be repeated.
@@ -149,12 +153,6 @@ pub(crate) struct CaptureOptions {
     /// and pipes, the file need not exist yet.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) keylog: Vec<PathBuf>,
-    /// Decode keys and values of TOPIC as string, json or hex
-    ///
-    /// `orders=json` applies to keys and values, `orders:value=json` only to values, and `payments-*=string` to all
-    /// topics that start with `payments-`. Can be repeated; the last rule that matches applies.
-    #[arg(long, value_name = "TOPIC=FORMAT", help_heading = DECODING)]
-    pub(crate) decode: Vec<String>,
     /// Treat traffic on PORT as Kafka
     ///
     /// Only needed if kafkascope doesn't detect it. Can be repeated.
@@ -265,7 +263,7 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// Show the byte layout of a message type
     Layout(LayoutArgs),
-    /// Look up and compare message schemas and error codes
+    /// Look up and compare message schemas and error codes; save a schema registry
     #[command(subcommand)]
     Schema(SchemaCommand),
     /// Print a completion script for a shell

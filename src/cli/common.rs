@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
 use kafkascope_base::text::is_unsafe;
-use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{Catalog, SchemaError};
 use kafkascope_protocol::render::tree_text::TreeOptions;
 
@@ -110,15 +110,6 @@ pub(super) fn note_unknown_attributes<'e>(errors: impl IntoIterator<Item = &'e S
 /// How records are decoded.
 pub(super) fn decoding<'p>(catalog: &'p Catalog, common: &Common) -> DecodeOptions<'p> {
     DecodeOptions { max_inflate: common.max_inflate, show_secrets: common.show_secrets, ..DecodeOptions::new(catalog) }
-}
-
-/// The formats of keys and values from `--decode`.
-pub(super) fn decoders(common: &Common) -> anyhow::Result<Decoders> {
-    let mut decoders = Decoders::default();
-    for rule in &common.capture.decode {
-        decoders.add(rule).with_context(|| format!("--decode {rule}"))?;
-    }
-    Ok(decoders)
 }
 
 /// Opens the file of `-o`, or standard output. The caller has to [publish](Output::publish) it in the end. With

@@ -18,7 +18,7 @@ use kafkascope_traffic::stream::KeyLog;
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
-use super::summary;
+use super::{summary, values};
 use crate::os::{progress, signals};
 use crate::report::format::{Format, FormatOptions};
 
@@ -45,7 +45,7 @@ pub(super) fn read_as(
     common: &Common,
 ) -> anyhow::Result<End> {
     // Report invalid rules before waiting for input.
-    common::decoders(common)?;
+    values::decoders(common)?;
     filter::for_format(common, traits)?;
     let stop = Arc::default();
     let captures = open(&common.capture, if traits.rereads { Reread::Yes } else { Reread::No }, Arc::clone(&stop))?;
@@ -90,9 +90,9 @@ pub(super) fn write(
 ) -> anyhow::Result<End> {
     let options = &common.capture;
     let catalog = common::catalog(common)?;
-    let decoders = common::decoders(common)?;
+    let decoders = values::decoders(common)?;
     let format_options = FormatOptions {
-        decoding: DecodeOptions { decoders: Some(&decoders), ..common::decoding(catalog, common) },
+        decoding: DecodeOptions { decoders: Some(decoders), ..common::decoding(catalog, common) },
         zone: options.time_zone.clone(),
         time: options.time.unwrap_or_default(),
         width: common::terminal_width(common),

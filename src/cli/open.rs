@@ -14,7 +14,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Color, Common};
 use super::common::{self, End};
-use super::{filter, input};
+use super::{filter, input, values};
 use crate::config::Config;
 use crate::tui::{self, Subject};
 
@@ -52,12 +52,12 @@ pub(super) fn show<L: FnOnce() + Send>(
     let options = &common.capture;
     config.time = options.time.unwrap_or(config.time);
     let catalog = common::catalog(common)?;
-    let decoders = common::decoders(common)?;
+    let decoders = values::decoders(common)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let keys = input::keys(common)?;
     let tui_options = tui::Options {
         subject: Subject { has_keys: keys.has_sources(), ..subject },
-        decoding: DecodeOptions { decoders: Some(&decoders), ..common::decoding(catalog, common) },
+        decoding: DecodeOptions { decoders: Some(decoders), ..common::decoding(catalog, common) },
         colored: common.color != Color::Never,
         follow,
         filter: filter::filter(common)?,

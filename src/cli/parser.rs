@@ -11,9 +11,10 @@ use kafkascope_protocol::protocol::schema_files;
 
 use super::args::{
     Arguments, CaptureOptions, Command, Common, ExportArgs, Files, ListArgs, RecordsArgs, SchemaCommand, ShowArgs,
-    SliceArgs, StatsArgs,
+    SliceArgs, StatsArgs, ValueOptions,
 };
 use super::normalize::normalize;
+use super::values;
 use crate::config::Config;
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
@@ -31,8 +32,10 @@ pub(crate) fn parse(
     })?;
     if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
         let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
-        // `explain` defines its own `--read`.
-        let misplaced = capture_options().into_iter().find(|id| id != "read" && is_given(id));
+        // `explain` defines its own `--read`, and `schema fetch` its own `--registry-ca`.
+        let is_fetch = matches.subcommand().is_some_and(|(_, inner)| inner.subcommand_name() == Some("fetch"));
+        let is_own = |id: &str| id == "read" || (is_fetch && id == "registry_ca");
+        let misplaced = foreign_options(name).into_iter().find(|id| !is_own(id) && is_given(id));
         if let Some(id) = misplaced {
             let text = format!("'--{}' is not an option of '{name}'", id.replace('_', "-"));
             return Err(parser.error(ErrorKind::UnknownArgument, text));
@@ -60,6 +63,7 @@ pub(crate) fn parse(
     if let Command::Check(check) = &mut command {
         common.capture.files.append(&mut check.files);
     }
+    common.values.shows_records = values::shows_records(&command);
     common.inputs = inputs(&command, &common);
     Ok((command, common))
 }
@@ -98,29 +102,43 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
     let unused: &[&str] = match command {
         "open" => &["count", "jobs", "output", "summary", "verbose"],
         "live" => &["read", "follow", "verbose"],
-        "list" => &["decode", "max_inflate", "verbose", "config"],
-        "records" => &["color", "config", "decode", "names", "verbose"],
-        "stats" => &["decode", "time", "verbose", "config"],
-        "check" => &["decode", "time", "verbose"],
-        "slice" => &["color", "config", "decode", "follow", "names", "show_secrets", "time", "verbose"],
-        "show" | "explain" => &["color", "config", "time"],
-        "export" => &["color", "config", "time", "verbose"],
+        "list" => &["max_inflate", "verbose"],
+        "records" => &["color", "names", "verbose"],
+        "stats" => &["decode", "registry", "registry_ca", "time", "verbose", "config"],
+        "check" => &["time", "verbose"],
+        "slice" => &[
+            "color",
+            "config",
+            "decode",
+            "registry",
+            "registry_ca",
+            "follow",
+            "names",
+            "show_secrets",
+            "time",
+            "verbose",
+        ],
+        "show" | "explain" => &["color", "time"],
+        "export" => &["color", "time", "verbose"],
         "layout" => &["show_secrets", "max_inflate", "config", "quiet"],
         "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose"],
         "completions" | "man" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "schemas", "color"],
         _ => &[],
     };
-    let capture_options = if reads_captures(command) { Vec::new() } else { capture_options() };
-    unused.iter().map(|id| (*id).to_owned()).chain(capture_options).collect()
+    unused.iter().map(|id| (*id).to_owned()).chain(foreign_options(command)).collect()
 }
 
 fn reads_captures(command: &str) -> bool {
     !matches!(command, "explain" | "layout" | "schema" | "completions" | "man")
 }
 
-/// The ids of all [`CaptureOptions`].
-fn capture_options() -> Vec<String> {
+/// The ids of the [`CaptureOptions`] and [`ValueOptions`] that a command rejects.
+fn foreign_options(command: &str) -> Vec<String> {
+    if reads_captures(command) {
+        return Vec::new();
+    }
     let options = CaptureOptions::augment_args(clap::Command::new(""));
+    let options = if command == "explain" { options } else { ValueOptions::augment_args(options) };
     options.get_arguments().map(|option| option.get_id().to_string()).collect()
 }
 
@@ -138,6 +156,7 @@ fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     let mut inputs = Vec::from_iter(Config::path(common.config.as_deref(), variable));
     inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
     inputs.extend(common.capture.files.iter().chain(&common.capture.keylog).cloned());
+    inputs.extend(values::inputs(command, common));
     match command {
         Command::Explain(explain) => inputs.extend(explain.read.clone()),
         Command::Check(check) => inputs.extend(check.baseline.clone()),

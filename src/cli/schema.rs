@@ -1,7 +1,8 @@
-//! `kafkascope schema`: lists, shows and compares message schemas, and explains error codes.
+//! `kafkascope schema`: lists, shows and compares message schemas, explains error codes, and saves registries.
 
 mod codes;
 mod diff;
+mod fetch;
 mod history;
 mod list;
 mod lookup;
@@ -20,6 +21,7 @@ pub(super) fn run(command: &SchemaCommand, common: &Common) -> anyhow::Result<En
             show::text(catalog, Query { name, code: code.as_deref(), version: *version, json: *json }, style)?
         }
         SchemaCommand::Error { codes, json } => codes::errors(catalog, codes, *json, style)?,
+        SchemaCommand::Fetch(arguments) => return fetch::run(arguments, common),
         SchemaCommand::Diff { what, descriptions } => diff::text(catalog, what, *descriptions, style, common)?,
     };
     common::print(&text, common)

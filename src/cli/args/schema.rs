@@ -1,6 +1,11 @@
 //! Arguments of `kafkascope schema`.
 
-use clap::Subcommand;
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+use super::values::location;
+use crate::registry::Location;
 
 /// The `schema` commands.
 #[derive(Debug, Subcommand)]
@@ -49,7 +54,31 @@ pub(crate) enum SchemaCommand {
         #[arg(long)]
         descriptions: bool,
     },
+    /// Save all schemas of a schema registry, for use with --registry
+    ///
+    /// Includes all contexts and soft-deleted versions. Credentials come from the URL, from `KAFKASCOPE_REGISTRY_USER`
+    /// and `KAFKASCOPE_REGISTRY_PASSWORD` or `KAFKASCOPE_REGISTRY_TOKEN`, or from the settings file.
+    #[command(after_help = FETCH_EXAMPLES)]
+    Fetch(FetchArgs),
 }
+
+/// Arguments of `schema fetch`. Its options replace the common ones of the same name, which `schema` hides.
+#[derive(Debug, Args)]
+pub(crate) struct FetchArgs {
+    /// URL of the registry [default: that in the settings file]
+    #[arg(value_name = "URL", value_parser = location())]
+    pub(crate) url: Option<Location>,
+    /// Trust the CAs in this PEM file instead of the system's
+    #[arg(long, value_name = "FILE")]
+    pub(crate) registry_ca: Option<PathBuf>,
+    /// Settings file
+    #[arg(long, value_name = "FILE", env = "KAFKASCOPE_CONFIG", hide_env_values = true)]
+    pub(crate) config: Option<PathBuf>,
+}
+
+const FETCH_EXAMPLES: &str = "Examples:
+  kafkascope schema fetch https://registry.example.com -o registry.json
+  kafkascope records --registry registry.json shop.pcapng";
 
 const ERROR_EXAMPLES: &str = "Examples:
   kafkascope schema error 16 -1

@@ -143,11 +143,12 @@ fn finds_every_row_however_it_is_saved() {
         for page in rows.chunks(random.usize(1..8)) {
             let page: Vec<_> =
                 page.iter().map(|(subject, version, id, text)| row(subject, *version, *id, text)).collect();
-            file.push_str(&match random.u8(0..3) {
+            let text = match random.u8(0..3) {
                 0 => json!(page).to_string(),
                 1 => format!("{:#}\r\n", json!(page)),
                 _ => page.iter().map(Value::to_string).collect::<Vec<_>>().join("\nnull\n"),
-            });
+            };
+            file.push_str(&text);
         }
         let registry = SavedRegistry::parse(&file).unwrap();
         for (subject, version, id, text) in &rows {
