@@ -89,7 +89,7 @@ impl From<Time> for SystemTime {
 }
 
 /// Converts days since 1970-01-01 to year, month and day.
-fn civil_date(days_since_1970: i64) -> (i64, i64, i64) {
+pub fn civil_date(days_since_1970: i64) -> (i64, i64, i64) {
     // Counting from 0000-03-01 puts the leap day at the end of a year, and 400 years always have 146,097 days.
     const DAYS_FROM_YEAR_0: i64 = 719_468;
     const DAYS_IN_400_YEARS: i64 = 146_097;

@@ -8,39 +8,47 @@
 //! [`Visitor::takes_plain_records`].
 
 mod array;
+mod avro;
 mod context;
 mod decode;
 mod decoders;
 mod fault;
 mod fit;
+mod format;
 mod inflate;
+mod json_text;
 mod overview;
 mod payload;
 mod primitive;
 mod protobuf;
 mod records;
+mod schema_value;
 mod secrets;
 mod skip;
 mod state;
 mod token;
+mod topic_schemas;
 mod topics;
 mod tree;
 mod walk;
 
 pub use context::{DecodeContext, ShortName, short_name};
 pub use decode::leading_ints;
-pub use decode::{dissect, dissect_payload, dissect_records};
-pub use decoders::{Decoded, DecodedValue, DecoderError, Decoders, Format};
-pub use fault::{Fault, FaultKind, FaultSummary};
+pub use decode::{dissect, dissect_payload, dissect_records, dissect_value};
+pub use decoders::{DecoderError, Decoders};
+pub use fault::{Fault, FaultKind, FaultSummary, ValueFault};
 pub use fit::{
     DecodeBudget, LayoutMatch, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response, is_convincing,
 };
+pub use format::{Decoded, DecodedValue, Format};
 pub use inflate::{Codec, InflateError, inflate};
+pub(crate) use json_text::minify;
 pub use overview::{RecordsOverview, producer_ids};
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::value_of;
 pub use protobuf::WireType;
 pub use records::{BatchInfo, Corruption, PlainRecord};
+pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
 pub use topics::{TopicId, TopicList, topic_name};
@@ -48,6 +56,7 @@ pub use topics::{TopicNames, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use walk::{DecodeOutcome, MessageLayout};
 
+use crate::values::framing::Marker;
 pub use crate::wire::frame::RequestHead;
 
 use crate::protocol::{Catalog, Element, EnumerationId, Field, Plan, Side, Struct, Type};
@@ -284,6 +293,8 @@ pub enum Part<'b> {
     UnknownTag(u32, &'b [u8]),
     /// Name and value of a prefix before a payload, such as its version or record type.
     Prefix(&'static str, i64),
+    /// Framing or structure in a record's key or value, with its number if it is one.
+    Marker(Marker, i64),
     /// Separators and attribute names in a SASL token.
     Delimiter(&'b [u8]),
     /// Bytes after the end of the message.
@@ -311,6 +322,7 @@ impl Part<'_> {
             Self::FieldKey { number, wire } => Part::FieldKey { number, wire },
             Self::FieldSize(size) => Part::FieldSize(size),
             Self::Prefix(name, value) => Part::Prefix(name, value),
+            Self::Marker(marker, value) => Part::Marker(marker, value),
             Self::Delimiter(_) => Part::Delimiter(&[]),
         }
     }
@@ -341,7 +353,7 @@ pub trait Visitor<'p> {
         let _ = (scope, offset);
     }
 
-    /// A scope ends at `end`, the offset after its last byte.
+    /// A scope ends at `end`, the offset after its last byte. Only now does an Avro array have its full count.
     #[inline]
     fn leave(&mut self, scope: Scope<'p>, end: u32) {
         let _ = (scope, end);
@@ -365,6 +377,12 @@ pub trait Visitor<'p> {
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         let _ = format;
         self.value(member, Value::Bytes(Some(bytes)), span);
+    }
+
+    /// A record key or value that has a schema, or names one. [`SchemaValue::walk`] reports its fields.
+    #[inline]
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.value(member, Value::Bytes(Some(value.bytes)), value.span);
     }
 
     /// Bytes that aren't the value of a field.

@@ -1,5 +1,6 @@
 //! Formats decoded messages as JSON and as annotated trees.
 
+pub mod datum;
 pub mod encoding;
 pub mod json;
 pub mod regions;
@@ -7,3 +8,4 @@ pub mod schema_text;
 pub mod token_text;
 pub mod tree_formatter;
 pub mod tree_text;
+mod value_lines;

@@ -1,4 +1,18 @@
 //! Schemas of record keys and values: Avro, Protocol Buffers and JSON Schema.
+//!
+//! Each schema becomes a [`Plan`](crate::protocol::Plan), so that its fields reach visitors like those of Kafka's own
+//! messages.
 
+mod avro;
+pub mod framing;
+pub mod logical;
+mod lookups;
 pub mod proto;
+mod proto_plan;
 pub mod registry;
+mod schema;
+mod tally;
+
+pub use lookups::{Failure, FailureKind, Lookups, Patience, Query};
+pub use schema::RecordSchema;
+pub use tally::Tally;

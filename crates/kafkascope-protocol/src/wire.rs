@@ -15,7 +15,7 @@ pub use bytes::Bytes;
 
 use nom::bytes::take_while_m_n;
 use nom::error::{ErrorKind, ParseError};
-use nom::number::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u64};
+use nom::number::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u32, le_u64};
 use nom::{Err, IResult, Needed, Parser};
 
 /// The result of a parser.
@@ -137,6 +137,8 @@ fixed_width! {
     uuid: [u8; 16] = be_u128().map(u128::to_be_bytes);
     /// Little-endian 64-bit integer, as in Protocol Buffers.
     fixed64: u64 = le_u64();
+    /// The same with 32 bits.
+    fixed32: u32 = le_u32();
 }
 
 /// Unsigned variable-length integer of up to 5 bytes (KIP-482). Like Kafka, ignores bits beyond the 32nd.
@@ -217,6 +219,17 @@ pub fn length_varint(input: Bytes<'_>) -> Parsed<'_, Length> {
     }
     let length = i64::try_from(length).unwrap_or(i64::MAX);
     failed(input, WireErrorKind::LengthTooLarge { length, available: rest.len() as u32 })
+}
+
+/// Length as a zigzag varint of up to 10 bytes, as in Avro. Never null.
+#[inline]
+pub fn length_zigzag(input: Bytes<'_>) -> Parsed<'_, Length> {
+    let (rest, length) = varlong(input)?;
+    match u32::try_from(length) {
+        Ok(length) => Ok((rest, Some(length))),
+        Err(_) if length < 0 => failed(input, WireErrorKind::LengthNegative { length }),
+        Err(_) => failed(input, WireErrorKind::LengthTooLarge { length, available: rest.len() as u32 }),
+    }
 }
 
 #[inline]

@@ -4,8 +4,9 @@ use super::context::DecodeContext;
 use super::primitive::integer;
 use super::state::SecretPolicy;
 use super::walk::{DecodeOutcome, MessageLayout, Walker};
-use super::{Interest, Member, Part, Scope, Visitor};
-use crate::protocol::Plan;
+use super::{Interest, Member, Part, Scope, Span, Visitor};
+use crate::protocol::{Field, Plan};
+use crate::values::framing::RecordPart;
 use crate::wire::Bytes;
 
 /// Decodes a frame.
@@ -38,11 +39,28 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     let mut input = Bytes::new(records);
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {
+        walker.enter_topic(None, options);
         walker.batches(&mut input, options);
     }
     walker.emit_rest(&mut input, Part::Undecoded);
     walker.visitor.leave(Scope::Message, input.offset());
     walker.outcome
+}
+
+/// Decodes the value of a record, or its key, with the decoders of the visitor's options.
+pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart, bytes: &[u8], visitor: &mut V) {
+    let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    let at = Span { buffer: 0, start: 0, len: bytes.len() as u32 };
+    walker.visitor.enter(Scope::Message, 0);
+    if let Some(options) = walker.visitor.options() {
+        let fields = options.catalog.plan("RecordBatch", 2).map(Plan::fields).unwrap_or_default();
+        let is_part = |field: &&Field| field.is_record_part() && field.key() == part.name();
+        if let Some(field) = fields.iter().find(is_part) {
+            walker.enter_topic(Some(topic), options);
+            walker.opaque(field, (part, None), bytes, at, options);
+        }
+    }
+    walker.visitor.leave(Scope::Message, at.len);
 }
 
 /// Reads integer fields at the top level of a message, without decoding what follows them. `names`

@@ -1,215 +1,24 @@
-//! User-defined formats for record keys and values. Kafka itself treats them as opaque bytes.
+//! How to decode the keys and values of each topic. Kafka itself treats them as opaque bytes.
 
-use std::collections::HashSet;
-use std::fmt::Write;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
 
-use kafkascope_base::text::{display_text, is_unsafe};
-use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess};
+use kafkascope_base::units::counted;
 
-/// Format of record keys or values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Format {
-    /// UTF-8 text.
-    Text,
-    /// A JSON value (RFC 8259).
-    Json,
-    /// Bytes shown as hexadecimal digits.
-    Hex,
-}
+use super::format::{FORMATS, Format};
+use crate::values::framing::RecordPart;
+use crate::values::registry::Registry;
+use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema, Tally};
 
-/// All formats by the names used on the command line.
-const FORMATS: [(&str, Format); 3] = [("string", Format::Text), ("json", Format::Json), ("hex", Format::Hex)];
-
-/// The parts of a record that can have a format.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RecordPart {
-    /// The key.
-    Key,
-    /// The value.
-    Value,
-}
-
-/// Result of decoding bytes with a format.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decoded {
-    /// The decoded value; `None` if the bytes don't have this format.
-    pub value: Option<DecodedValue>,
-    /// Why there is no value, or how it differs from the original bytes.
-    pub note: Option<String>,
-}
-
-/// A decoded value.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DecodedValue {
-    /// Text.
-    Text(String),
-    /// JSON without insignificant whitespace. Keys are unique within each object.
-    Json(String),
-}
-
-/// Longer JSON is not decoded. Brokers reject larger records by default.
-const MAX_JSON: usize = 1 << 20;
-/// Maximum nesting depth of decoded JSON. Common parsers support about 128 levels, and the output adds some around it.
-const MAX_JSON_DEPTH: u32 = 64;
-
-impl Format {
-    fn from_name(name: &str) -> Option<Self> {
-        FORMATS.iter().find(|(known, _)| *known == name).map(|(_, format)| *format)
-    }
-
-    /// Name on the command line.
-    pub fn name(self) -> &'static str {
-        FORMATS.iter().find(|(_, format)| *format == self).map_or("", |(name, _)| name)
-    }
-
-    /// Decodes the contents of a key or value.
-    pub fn decode(self, bytes: &[u8]) -> Decoded {
-        let value = |value, note| Decoded { value: Some(value), note };
-        match self {
-            Self::Text => match std::str::from_utf8(bytes) {
-                Ok(text) => value(DecodedValue::Text(text.to_owned()), None),
-                Err(_) => value(DecodedValue::Text(escaped(bytes)), Some(NOT_UTF8.to_owned())),
-            },
-            Self::Hex => value(DecodedValue::Text(hex(bytes)), None),
-            Self::Json => match json(bytes) {
-                Ok(json) => value(DecodedValue::Json(json), None),
-                Err(why) => Decoded { value: None, note: Some(format!("not JSON: {why}")) },
-            },
-        }
-    }
-}
-
-const NOT_UTF8: &str = r"not UTF-8: \xNN is a byte, \\ a backslash";
-
-/// Converts bytes to text: invalid UTF-8 becomes `\xNN`, and backslashes are doubled.
-fn escaped(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(&chunk.valid().replace('\\', r"\\"));
-        for byte in chunk.invalid() {
-            // Writing to a string can't fail.
-            let _ = write!(text, "\\x{byte:02x}");
-        }
-    }
-    text
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        // Writing to a string can't fail.
-        let _ = write!(text, "{byte:02x}");
-    }
-    text
-}
-
-/// Removes insignificant whitespace and escapes characters that are unsafe on a terminal. Numbers and strings are
-/// otherwise unchanged. Returns a message if the bytes are not valid JSON.
-fn json(bytes: &[u8]) -> Result<String, String> {
-    if bytes.len() > MAX_JSON {
-        return Err(format!("{} bytes exceed the limit of {MAX_JSON}", bytes.len()));
-    }
-    let text = std::str::from_utf8(bytes).map_err(|error| format!("not UTF-8 at byte {}", error.valid_up_to()))?;
-    let mut reader = serde_json::Deserializer::from_str(text);
-    let read = Check { depth: 0 }.deserialize(&mut reader).and_then(|()| reader.end());
-    read.map_err(|error| error.to_string())?;
-    let (mut out, mut in_string, mut is_escaped) = (String::with_capacity(text.len()), false, false);
-    for character in text.chars() {
-        if in_string && is_unsafe(character) {
-            for unit in character.encode_utf16(&mut [0; 2]) {
-                // Writing to a string can't fail.
-                let _ = write!(out, "\\u{unit:04x}");
-            }
-        } else if in_string || !matches!(character, ' ' | '\t' | '\n' | '\r') {
-            out.push(character);
-        }
-        if character == '"' && !is_escaped {
-            in_string = !in_string;
-        }
-        is_escaped = in_string && character == '\\' && !is_escaped;
-    }
-    Ok(out)
-}
-
-/// Checks the nesting depth of JSON and the uniqueness of its keys without building a value.
-#[derive(Clone, Copy)]
-struct Check {
-    /// Number of enclosing arrays and objects.
-    depth: u32,
-}
-
-impl Check {
-    fn inner<E: de::Error>(self) -> Result<Self, E> {
-        if self.depth == MAX_JSON_DEPTH {
-            return Err(E::custom(format!("nested more than {MAX_JSON_DEPTH} levels deep")));
-        }
-        Ok(Self { depth: self.depth + 1 })
-    }
-}
-
-impl<'de> DeserializeSeed<'de> for Check {
-    type Value = ();
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        deserializer.deserialize_any(self)
-    }
-}
-
-impl<'de> de::Visitor<'de> for Check {
-    type Value = ();
-
-    fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str("a JSON value")
-    }
-
-    fn visit_bool<E>(self, _: bool) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_i64<E>(self, _: i64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_u64<E>(self, _: u64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_f64<E>(self, _: f64) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_str<E>(self, _: &str) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_unit<E>(self) -> Result<(), E> {
-        Ok(())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<(), A::Error> {
-        let inner = self.inner()?;
-        while elements.next_element_seed(inner)?.is_some() {}
-        Ok(())
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
-        let inner = self.inner()?;
-        let mut keys: HashSet<String> = HashSet::new();
-        while let Some(key) = members.next_key::<String>()? {
-            if let Some(duplicate) = keys.replace(key) {
-                let shown: String = duplicate.chars().take(40).collect();
-                return Err(de::Error::custom(format!("duplicate key {}", display_text(shown.as_bytes()))));
-            }
-            members.next_value_seed(inner)?;
-        }
-        Ok(())
-    }
-}
-
-/// User-defined formats by topic.
+/// User-defined formats and schemas by topic, and a registry for the other topics. Clones share what they look up.
 #[derive(Debug, Clone, Default)]
 pub struct Decoders {
     rules: Vec<Rule>,
+    lookups: Option<Arc<Lookups>>,
+    patience: Patience,
+    /// Keys and values that seem to have a schema id, although there is no registry.
+    likely_ids: Arc<Tally>,
 }
 
 /// One user-defined rule.
@@ -220,7 +29,14 @@ struct Rule {
     is_prefix: bool,
     /// `None` applies to keys and values.
     part: Option<RecordPart>,
-    format: Format,
+    decoder: Decoder,
+}
+
+#[derive(Debug, Clone)]
+enum Decoder {
+    Format(Format),
+    /// With the name of its file.
+    Schema(Arc<RecordSchema>, Box<str>),
 }
 
 /// Formats of a topic's records.
@@ -248,14 +64,26 @@ pub enum DecoderError {
     #[error("unknown record part {0:?}; expected key or value")]
     Part(String),
     /// Unknown format.
-    #[error("unknown format {0:?}; expected one of {known}", known = FORMATS.map(|(name, _)| name).join(", "))]
+    #[error(
+        "unknown format {0:?}; expected one of {known}, avro:FILE, protobuf:FILE#MESSAGE",
+        known = FORMATS.map(|(name, _)| name).join(", ")
+    )]
     Format(String),
+    /// The file of a schema can't be read or is invalid.
+    #[error("{0}")]
+    Schema(String),
 }
 
 impl Decoders {
     /// Adds a rule: `TOPIC=FORMAT`, `TOPIC:key=FORMAT` or `TOPIC:value=FORMAT`. A topic ending with `*` is a prefix.
+    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema.
     pub fn add(&mut self, rule: &str) -> Result<(), DecoderError> {
-        let (subject, format) = rule.rsplit_once('=').ok_or(DecoderError::Syntax)?;
+        self.add_in(rule, Path::new(""))
+    }
+
+    /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
+    pub fn add_in(&mut self, rule: &str, folder: &Path) -> Result<(), DecoderError> {
+        let (subject, format) = rule.split_once('=').ok_or(DecoderError::Syntax)?;
         let (topic, part) = match subject.split_once(':') {
             None => (subject, None),
             Some((topic, "key")) => (topic, Some(RecordPart::Key)),
@@ -266,34 +94,114 @@ impl Decoders {
         if !(is_prefix && name.is_empty()) && super::topics::topic_name(name.as_bytes()).is_none() {
             return Err(DecoderError::Topic(topic.to_owned()));
         }
-        let format = Format::from_name(format).ok_or_else(|| DecoderError::Format(format.to_owned()))?;
-        self.rules.push(Rule { topic: name.into(), is_prefix, part, format });
+        self.rules.push(Rule { topic: name.into(), is_prefix, part, decoder: Decoder::parse(format, folder)? });
         Ok(())
     }
 
-    /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
-    pub fn add_in(&mut self, rule: &str, folder: &std::path::Path) -> Result<(), DecoderError> {
-        let _ = folder;
-        self.add(rule)
-    }
-
     /// Sets the registry for keys and values that name their schema and have no rule.
-    pub fn set_registry(&mut self, registry: std::sync::Arc<dyn crate::values::registry::Registry>) {
-        drop(registry);
+    pub fn set_registry(&mut self, registry: Arc<dyn Registry>) {
+        self.lookups = Some(Lookups::new(registry));
     }
 
-    /// Returns the formats for a topic. The last matching rule wins.
-    pub(super) fn formats(&self, topic: &[u8]) -> Formats {
-        let mut formats = Formats::default();
-        for rule in self.rules.iter().filter(|rule| rule.matches(topic)) {
-            if rule.part != Some(RecordPart::Value) {
-                formats.key = Some(rule.format);
+    /// The same decoders, with another limit on waiting for the registry.
+    #[must_use]
+    pub fn with_patience(&self, patience: Patience) -> Self {
+        Self { patience, ..self.clone() }
+    }
+
+    /// Whether there are neither rules nor a registry.
+    pub fn is_empty(&self) -> bool {
+        self.rules.is_empty() && self.lookups.is_none()
+    }
+
+    /// Whether there is a registry.
+    #[inline]
+    pub fn has_registry(&self) -> bool {
+        self.lookups.is_some()
+    }
+
+    /// The number of lookups that have ended.
+    pub fn answered(&self) -> usize {
+        self.lookups.as_ref().map_or(0, |lookups| lookups.answered())
+    }
+
+    /// Counts keys and values that seem to have a schema id, although there is no registry.
+    pub fn likely_ids(&self) -> &Tally {
+        &self.likely_ids
+    }
+
+    /// Describes what wasn't decoded so far: one message for each reason, with a count.
+    pub fn problems(&self) -> Vec<String> {
+        /// Messages beyond this number are summed up.
+        const MAX_MESSAGES: usize = 10;
+        let mut problems: BTreeMap<(&str, &str), Problem> = BTreeMap::new();
+        let mut add = |key, name: Option<String>, tally: &Tally| {
+            if let Some(count) = tally.count() {
+                problems.entry(key).or_default().add(name, count);
             }
-            if rule.part != Some(RecordPart::Key) {
-                formats.value = Some(rule.format);
+        };
+        let misfit = ("decoded only in part", "the data doesn't fit, or exceeds a limit");
+        let mut counted_schemas = std::collections::HashSet::new();
+        for (id, result) in self.lookups.iter().flat_map(|lookups| lookups.results()) {
+            let name = id.map(|id| id.to_string());
+            match result {
+                Ok(schema) if name.is_some() && counted_schemas.insert(std::ptr::from_ref(schema)) => {
+                    add(misfit, name, &schema.misfits);
+                }
+                Ok(_) => {}
+                Err(Failure { kind, reason, tally }) => {
+                    add(("not decoded", &**reason), name.filter(|_| *kind != FailureKind::Unavailable), tally);
+                }
             }
         }
-        formats
+        for rule in &self.rules {
+            if let Decoder::Schema(schema, name) = &rule.decoder {
+                add(misfit, Some(name.to_string()), &schema.misfits);
+            }
+        }
+        let others = problems.len().saturating_sub(MAX_MESSAGES) as u64;
+        let texts = problems.into_iter().take(MAX_MESSAGES).map(|((what, why), problem)| problem.text(what, why));
+        let others =
+            (others > 0).then(|| format!("and {} with schemas", counted(others, "more problem", "more problems")));
+        let hint = self.likely_ids.count().map(|count| {
+            let verb = if count == 1 { "seems" } else { "seem" };
+            format!("{} {verb} to start with a schema id; decode with --registry FILE|URL", keys_or_values(count))
+        });
+        texts.chain(others).chain(hint).collect()
+    }
+
+    /// Returns the formats and the schemas of a topic's keys and values. The last matching rule wins.
+    pub(super) fn for_topic(&self, topic: &[u8]) -> (Formats, [Option<&RecordSchema>; 2]) {
+        let [(key, key_schema), (value, value_schema)] = [RecordPart::Key, RecordPart::Value].map(|part| {
+            let rule = self.rules.iter().rfind(|rule| rule.matches(topic) && rule.part.is_none_or(|own| own == part));
+            match rule.map(|rule| &rule.decoder) {
+                Some(Decoder::Format(format)) => (Some(*format), None),
+                Some(Decoder::Schema(schema, _)) => (None, Some(&**schema)),
+                None => (None, None),
+            }
+        });
+        (Formats { key, value }, [key_schema, value_schema])
+    }
+
+    /// Asks the registry, if there is one.
+    pub(super) fn look_up(&self, query: &Query) -> Option<Result<&RecordSchema, &Failure>> {
+        Some(self.lookups.as_ref()?.get(query, self.patience))
+    }
+}
+
+impl Decoder {
+    fn parse(format: &str, folder: &Path) -> Result<Self, DecoderError> {
+        let (file, schema) = match format.split_once(':').filter(|(_, file)| !file.is_empty()) {
+            Some(("avro", file)) => (file, RecordSchema::avro_file(&folder.join(file))),
+            Some(("protobuf", place)) => {
+                let is_name = |name: &str| !name.contains(['/', '\\']) && !folder.join(place).exists();
+                let split = place.rsplit_once('#').filter(|(_, name)| is_name(name));
+                let (file, message) = split.map_or((place, None), |(file, name)| (file, Some(name)));
+                (place, RecordSchema::protobuf_file(&folder.join(file), message.filter(|name| !name.is_empty())))
+            }
+            _ => return Format::from_name(format).map(Self::Format).ok_or_else(|| DecoderError::Format(format.into())),
+        };
+        Ok(Self::Schema(Arc::new(schema.map_err(DecoderError::Schema)?), file.into()))
     }
 }
 
@@ -302,6 +210,39 @@ impl Rule {
         let name = self.topic.as_bytes();
         if self.is_prefix { topic.starts_with(name) } else { topic == name }
     }
+}
+
+/// Keys and values that weren't decoded for the same reason.
+#[derive(Default)]
+struct Problem {
+    count: u64,
+    schemas: Vec<String>,
+}
+
+impl Problem {
+    fn add(&mut self, schema: Option<String>, count: u64) {
+        self.count += count;
+        self.schemas.extend(schema);
+    }
+
+    fn text(mut self, what: &str, why: &str) -> String {
+        const MAX_NAMES: usize = 5;
+        self.schemas.sort_by(|first, second| (first.len(), first).cmp(&(second.len(), second)));
+        self.schemas.dedup();
+        let (named, others) = self.schemas.split_at(self.schemas.len().min(MAX_NAMES));
+        let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        let schemas = match named {
+            [] => String::new(),
+            [schema] => format!("schema {schema}: "),
+            _ => format!("schemas {}{more}: ", named.join(", ")),
+        };
+        format!("{} {what}: {schemas}{why}", keys_or_values(self.count))
+    }
+}
+
+/// Those that only a filter has seen aren't counted.
+fn keys_or_values(count: u64) -> String {
+    if count == 0 { "some keys or values".to_owned() } else { counted(count, "key or value", "keys or values") }
 }
 
 #[cfg(test)]
@@ -313,7 +254,7 @@ mod tests {
         for rule in rules {
             decoders.add(rule).unwrap();
         }
-        decoders.formats(topic.as_bytes())
+        decoders.for_topic(topic.as_bytes()).0
     }
 
     #[test]
@@ -339,50 +280,9 @@ mod tests {
         assert_eq!(error("*a=json"), DecoderError::Topic("*a".to_owned()));
         assert_eq!(error("=json"), DecoderError::Topic(String::new()));
         assert_eq!(error("orders:header=json"), DecoderError::Part("header".to_owned()));
-        assert_eq!(error("orders=avro").to_string(), "unknown format \"avro\"; expected one of string, json, hex");
-    }
-
-    #[test]
-    fn decodes_text_and_hex() {
-        let decoded = |format: Format, bytes: &[u8]| format.decode(bytes);
-        let text = |text: &str| Some(DecodedValue::Text(text.to_owned()));
-        assert_eq!(decoded(Format::Text, "caf\u{e9}\\".as_bytes()).value, text("caf\u{e9}\\"));
-        assert_eq!(decoded(Format::Text, b"ok").note, None);
-        let odd = decoded(Format::Text, b"caf\xe9\\x41");
-        assert_eq!((odd.value, odd.note.as_deref()), (text(r"caf\xe9\\x41"), Some(NOT_UTF8)));
-        assert_eq!(decoded(Format::Hex, &[0, 0xab, 0xff]), Decoded { value: text("00abff"), note: None });
-    }
-
-    #[test]
-    fn json_numbers_and_strings_are_unchanged() {
-        let kept = |text: &str| match Format::Json.decode(text.as_bytes()) {
-            Decoded { value: Some(DecodedValue::Json(json)), note: None } => json,
-            other => panic!("{text}: {other:?}"),
-        };
         assert_eq!(
-            kept(" {\n \"a b\" : [ 1.10 , -0, 12345678901234567890123 ] }\r\n"),
-            r#"{"a b":[1.10,-0,12345678901234567890123]}"#
+            error("orders=avro").to_string(),
+            "unknown format \"avro\"; expected one of string, json, hex, avro:FILE, protobuf:FILE#MESSAGE"
         );
-        assert_eq!(kept(r#""a \" \\" "#), r#""a \" \\""#);
-        assert_eq!(kept(r#"{"\\" : " , "}"#), r#"{"\\":" , "}"#);
-        assert_eq!(kept("null"), "null");
-        assert_eq!(kept("[\"\u{9b}31m\u{202e}\u{e0041}\"]"), r#"["\u009b31m\u202e\udb40\udc41"]"#);
-        assert_eq!(kept(&("[".repeat(64) + &"]".repeat(64))).len(), 128);
-    }
-
-    #[test]
-    fn invalid_json_is_explained() {
-        let note = |bytes: &[u8]| match Format::Json.decode(bytes) {
-            Decoded { value: None, note: Some(note) } => note,
-            other => panic!("{other:?}"),
-        };
-        assert!(note(b"").starts_with("not JSON: EOF"));
-        assert!(note(b"{\"a\":1} x").starts_with("not JSON: trailing characters"));
-        assert_eq!(note(b"\xff"), "not JSON: not UTF-8 at byte 0");
-        assert!(note(br#"{"a":1,"b":{"c":1,"c":2}}"#).starts_with("not JSON: duplicate key \"c\""));
-        assert!(note(br#"{"a":1,"\u0061":2}"#).starts_with("not JSON: duplicate key \"a\""));
-        assert!(note("[".repeat(65).as_bytes()).starts_with("not JSON: nested more than 64"));
-        assert!(note(&vec![b'['; 1_000_000]).starts_with("not JSON: nested more than 64"));
-        assert!(note(&vec![b' '; MAX_JSON + 1]).starts_with("not JSON: 1048577 bytes"));
     }
 }

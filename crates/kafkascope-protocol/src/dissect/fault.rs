@@ -1,7 +1,10 @@
 //! Faults: bytes that don't match the layout.
 
+mod value;
+
 use arrayvec::ArrayString;
 
+pub use self::value::ValueFault;
 use super::{Codec, InflateError, Span};
 use crate::wire::WireErrorKind;
 
@@ -148,6 +151,8 @@ pub enum FaultKind {
         /// Number of decompressed bytes.
         inflated: u32,
     },
+    /// A record's key or value doesn't fit its schema. Only trees have these faults.
+    Value(ValueFault),
 }
 
 /// Summary of a message's faults, for counting.
@@ -162,7 +167,8 @@ pub struct FaultSummary {
 impl FaultSummary {
     /// Summarizes faults.
     pub fn of(faults: &[Fault]) -> Self {
-        let is_own = |kind: FaultKind| !matches!(kind, FaultKind::Truncated { .. }) && !kind.is_limit();
+        let is_own =
+            |kind: FaultKind| !matches!(kind, FaultKind::Truncated { .. } | FaultKind::Value(_)) && !kind.is_limit();
         Self {
             faulty: faults.iter().any(|fault| is_own(fault.kind)),
             limited: faults.iter().any(|fault| fault.kind.is_limit()),
@@ -198,6 +204,7 @@ impl Fault {
             FaultKind::FrameSize { size, .. } => format!("{} after the size", count(size.into(), "byte")),
             FaultKind::Truncated { missing } => count(missing.into(), "more byte"),
             FaultKind::TooDeep => "fewer nested structs".to_owned(),
+            FaultKind::Value(fault) => fault.expected_and_found().0,
             FaultKind::Crc { computed } => format!("checksum {computed}"),
             FaultKind::Magic { .. } => "magic 0, 1 or 2".to_owned(),
             FaultKind::BatchLength { min, .. } => format!("a length of at least {min}"),
@@ -245,6 +252,7 @@ impl Fault {
             ) => length.to_string(),
             FaultKind::Wire(WireErrorKind::Other) => "other bytes".to_owned(),
             FaultKind::Null => "null".to_owned(),
+            FaultKind::Value(fault) => fault.expected_and_found().1,
             FaultKind::TooManyElements { count, .. } => count.to_string(),
             FaultKind::TooManyTags { count, .. } => count.to_string(),
             FaultKind::TagOrder { tag, .. } => tag.to_string(),
@@ -305,6 +313,7 @@ impl Fault {
             FaultKind::RecordCount { .. } => "the record count of the batch or the length of a record is wrong",
             FaultKind::RecordLength { .. } => "the length of the record is wrong, or it has unknown fields",
             FaultKind::ItemLimit { .. } | FaultKind::ValueLimit => "the complete message would take too much memory",
+            FaultKind::Value(fault) => fault.cause(),
             FaultKind::Token { .. } => "the token is truncated or belongs to another mechanism",
             FaultKind::OffsetDelta { .. } => "the last offset delta of the batch or the delta of the record is wrong",
             FaultKind::FieldKey { .. } => "the data is misaligned or not in Protocol Buffers format",

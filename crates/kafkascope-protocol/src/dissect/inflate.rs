@@ -16,6 +16,8 @@ pub struct Codec(pub u8);
 impl Codec {
     /// Not compressed.
     pub const NONE: Self = Self(0);
+    /// Used by AWS Glue within values. No field of Kafka can have this number.
+    pub(super) const ZLIB: Self = Self(0x85);
 
     /// Extracts the codec from the attributes of a batch or message.
     pub(super) fn from_attributes(attributes: i16) -> Self {
@@ -35,6 +37,7 @@ impl Codec {
             2 => "snappy",
             3 => "lz4",
             4 => "zstd",
+            0x85 => "zlib",
             _ => "unknown",
         }
     }
@@ -57,7 +60,7 @@ pub fn inflate(codec: Codec, magic: u8, input: &[u8], limit: u32, out: &mut Vec<
     let max = limit as usize;
     match codec.0 {
         1..=4 if max == 0 => Err(InflateError::Limit(limit)),
-        1 => gzip(input, max, out),
+        1 => deflate(input, max, out, || Decompress::new_gzip(WINDOW_BITS)),
         2 => snappy::inflate(input, max, out),
         3 => lz4::inflate(input, magic, max, out),
         4 => zstd(input, max, out),
@@ -93,18 +96,24 @@ fn grow(out: &mut Vec<u8>, length: usize) {
     out.resize(out.len() + length, 0);
 }
 
-/// Decompresses concatenated gzip members (RFC 1952).
-fn gzip(input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    const WINDOW_BITS: u8 = 15;
-    const STEP: usize = 64 << 10;
+const WINDOW_BITS: u8 = 15;
+
+/// Like [`inflate`], for zlib (RFC 1950).
+pub(super) fn zlib(input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
+    deflate(input, limit as usize, out, || Decompress::new(true))
+}
+
+/// Decompresses concatenated members of gzip (RFC 1952) or zlib.
+fn deflate(input: &[u8], limit: usize, out: &mut Vec<u8>, start: fn() -> Decompress) -> Result<(), InflateError> {
+    let step = input.len().saturating_mul(16).clamp(1 << 10, 64 << 10);
     let mut rest = input;
-    let mut stream = Decompress::new_gzip(WINDOW_BITS);
+    let mut stream = start();
     // Bytes after `filled` are zeroed and reused by the next member.
     let mut filled = out.len();
     let result = loop {
         if filled == out.len() {
             // One byte beyond the limit shows that there is more output.
-            grow(out, STEP.max(filled).min(limit + 1 - filled));
+            grow(out, step.max(filled).min(limit + 1 - filled));
         }
         let before = (stream.total_in(), stream.total_out());
         let status = stream.decompress(rest, out.get_mut(filled..).unwrap_or_default(), FlushDecompress::None);
@@ -114,7 +123,7 @@ fn gzip(input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateErro
         match status {
             _ if filled > limit => break Ok(()),
             Ok(Status::StreamEnd) if rest.is_empty() => break Ok(()),
-            Ok(Status::StreamEnd) => stream = Decompress::new_gzip(WINDOW_BITS),
+            Ok(Status::StreamEnd) => stream = start(),
             Ok(_) if taken + given > 0 => {}
             _ => break Err(InflateError::Damaged),
         }

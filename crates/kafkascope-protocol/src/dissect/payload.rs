@@ -2,15 +2,17 @@
 
 use super::context::short_name;
 use super::decode::dissect_payload;
-use super::decoders::Format;
+use super::decoders::Formats;
 use super::fit::{fit_request, fit_response};
-use super::inflate::Codec;
+use super::inflate::{Codec, InflateError, zlib};
 use super::records::Compression;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
+use super::topic_schemas::TopicSchemas;
 use super::walk::{Halt, Walker};
-use super::{DecodeOptions, Member, NullVisitor, Part, RequestHead, Scope, Span, Value, Visitor};
+use super::{DecodeOptions, Member, NullVisitor, Part, RequestHead, SchemaValue, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, SchemaKind, Side, TopicFormat, Type};
+use crate::values::framing::{RecordPart, SchemaHeader};
 use crate::wire::{self, Bytes};
 
 /// The `ConfigResourceType` of log levels.
@@ -29,10 +31,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     ) -> bool {
         let catalog = options.catalog;
         match (field.role, value) {
-            (FieldRole::Topic, Value::String(name)) => self.state.enter_topic(name, options),
+            (FieldRole::Topic, Value::String(name)) => self.enter_topic(name, options),
             (FieldRole::TopicId, Value::Uuid(id)) => {
                 let name = options.topics.and_then(|topics| topics.name(id));
-                self.state.enter_topic(name.as_deref().map(str::as_bytes), options);
+                self.enter_topic(name.as_deref().map(str::as_bytes), options);
                 self.state.topic = catalog.topic_id_format(id).or(self.state.topic);
             }
             // If the field is missing or null, use what the request contained.
@@ -56,6 +58,15 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             _ => {}
         }
         false
+    }
+
+    /// Sets the topic of the records that follow; `None` if its name is unknown.
+    pub(super) fn enter_topic(&mut self, name: Option<&[u8]>, options: DecodeOptions<'p>) {
+        self.state.topic = name.and_then(|name| options.catalog.topic_format(name));
+        self.state.formats = Formats::default();
+        if let Some(decoders) = options.decoders.filter(|decoders| !decoders.is_empty()) {
+            (self.state.formats, self.schemas) = TopicSchemas::new(decoders, name.unwrap_or_default());
+        }
     }
 
     /// Determines the contents of a field. Of several candidates, the first one that matches all bytes wins.
@@ -171,13 +182,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         &mut self,
         field: &'p Field,
         bytes: &[u8],
-        at: Span,
+        (at, header): (Span, Option<SchemaHeader<'_>>),
         is_control: bool,
         options: DecodeOptions<'p>,
     ) -> ValueSchema<'p> {
         let catalog = options.catalog;
-        let format = self.state.formats.key;
-        let opaque = |walker: &mut Self| walker.opaque(field, bytes, at, format);
+        let opaque = |walker: &mut Self| walker.opaque(field, (RecordPart::Key, header), bytes, at, options);
         if is_control {
             let Some(plan) = catalog.plan("ControlRecordTypeSchema", 0) else { return ValueSchema::Unknown };
             self.payload(Member::Field(field), bytes, at, Content::Payload(plan), options);
@@ -213,7 +223,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         &mut self,
         field: &'p Field,
         bytes: &[u8],
-        at: Span,
+        (at, header): (Span, Option<SchemaHeader<'_>>),
         schema: ValueSchema<'p>,
         options: DecodeOptions<'p>,
     ) {
@@ -229,12 +239,19 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         };
         match plan {
             Some(plan) => self.payload(Member::Field(field), bytes, at, Content::Payload(plan), options),
-            None => self.opaque(field, bytes, at, self.state.formats.value),
+            None => self.opaque(field, (RecordPart::Value, header), bytes, at, options),
         }
     }
 
-    /// Reports a key or value without a schema, in its user-defined format if there is one.
-    fn opaque(&mut self, field: &'p Field, bytes: &[u8], at: Span, format: Option<Format>) {
+    /// Reports a key or value that is opaque to Kafka, with the user's schema or format if there is one.
+    pub(super) fn opaque(
+        &mut self,
+        field: &'p Field,
+        (part, header): (RecordPart, Option<SchemaHeader<'_>>),
+        bytes: &[u8],
+        at: Span,
+        options: DecodeOptions<'p>,
+    ) {
         let member = Member::Field(field);
         if self.secret_policy == SecretPolicy::HideAll
             || self.secret_policy == SecretPolicy::HideSecrets && self.state.may_hold_secrets()
@@ -242,10 +259,32 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             self.visitor.value(member, Value::Withheld(bytes.len() as u32), at);
             return;
         }
+        let format = if part == RecordPart::Key { self.state.formats.key } else { self.state.formats.value };
+        if let Some(reading) = self.schemas.as_mut().and_then(|schemas| schemas.read(part, format, header, bytes)) {
+            let inflated = reading.compressed(bytes).map(|compressed| self.inflate_value(compressed, options));
+            let inflated = inflated.as_ref().map(|(bytes, result)| (self.buffers, bytes.as_slice(), *result));
+            self.visitor.schema_value(member, &SchemaValue::new(reading, bytes, at, inflated));
+            return;
+        }
         match format {
             Some(format) => self.visitor.content(member, bytes, format, at),
             None => self.visitor.value(member, Value::Bytes(Some(bytes)), at),
         }
+    }
+
+    /// Decompresses a key or value into the next buffer, within the limit of the message.
+    #[cold]
+    fn inflate_value(&mut self, bytes: &[u8], options: DecodeOptions<'p>) -> (Vec<u8>, Result<(), InflateError>) {
+        let mut buffer = Vec::new();
+        self.compressed_bytes = self.compressed_bytes.saturating_add(bytes.len() as u32);
+        let limit = options.inflate_limit(self.compressed_bytes);
+        let result = zlib(bytes, limit.saturating_sub(self.inflated_bytes), &mut buffer);
+        self.inflated_bytes += buffer.len() as u32;
+        self.buffers += 1;
+        (
+            buffer,
+            result.map_err(|error| if error == InflateError::Damaged { error } else { InflateError::Limit(limit) }),
+        )
     }
 }
 

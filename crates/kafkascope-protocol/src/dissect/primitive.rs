@@ -3,7 +3,7 @@
 use nom::Err;
 
 use super::Value;
-use crate::protocol::{Primitive, Type};
+use crate::protocol::{Encoding, Primitive, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
 /// Reads an integer of fixed size. Returns `None` for other types, and if the input is too short.
@@ -52,6 +52,7 @@ pub(super) fn primitive(ty: Type, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
             map(wire::take(input, input.len()), |text| Value::String(Some(text)))
         }
         Type::Decimal => decimal(input),
+        Type::Value(encoding, _, size) => encoded(encoding, size, input),
         Type::Struct(_) | Type::Array(_) | Type::CompactArray(_) => Ok((input, Value::NullStruct)),
     }
 }
@@ -76,6 +77,38 @@ fn protobuf(primitive: Primitive, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
         Primitive::Double => fixed(|raw| Value::Float(f64::from_bits(raw))),
         Primitive::String => sized().map(|(rest, bytes)| (rest, Value::String(bytes))),
         _ => sized().map(|(rest, bytes)| (rest, Value::Bytes(bytes))),
+    }
+}
+
+/// Reads a value that only record keys and values have. Those that consist of others read as a null struct.
+#[inline(never)]
+fn encoded(encoding: Encoding, size: u32, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
+    scalar(encoding, size, input)
+}
+
+/// Like [`encoded`], for callers that know the encoding.
+#[allow(clippy::inline_always, reason = "as for `primitive`")]
+#[inline(always)]
+pub(super) fn scalar(encoding: Encoding, size: u32, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
+    let fixed32 = |value: fn(u32) -> Value<'static>| wire::fixed32(input).map(|(rest, raw)| (rest, value(raw)));
+    let take = |size: usize| wire::take(input, size).map(|(rest, bytes)| (rest, Value::Bytes(Some(bytes))));
+    match encoding {
+        Encoding::Boolean => wire::uint8(input).map(|(rest, byte)| (rest, Value::Bool(byte != 0))),
+        Encoding::Int | Encoding::Long | Encoding::Symbol | Encoding::Sint64 => {
+            wire::varlong(input).map(|(rest, number)| (rest, Value::Int(number)))
+        }
+        Encoding::Float => fixed32(|raw| Value::Float(f32::from_bits(raw).into())),
+        Encoding::Double => protobuf(Primitive::Double, input),
+        Encoding::Bytes => wire::sized(input, wire::length_zigzag).map(|(rest, bytes)| (rest, Value::Bytes(bytes))),
+        Encoding::String => wire::sized(input, wire::length_zigzag).map(|(rest, text)| (rest, Value::String(text))),
+        Encoding::Fixed => take(size as usize),
+        Encoding::Rest => take(input.len()),
+        Encoding::Fixed32 => fixed32(|raw| Value::Int(raw.into())),
+        Encoding::Sfixed32 => fixed32(|raw| Value::Int(raw.cast_signed().into())),
+        Encoding::Enum => protobuf(Primitive::Int32, input),
+        Encoding::Null | Encoding::Union | Encoding::Array | Encoding::Map | Encoding::Group => {
+            Ok((input, Value::NullStruct))
+        }
     }
 }
 

@@ -3,9 +3,9 @@
 
 use super::primitive::primitive;
 use super::walk::{Halt, SeenTags, Walker};
-use super::{FaultKind, Member, Part, Scope, Visitor};
-use crate::protocol::{Element, Field, Plan, Primitive, Struct, Type};
-use crate::wire::{self, Bytes, Parsed};
+use super::{FaultKind, Member, Part, Scope, Value, ValueFault, Visitor};
+use crate::protocol::{Element, Encoding, Field, Form, Plan, Primitive, Struct, Type};
+use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
 /// Encoding of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,12 +18,16 @@ pub enum WireType {
     LengthDelimited,
     /// Four bytes.
     Fixed32,
+    /// The fields of a group follow.
+    StartGroup,
+    /// The group ends.
+    EndGroup,
 }
 
 impl WireType {
-    /// Decodes the three lowest bits of a key. Groups, which are deprecated, are not supported.
+    /// Decodes the three lowest bits of a key.
     fn from_code(code: u64) -> Option<Self> {
-        [Self::Varint, Self::Fixed64, Self::LengthDelimited, Self::Fixed32]
+        [Self::Varint, Self::Fixed64, Self::LengthDelimited, Self::Fixed32, Self::StartGroup, Self::EndGroup]
             .into_iter()
             .find(|wire| u64::from(wire.code()) == code)
     }
@@ -34,6 +38,8 @@ impl WireType {
             Self::Varint => 0,
             Self::Fixed64 => 1,
             Self::LengthDelimited => 2,
+            Self::StartGroup => 3,
+            Self::EndGroup => 4,
             Self::Fixed32 => 5,
         }
     }
@@ -45,6 +51,8 @@ impl WireType {
             Self::Fixed64 => "64-bit",
             Self::LengthDelimited => "length-delimited",
             Self::Fixed32 => "32-bit",
+            Self::StartGroup => "start of group",
+            Self::EndGroup => "end of group",
         }
     }
 
@@ -53,6 +61,8 @@ impl WireType {
         match ty {
             Type::Protobuf(Primitive::Double | Primitive::Fixed64 | Primitive::Sfixed64) => Self::Fixed64,
             Type::Protobuf(Primitive::String | Primitive::Bytes) | Type::Struct(_) => Self::LengthDelimited,
+            Type::Value(Encoding::Float | Encoding::Fixed32 | Encoding::Sfixed32, ..) => Self::Fixed32,
+            Type::Value(Encoding::Group, ..) => Self::StartGroup,
             _ => Self::Varint,
         }
     }
@@ -86,8 +96,10 @@ impl Key {
 }
 
 /// Skips the value of a field.
-fn skip(input: Bytes<'_>, wire: WireType) -> Parsed<'_, ()> {
-    match wire {
+fn skip(input: Bytes<'_>, key: Key) -> Parsed<'_, ()> {
+    match key.wire {
+        WireType::StartGroup => skip_group(input, key.number),
+        WireType::EndGroup => Err(invalid(input)),
         WireType::Varint => wire::uvarlong(input).map(|(rest, _)| (rest, ())),
         WireType::Fixed64 => wire::take(input, 8).map(|(rest, _)| (rest, ())),
         WireType::Fixed32 => wire::take(input, 4).map(|(rest, _)| (rest, ())),
@@ -95,11 +107,43 @@ fn skip(input: Bytes<'_>, wire: WireType) -> Parsed<'_, ()> {
     }
 }
 
+/// Skips the fields of a group and its end.
+fn skip_group(mut input: Bytes<'_>, number: u32) -> Parsed<'_, ()> {
+    let mut open = vec![number];
+    while let Some(&number) = open.last() {
+        let (rest, key) = wire::uvarlong(input)?;
+        let key = Key::new(key).ok_or_else(|| invalid(input))?;
+        input = rest;
+        match key.wire {
+            WireType::StartGroup => open.push(key.number),
+            WireType::EndGroup if key.number == number => drop(open.pop()),
+            _ => (input, ()) = skip(input, key)?,
+        }
+    }
+    Ok((input, ()))
+}
+
+fn invalid(input: Bytes<'_>) -> nom::Err<WireError> {
+    nom::Err::Error(WireError { offset: input.offset(), kind: WireErrorKind::Other })
+}
+
+/// The type of the message in an `Any`. Its URL may come after it.
+fn type_in_any<'p>(mut input: Bytes<'_>, plan: &'p Plan) -> Option<&'p Struct> {
+    let mut url = None;
+    while let Some((key, value)) = Key::peek(input) {
+        if key == (Key { number: 1, wire: WireType::LengthDelimited }) {
+            url = wire::sized(value, wire::length_varint).ok()?.1;
+        }
+        (input, ()) = skip(value, key).ok()?;
+    }
+    plan.struct_named(url?.rsplit(|byte| *byte == b'/').next()?)
+}
+
 /// Whether array elements may have this wire type: that of the element or, for packed numbers, length-delimited.
 fn is_element_type(element: &Element, wire: WireType) -> bool {
     let own = WireType::of_type(element.ty);
     let is_array = matches!(element.ty, Type::Array(_) | Type::CompactArray(_));
-    !is_array && (own == wire || wire == WireType::LengthDelimited)
+    !is_array && (own == wire || wire == WireType::LengthDelimited && own != WireType::StartGroup)
 }
 
 /// Counts the array elements in consecutive fields with the same key.
@@ -108,7 +152,7 @@ fn count_elements(mut input: Bytes<'_>, element: &Element, key: Key) -> u32 {
     let mut count = 0;
     while let Some((_, value)) = Key::peek(input).filter(|(next, _)| *next == key) {
         if own == key.wire {
-            let Ok((rest, ())) = skip(value, key.wire) else { break };
+            let Ok((rest, ())) = skip(value, key) else { break };
             (input, count) = (rest, count + 1);
             continue;
         }
@@ -117,6 +161,7 @@ fn count_elements(mut input: Bytes<'_>, element: &Element, key: Key) -> u32 {
         input = rest;
         count += match own {
             WireType::Fixed64 => packed.len() / 8,
+            WireType::Fixed32 => packed.len() / 4,
             _ => packed.iter().filter(|byte| **byte < 0x80).count(),
         };
     }
@@ -131,10 +176,26 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         plan: &'p Plan,
         structure: &'p Struct,
     ) -> Result<(), Halt> {
+        self.fields(input, plan, structure, None)
+    }
+
+    /// Decodes fields up to the end of the input, or of the `group` with this field number.
+    fn fields(
+        &mut self,
+        input: &mut Bytes<'_>,
+        plan: &'p Plan,
+        structure: &'p Struct,
+        group: Option<u32>,
+    ) -> Result<(), Halt> {
         let mut seen = SeenTags::default();
+        let packed = if structure.form == Form::Any { type_in_any(*input, plan) } else { None };
         while !input.is_empty() {
             let before = *input;
-            let key = self.read_key(input)?;
+            let key = self.read_key(input, group)?;
+            if key.wire == WireType::EndGroup {
+                self.visitor.part(key.part(), self.span(before.offset(), *input));
+                return Ok(());
+            }
             let field = plan.tagged_field(structure, key.number);
             match field.map(|field| (field, field.ty)) {
                 Some((field, Type::Array(id))) if is_element_type(plan.element(id), key.wire) => {
@@ -143,8 +204,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 }
                 Some((field, ty)) if !matches!(ty, Type::Array(_)) && WireType::of_type(ty) == key.wire => {
                     self.visitor.part(key.part(), self.span(before.offset(), *input));
-                    if seen.insert(key.number) {
-                        self.field(input, plan, Member::Field(field))?;
+                    if let Some(packed) = packed.filter(|_| key.number == 2 && key.wire == WireType::LengthDelimited) {
+                        self.message_field(input, plan, packed, Member::Field(field))?;
+                    // In keys and values, later fields replace or extend earlier ones, as the specification says.
+                    } else if plan.is_value() || seen.insert(key.number) {
+                        self.field(input, plan, Member::Field(field), key)?;
                     } else {
                         let kind = FaultKind::DuplicateField { number: key.number };
                         self.member_fault(Member::Field(field), self.span(before.offset(), *input), kind);
@@ -158,15 +222,17 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 }
             }
         }
-        Ok(())
+        group.map_or(Ok(()), |number| {
+            Err(self.value_fault("key", "uvarint", self.rest_span(*input), ValueFault::OpenGroup(number)))
+        })
     }
 
-    /// Reads a key without reporting it. Leaves the input unchanged if the key is invalid.
-    fn read_key(&mut self, input: &mut Bytes<'_>) -> Result<Key, Halt> {
+    /// Reads a key without reporting it. Leaves the input unchanged if the key is invalid, or ends another `group`.
+    fn read_key(&mut self, input: &mut Bytes<'_>, group: Option<u32>) -> Result<Key, Halt> {
         self.check_limit(*input)?;
         let before = *input;
         let number = self.read_part(input, wire::uvarlong, "key", "uvarint")?;
-        Key::new(number).ok_or_else(|| {
+        Key::new(number).filter(|key| key.wire != WireType::EndGroup || Some(key.number) == group).ok_or_else(|| {
             let at = self.span(before.offset(), *input);
             *input = before;
             self.fault("key", "uvarint", at, FaultKind::FieldKey { key: number });
@@ -175,7 +241,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     }
 
     /// Checks whether the visitor accepts more values.
-    fn check_limit(&mut self, input: Bytes<'_>) -> Result<(), Halt> {
+    #[inline]
+    pub(super) fn check_limit(&mut self, input: Bytes<'_>) -> Result<(), Halt> {
         if !self.visitor.is_full() {
             return Ok(());
         }
@@ -208,34 +275,28 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut index = 0;
         while Key::peek(*input).is_some_and(|(next, _)| next == key) {
             let start = input.offset();
-            self.read_key(input)?;
+            self.read_key(input, None)?;
             self.visitor.part(key.part(), self.span(start, *input));
             let member = Member::Element(element, index);
             if WireType::of_type(element.ty) == key.wire {
-                self.field(input, plan, member)?;
+                self.field(input, plan, member, key)?;
                 index += 1;
             } else {
-                index = self.packed(input, plan, element, index)?;
+                index = self.packed(input, element, index)?;
             }
         }
         Ok(())
     }
 
     /// Decodes packed numbers and returns the index after the last one. Faults don't affect the fields after them.
-    fn packed(
-        &mut self,
-        input: &mut Bytes<'_>,
-        plan: &'p Plan,
-        element: &'p Element,
-        mut index: u32,
-    ) -> Result<u32, Halt> {
+    fn packed(&mut self, input: &mut Bytes<'_>, element: &'p Element, mut index: u32) -> Result<u32, Halt> {
         let start = input.offset();
         let mut inside = self.sized_bytes(input, Member::Element(element, index))?;
         self.emit_field_size(start, inside);
         let complete = std::mem::replace(&mut self.complete, true);
         while !inside.is_empty() {
             let result =
-                self.check_limit(inside).and_then(|()| self.field(&mut inside, plan, Member::Element(element, index)));
+                self.check_limit(inside).and_then(|()| self.scalar(&mut inside, Member::Element(element, index)));
             if result.is_err() {
                 self.emit_rest(&mut inside, Part::Undecoded);
             }
@@ -246,13 +307,30 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     }
 
     /// Decodes the value after a key.
-    fn field(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, member: Member<'p>) -> Result<(), Halt> {
-        let start = input.offset();
-        if let Type::Struct(id) = member.ty() {
-            return self.message_field(input, plan, plan.structure(id), member);
+    fn field(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, member: Member<'p>, key: Key) -> Result<(), Halt> {
+        match member.ty() {
+            Type::Struct(id) => self.message_field(input, plan, plan.structure(id), member),
+            Type::Value(Encoding::Group, _, index) => {
+                let scope = Scope::Struct(member, plan.group(index));
+                self.push_path(member, input.offset())?;
+                self.visitor.enter(scope, input.offset());
+                let result = self.fields(input, plan, plan.group(index), Some(key.number));
+                self.visitor.leave(scope, input.offset());
+                self.path.pop();
+                result
+            }
+            _ => self.scalar(input, member),
         }
+    }
+
+    fn scalar(&mut self, input: &mut Bytes<'_>, member: Member<'p>) -> Result<(), Halt> {
+        let start = input.offset();
         let value = self.read(input, |bytes| primitive(member.ty(), bytes), member)?;
         self.emit(member, value, self.span(start, *input));
+        if let (Value::String(Some(text)), Some(_)) = (value, self.values) {
+            // The field has a length, so the others can still be decoded.
+            let _ = self.check_text(member, text, *input);
+        }
         Ok(())
     }
 
@@ -294,7 +372,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Reports the value of an unknown field.
     fn unknown_field(&mut self, input: &mut Bytes<'_>, key: Key) -> Result<(), Halt> {
         let before = *input;
-        self.read_part(input, |bytes| skip(bytes, key.wire), "field", key.wire.as_str())?;
+        self.read_part(input, |bytes| skip(bytes, key), "field", key.wire.as_str())?;
         let (mut value, _) = before.split((input.offset() - before.offset()) as usize);
         if key.wire == WireType::LengthDelimited {
             // Can't fail, since the field was skipped successfully.

@@ -33,15 +33,6 @@ impl DecodeState {
         Self { protocol_type: context.protocol_type, assignor: context.protocol_name, ..Self::default() }
     }
 
-    /// Sets the topic of the records that follow; `None` if its name is unknown.
-    pub(super) fn enter_topic(&mut self, name: Option<&[u8]>, options: DecodeOptions<'_>) {
-        self.topic = name.and_then(|name| options.catalog.topic_format(name));
-        self.formats = match (name, options.decoders) {
-            (Some(name), Some(decoders)) => decoders.formats(name),
-            _ => Formats::default(),
-        };
-    }
-
     /// Checks the condition of a payload schema.
     pub(super) fn satisfies(&self, condition: PayloadCondition) -> bool {
         match condition {

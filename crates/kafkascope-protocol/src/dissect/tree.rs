@@ -3,8 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{DecodeOptions, Fault, Format, Member, Part, Scope, Span, Value, Visitor, value_of};
-use crate::protocol::Type;
+use super::walk::format_path;
+use super::{
+    DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope, Span, Value,
+    Visitor, value_of,
+};
+use crate::protocol::{Plan, Type};
 
 /// A decoded message.
 #[derive(Debug)]
@@ -22,8 +26,19 @@ pub struct Tree<'p> {
     max_nodes: usize,
     /// Nodes with a user-defined format, sorted by index.
     formats: Vec<(u32, Format)>,
+    /// Keys and values that have or name a schema, sorted by index.
+    readings: Vec<SchemaNode<'p>>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
+}
+
+/// What is needed to decode a key or value again.
+#[derive(Debug)]
+struct SchemaNode<'p> {
+    index: u32,
+    reading: Reading<'p>,
+    length: u32,
+    inflated: Option<(u32, Result<(), InflateError>)>,
 }
 
 /// A node of the tree.
@@ -136,6 +151,34 @@ impl<'p> Tree<'p> {
         self.formats.get(position).map(|(_, format)| *format)
     }
 
+    /// The options that records are decoded with.
+    pub fn decode_options(&self) -> Option<DecodeOptions<'p>> {
+        self.options
+    }
+
+    /// The key or value at a node, if it has or names a schema. With a schema, its fields are the node's children.
+    pub fn schema_value<'b>(&'b self, frame: &'b [u8], index: usize) -> Option<SchemaValue<'b, 'p>> {
+        let position = self.readings.binary_search_by_key(&index, |node| node.index as usize).ok()?;
+        let (node, span) = (self.readings.get(position)?, self.nodes.get(index)?.span);
+        let bytes = self.bytes(frame, Span { start: span.end().checked_sub(node.length)?, len: node.length, ..span });
+        let buffer = |number: u32| self.buffers.get((number as usize).checked_sub(1)?);
+        let inflated = node.inflated.and_then(|(number, result)| Some((number, buffer(number)?.as_slice(), result)));
+        Some(SchemaValue::new(node.reading, bytes, span, inflated))
+    }
+
+    /// How the keys and values that have or name a schema are read, with the indices of their nodes.
+    pub fn readings(&self) -> impl Iterator<Item = (usize, Reading<'p>)> {
+        self.readings.iter().map(|node| (node.index as usize, node.reading))
+    }
+
+    /// The plan of the key or value that a node is in.
+    pub fn value_plan(&self, index: usize) -> Option<&'p Plan> {
+        let before = self.readings.partition_point(|node| node.index as usize <= index);
+        let value = self.readings.get(before.checked_sub(1)?)?;
+        let last = value.index + self.nodes.get(value.index as usize)?.descendants;
+        value.reading.schema.ok().map(|schema| &schema.plan).filter(|_| index <= last as usize)
+    }
+
     /// All faults in wire order.
     pub fn faults(&self) -> &[Fault] {
         &self.faults
@@ -213,6 +256,7 @@ impl Default for Tree<'_> {
             outer_buffers: Vec::new(),
             max_nodes: MAX_NODES,
             formats: Vec::new(),
+            readings: Vec::new(),
             cancel: None,
         }
     }
@@ -241,6 +285,7 @@ impl<'p> Visitor<'p> for Tree<'p> {
         if let Some(index) = self.open_scopes.pop()
             && let Some(node) = self.nodes.get_mut(index as usize)
         {
+            node.kind = NodeKind::Scope(scope);
             node.span.len = end.saturating_sub(node.span.start);
             node.descendants = last - index - 1;
         }
@@ -259,6 +304,21 @@ impl<'p> Visitor<'p> for Tree<'p> {
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         self.formats.push((self.nodes.len() as u32, format));
         self.value(member, Value::Bytes(Some(bytes)), span);
+    }
+
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        let SchemaValue { reading, bytes, span, inflated } = *value;
+        let (index, length) = (self.nodes.len() as u32, bytes.len() as u32);
+        let inflated = inflated.map(|(buffer, _, result)| (buffer, result));
+        self.readings.push(SchemaNode { index, reading, length, inflated });
+        let Ok(schema) = reading.schema else { return self.value(member, Value::Bytes(Some(bytes)), span) };
+        let scope = Scope::Payload(member, &schema.plan);
+        self.enter(scope, span.start);
+        if span.len > length {
+            self.part(Part::ByteLength { length, compact: false }, Span { len: span.len - length, ..span });
+        }
+        value.walk(self);
+        self.leave(scope, span.end());
     }
 
     fn options(&self) -> Option<DecodeOptions<'p>> {
@@ -284,6 +344,14 @@ impl<'p> Visitor<'p> for Tree<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.push(NodeKind::Fault(self.faults.len() as u32), fault.span);
-        self.faults.push(fault.clone());
+        let mut fault = fault.clone();
+        // The path starts in the key or value.
+        if let (FaultKind::Value(_), Some(value)) = (fault.kind, self.readings.last()) {
+            let outer = self.open_scopes.iter().take_while(|index| **index <= value.index);
+            let outer = format_path(outer.filter_map(|index| self.nodes.get(*index as usize)?.kind.member()));
+            let dot = if fault.path.is_empty() || fault.path.starts_with('[') { "" } else { "." };
+            fault.path = format!("{outer}{dot}{}", fault.path);
+        }
+        self.faults.push(fault);
     }
 }

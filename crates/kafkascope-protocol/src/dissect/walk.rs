@@ -10,7 +10,8 @@ use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
-use super::{Fault, FaultKind, Interest, Member, Part, Scope, Span, Value, Visitor};
+use super::topic_schemas::TopicSchemas;
+use super::{Fault, FaultKind, Interest, Member, Part, Scope, Span, Value, ValueFault, Visitor};
 use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
@@ -114,7 +115,18 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     /// What to withhold from the visitor.
     pub(super) secret_policy: SecretPolicy,
     pub(super) outcome: DecodeOutcome,
+    /// Set if the keys or values of the current topic may have schemas.
+    pub(super) schemas: Option<TopicSchemas<'p>>,
+    /// Set while a key or value is decoded with its schema.
+    pub(super) values: Option<ValueBudget>,
     in_header: bool,
+}
+
+/// Limits the values in a key or value. In Avro, a few bytes can stand for any number of values that have no bytes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ValueBudget {
+    pub(super) limit: u32,
+    pub(super) used: u32,
 }
 
 impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
@@ -134,6 +146,8 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             state: DecodeState::new(&context),
             secret_policy: SecretPolicy::ShowAll,
             outcome: DecodeOutcome::default(),
+            schemas: None,
+            values: None,
             in_header: false,
         }
     }
@@ -690,7 +704,14 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         if self.visitor.checks_only() || self.outcome.faults > MAX_REPORTED {
             return;
         }
-        let path = format_path(&self.path);
+        let kind = match kind {
+            _ if self.values.is_none() => kind,
+            FaultKind::Wire(kind) => FaultKind::Value(ValueFault::Wire(kind)),
+            FaultKind::FieldKey { key } => FaultKind::Value(ValueFault::FieldKey(key)),
+            FaultKind::TooDeep => FaultKind::Value(ValueFault::Limit(MAX_DEPTH as u32, "levels of nesting")),
+            _ => kind,
+        };
+        let path = format_path(self.path.iter().copied());
         self.visitor.fault(&Fault { span, path, name: name.to_owned(), ty: ty.to_owned(), kind });
     }
 }
@@ -704,12 +725,12 @@ fn describe(member: Member<'_>) -> (String, String) {
 }
 
 #[cold]
-fn format_path(path: &[Member<'_>]) -> String {
+pub(super) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
     let mut text = String::new();
     for member in path {
         match member {
             Member::Field(field) => {
-                let dot = if text.is_empty() { "" } else { "." };
+                let dot = if text.is_empty() || field.is_bare() { "" } else { "." };
                 text.push_str(dot);
                 text.push_str(field.key());
             }

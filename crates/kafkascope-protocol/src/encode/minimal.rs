@@ -27,7 +27,8 @@ fn datum(plan: &Plan, ty: Type) -> Datum {
         | Type::Varint
         | Type::Varlong
         | Type::Decimal
-        | Type::Protobuf(_) => Datum::Int(0),
+        | Type::Protobuf(_)
+        | Type::Value(..) => Datum::Int(0),
         Type::Float64 => Datum::Float(0.0),
         Type::Uuid => Datum::Uuid([0; 16]),
         // SASL tokens can't be encoded: their delimiters depend on the mechanism.

@@ -422,7 +422,8 @@ impl Catalog {
 
     /// The description of a field, from its schema file or else from the glossary.
     pub fn about<'c>(&'c self, field: &'c super::Field) -> Option<&'c str> {
-        field.about.as_deref().or_else(|| self.glossary().field(&field.path, &field.name))
+        let explained = || self.glossary().field(&field.path, &field.name).filter(|_| !field.is_in_value());
+        field.about.as_deref().or_else(explained)
     }
 
     /// Message versions supported by each Kafka release.

@@ -1,8 +1,10 @@
 //! Schemas resolved for one version, in a flat form for fast decoding.
 
 mod skip;
+mod value;
 
 pub use skip::{LengthType, Nullable, Skip};
+pub use value::{Encoding, Form, Logical, Symbols, Union, ValuePlanBuilder};
 
 use super::header::header_version;
 use super::meaning::Meaning;
@@ -34,6 +36,8 @@ pub struct Plan {
     has_topic_ids: bool,
     has_records: bool,
     has_secrets: bool,
+    /// Only in plans of record keys and values.
+    value_types: Option<Box<value::ValueTypes>>,
 }
 
 /// A struct in a [`Plan`].
@@ -61,6 +65,10 @@ pub struct Struct {
     pub unordered: bool,
     /// How to pass over the struct.
     pub skips: Box<[Skip]>,
+    /// What a struct in a record's key or value stands for.
+    pub form: Form,
+    /// The oneof of each field, by its declared index.
+    oneofs: Box<[Option<u32>]>,
     first: u32,
     untagged: u32,
     tagged: u32,
@@ -206,6 +214,8 @@ pub enum Type {
     Struct(StructId),
     Array(ElementId),
     CompactArray(ElementId),
+    /// A type that only record keys and values have. The number is described at each encoding.
+    Value(Encoding, Logical, u32),
 }
 
 impl Type {
@@ -230,6 +240,7 @@ impl Type {
             Self::Json | Self::Jwt => "json",
             Self::Records | Self::CompactRecords => "records",
             Self::Protobuf(primitive) => primitive.as_str(),
+            Self::Value(encoding, logical, _) => logical.name().unwrap_or(encoding.name()),
             Self::Struct(_) => "struct",
             Self::Array(_) | Self::CompactArray(_) => "array",
         }
@@ -274,7 +285,8 @@ impl Plan {
     /// Looks up a tagged field.
     #[inline]
     pub fn tagged_field(&self, of: &Struct, tag: u32) -> Option<&Field> {
-        self.tagged(of).iter().find(|field| field.tag == Some(tag))
+        let fields = self.tagged(of);
+        fields.get(fields.partition_point(|field| field.tag < Some(tag))).filter(|field| field.tag == Some(tag))
     }
 
     /// Whether both plans decode all input in the same way, including field names.
@@ -326,7 +338,7 @@ impl Plan {
     /// The minimum encoded size of a type, in bytes.
     pub fn min_size(&self, ty: Type) -> u32 {
         match ty {
-            Type::Raw | Type::Text | Type::SaslName | Type::Decimal | Type::Json | Type::Jwt => 0,
+            Type::Raw | Type::Text | Type::SaslName | Type::Decimal | Type::Json | Type::Jwt | Type::Value(..) => 0,
             Type::Int64
             | Type::Float64
             | Type::Protobuf(Primitive::Double | Primitive::Fixed64 | Primitive::Sfixed64) => 8,
@@ -368,6 +380,7 @@ impl Plan {
                 has_topic_ids: false,
                 has_records: false,
                 has_secrets: false,
+                value_types: None,
             },
         };
         builder.structure(&schema.name, &schema.fields, &schema.name, 0);

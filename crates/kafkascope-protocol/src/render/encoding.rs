@@ -6,7 +6,8 @@ use std::ops::Range;
 use kafkascope_base::units;
 
 use crate::dissect::{Part, Value, value_of};
-use crate::protocol::Type;
+use crate::protocol::{Encoding, Type};
+use crate::values::framing::Marker;
 use crate::wire::{self, Bytes};
 
 /// Explains how the bytes of a value are decoded. Empty if there is nothing to explain.
@@ -21,6 +22,11 @@ pub fn explain(ty: Type, bytes: &[u8]) -> String {
         }
         Type::Int8 | Type::Bool => "1 byte".to_owned(),
         Type::Uuid => "16 bytes, written in base64url without padding".to_owned(),
+        Type::Value(Encoding::Int | Encoding::Long | Encoding::Symbol | Encoding::Sint64, ..) => zigzag(bytes),
+        Type::Value(Encoding::String | Encoding::Bytes, ..) => zigzag(bytes) + ", followed by that many bytes",
+        Type::Value(Encoding::Float | Encoding::Double | Encoding::Fixed32 | Encoding::Sfixed32, ..) => {
+            format!("{} bytes, little-endian", bytes.len())
+        }
         // Without a length prefix, or explained by their parts.
         _ => String::new(),
     }
@@ -30,7 +36,8 @@ pub fn explain(ty: Type, bytes: &[u8]) -> String {
 pub fn explain_part(part: &Part<'_>, bytes: &[u8]) -> String {
     match part {
         Part::ArrayLength { compact: true, .. } | Part::ByteLength { compact: true, .. } => compact(bytes),
-        Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) => {
+        Part::Marker(Marker::Branch | Marker::BlockCount | Marker::BlockSize, _) => zigzag(bytes),
+        Part::TaggedCount { .. } | Part::Tag(_) | Part::TagSize(_) | Part::FieldKey { .. } | Part::FieldSize(_) => {
             varint(bytes).map(|(text, _)| text).unwrap_or_default()
         }
         Part::Prefix(..) if bytes.len() != 2 => varint(bytes).map(|(text, _)| text).unwrap_or_default(),

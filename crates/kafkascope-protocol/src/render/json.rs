@@ -3,6 +3,7 @@
 //! The structure is that of Apache Kafka's generated `JsonConverter` classes. Members that those don't write have keys
 //! that start with `_`. Every entry is written with a trailing comma, which the closing bracket replaces.
 
+mod datum;
 mod level;
 mod records;
 mod repeated;
@@ -11,6 +12,7 @@ mod text;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
+pub use self::datum::schema_value;
 use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
@@ -18,7 +20,8 @@ pub use self::text::close_bracket;
 pub use self::text::{base64, float, integer, lossy_string, member, string, withheld};
 use super::token_text::{TokenText, is_token_text, token_text};
 use crate::dissect::{
-    BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, Scope, Span, Value, Visitor,
+    BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope, Span, Value,
+    Visitor,
 };
 use crate::protocol::{EnumerationId, Field, Plan, Struct, TopicField};
 
@@ -549,14 +552,25 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         match value {
             Value::Int(_) => self.write_value(member, value),
+            Value::Bytes(Some(bytes @ [0, ..])) => {
+                self.write_any_value(member, value);
+                self.note_opaque(member, bytes);
+            }
             _ => self.write_any_value(member, value),
         }
     }
 
-    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
-        self.value(member, Value::Bytes(Some(bytes)), span);
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
+        self.write_any_value(member, Value::Bytes(Some(bytes)));
         if let Member::Field(field) = member {
             self.decode_content(field, bytes, format);
+        }
+    }
+
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.write_any_value(member, Value::Bytes(Some(value.bytes)));
+        if let Member::Field(field) = member {
+            self.decode_with_schema(field, value);
         }
     }
 

@@ -117,6 +117,9 @@ pub fn region_runs(tree: &Tree<'_>) -> Vec<RegionRun> {
 
 /// Returns the region of a node. `None` in a body that is neither a request nor a response, such as a SASL token.
 pub fn region_of(tree: &Tree<'_>, index: usize) -> Option<Region> {
+    if tree.value_plan(index).is_some() {
+        return Some(Region::Record);
+    }
     for node in tree.ancestors(index) {
         let field = node.kind.member().and_then(Member::field);
         return Some(match node.kind {

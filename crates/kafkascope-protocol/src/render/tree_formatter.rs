@@ -7,12 +7,15 @@ use kafkascope_base::text::{display_bytes, display_text, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, byte_count, counted};
 
+use super::datum::special_text;
+use super::json;
 use super::token_text::{TokenText, is_token_text, token_text};
+use super::value_lines::{self, decoded_line, marker_line, schema_note};
 use crate::dissect::{
     BatchInfo, Decoded, DecodedValue, Fault, Format, Inflated, Member, MessageLayout, Node, NodeKind, Part, Scope,
     TopicNames, Tree, Value, uuid_text,
 };
-use crate::protocol::{ApiKey, Catalog, EnumerationId, Field, Plan, SchemaKind, Side, TopicField, Type};
+use crate::protocol::{ApiKey, Catalog, Encoding, EnumerationId, Field, Plan, SchemaKind, Side, TopicField, Type};
 
 /// The text of a node. All but the name may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -81,15 +84,15 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     pub fn line(&self, index: usize) -> NodeLine {
         let Some(node) = self.tree.nodes().get(index) else { return NodeLine::default() };
         match node.kind {
-            NodeKind::Scope(scope) => self.scope(scope),
+            NodeKind::Scope(scope) => self.scope(index, scope),
             NodeKind::Value(member) => self.value(index, node, member),
             NodeKind::Null(member) => self.member_line(member, "bytes", "null".to_owned()),
-            NodeKind::Part(part) => self.part(part, node),
+            NodeKind::Part(part) => self.part(index, part, node),
             NodeKind::Fault(fault) => self.tree.fault_at(fault).map(fault_line).unwrap_or_default(),
         }
     }
 
-    fn scope(&self, scope: Scope<'p>) -> NodeLine {
+    fn scope(&self, index: usize, scope: Scope<'p>) -> NodeLine {
         match scope {
             Scope::Message => line(self.title.0, self.title.1, "", ""),
             Scope::Frame => line("Frame", "", "", "length-delimited framing"),
@@ -107,14 +110,18 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 line(&plan.name, "struct", "", &note)
             }
             Scope::Struct(member, of) | Scope::Batch(member, of, _) => {
-                self.member_line(member, &of.name, "struct".to_owned())
+                let text = special_text(self.tree, self.frame, index, of);
+                self.member_line(member, &of.name, text.unwrap_or_else(|| "struct".to_owned()))
             }
             Scope::Records(member, length) => {
                 let ty = member.ty();
                 let value = format!("{} ({})", byte_count(length), length_note(ty, Some(length as usize)));
                 self.member_line(member, ty.as_str(), value)
             }
-            Scope::Payload(member, plan) => self.member_line(member, &plan.name, payload_type(plan)),
+            Scope::Payload(member, plan) => match self.tree.schema_value(self.frame, index) {
+                Some(value) => decoded_line(member_name(member), &value),
+                None => self.member_line(member, &plan.name, payload_type(plan)),
+            },
             Scope::Inflated(inflated) => {
                 let Inflated { buffer, codec, compressed, size } = inflated;
                 let value = format!("{}, {compressed} -> {size} bytes, buffer #{buffer}", codec.name());
@@ -150,13 +157,31 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         let type_name = match (member, ty) {
             (Member::Field(field), Type::String) if in_header && field.nullable => "nullable_string",
             (Member::Field(field), Type::Struct(_)) => &field.type_name,
+            (_, Type::Value(..)) => value_lines::type_name(member),
             _ => ty.as_str(),
         };
-        self.member_line(member, type_name, text)
+        let line = self.member_line(member, type_name, text);
+        match value {
+            Some(Value::Bytes(Some(content)))
+                if let Some(note) = schema_note(self.tree, self.frame, index, content) =>
+            {
+                NodeLine { note, ..line }
+            }
+            _ => line,
+        }
     }
 
     fn display(&self, index: usize, member: Member<'p>, value: Value<'_>, bytes: &[u8]) -> String {
+        let label = value_lines::label(self.tree, index, member.ty(), value);
         match value {
+            Value::Int(number) if let Some(label) = &label => format!("{number} ({label})"),
+            Value::Bytes(Some(content)) if let Some(label) = &label => format!("{label} ({})", wire_bytes(content)),
+            Value::Bytes(Some(content)) if matches!(member.ty(), Type::Value(Encoding::Fixed | Encoding::Rest, ..)) => {
+                display_content(content)
+            }
+            Value::Float(number) if matches!(member.ty(), Type::Value(Encoding::Float, ..)) => {
+                format!("{:?}", number as f32)
+            }
             Value::Int(number) => match self.batch_label(index, member, number, bytes) {
                 Some(label) => format!("{number} ({label})"),
                 None => self.with_label(member, number, number.to_string()),
@@ -220,7 +245,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         })
     }
 
-    fn part(&self, part: Part<'static>, leaf: &Node<'p>) -> NodeLine {
+    fn part(&self, index: usize, part: Part<'static>, leaf: &Node<'p>) -> NodeLine {
         let bytes = self.tree.bytes(self.frame, leaf.span);
         let shown = |bytes: &[u8]| {
             if bytes.is_empty() {
@@ -283,6 +308,12 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 line("key", "uvarint", &(u64::from(number) << 3 | u64::from(wire.code())).to_string(), &note)
             }
             Part::FieldSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the field"),
+            Part::UnknownTag(number, _) if self.tree.value_plan(index).is_some() => line(
+                &format!("field_{number}"),
+                "bytes",
+                &shown(bytes),
+                "not in the schema, or not with this wire type",
+            ),
             Part::UnknownTag(tag, _) => {
                 line(&format!("tag_{tag}"), "bytes", &shown(bytes), "tagged field that isn't in the schema")
             }
@@ -290,6 +321,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 let ty = if bytes.len() == 2 { "int16" } else { "uvarint" };
                 line(name, ty, &value.to_string(), "determines the format of the payload")
             }
+            Part::Marker(marker, number) => marker_line(self.tree, index, (marker, number), bytes),
             Part::Delimiter(_) => line("mark", "bytes", &display_text(bytes), "separator in a token"),
             Part::Trailing(_) => line("trailing", "bytes", &shown(bytes), "bytes after the end of the message"),
             Part::Undecoded(_) => line("undecoded", "bytes", &shown(bytes), ""),
@@ -340,8 +372,14 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         self.topics.filter(|_| is_topic)?.name(id)
     }
 
-    /// Decodes a record's key or value in the format of `--decode`, if there is one for its topic.
+    /// Decodes a record's key or value in the format of `--decode`, or with its schema.
     pub fn decoded(&self, index: usize) -> Option<Decoded> {
+        if let Some(value) = self.tree.schema_value(self.frame, index) {
+            let mut json = Vec::new();
+            let note = json::schema_value(&mut json, &value).map(|problem| problem.to_string());
+            let value = String::from_utf8(json).ok().filter(|json| !json.is_empty()).map(DecodedValue::Json);
+            return Some(Decoded { value, note });
+        }
         let format = self.tree.format_of(index)?;
         let node = self.tree.nodes().get(index)?;
         match self.tree.value(self.frame, node)? {
@@ -350,11 +388,18 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         }
     }
 
-    /// Returns the name for a node's code or topic id.
+    /// Returns the name for a node's code or topic id, or the text of a decimal, time or UUID in a key or value.
     pub fn label_of(&self, index: usize) -> Option<String> {
         let node = self.tree.nodes().get(index)?;
-        let NodeKind::Value(member) = node.kind else { return None };
+        let member = match node.kind {
+            NodeKind::Value(member) => member,
+            NodeKind::Scope(Scope::Struct(_, of)) => return special_text(self.tree, self.frame, index, of),
+            _ => return None,
+        };
         let code = match self.tree.value(self.frame, node)? {
+            value if matches!(member.ty(), Type::Value(..)) => {
+                return value_lines::label(self.tree, index, member.ty(), value);
+            }
             Value::Int(code) => code,
             Value::Bool(flag) => i64::from(flag),
             Value::Uuid(id) => return self.topic_name(member, id).map(|name| name.to_string()),
@@ -490,6 +535,7 @@ fn length_note(ty: Type, length: Option<usize>) -> String {
         }
         Type::String => plain("int16"),
         Type::Protobuf(_) => plain("uvarint"),
+        Type::Value(..) => plain("varint"),
         _ => plain("int32"),
     }
 }

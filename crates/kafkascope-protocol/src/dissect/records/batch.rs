@@ -5,6 +5,7 @@ use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
 use crate::dissect::state::{SecretPolicy, ValueSchema};
+use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Field, Plan};
@@ -124,6 +125,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         !list.info.is_control()
             && self.state.topic.is_none()
             && self.state.formats == Formats::default()
+            && self.schemas.is_none()
             && self.secret_policy == SecretPolicy::ShowAll
             && !list.options.catalog.is_overridden(&list.layout.name)
     }
@@ -167,6 +169,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         else {
             return Err(Halt);
         };
+        // They come after the key and the value that they are about.
+        let [key_header, value_header] = if self.schemas.is_some() { schema_headers(*input) } else { [None; 2] };
         self.value(input, list.layout, Member::Field(attributes), false)?;
         let since = self.varlong(input, timestamp_delta)?;
         let start = input.offset();
@@ -180,13 +184,13 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.record(offset, timestamp);
         let mut schema = ValueSchema::Unknown;
         self.sized(input, key_length, key, |walker, bytes, at| {
-            schema = walker.record_key(key, bytes, at, info.is_control(), list.options);
+            schema = walker.record_key(key, bytes, (at, key_header), info.is_control(), list.options);
         })?;
         if !info.is_control() {
             schema = self.state.value_schema(schema);
         }
         self.sized(input, value_length, value, |walker, bytes, at| {
-            walker.record_value(value, bytes, at, schema, list.options);
+            walker.record_value(value, bytes, (at, value_header), schema, list.options);
         })?;
         let start = input.offset();
         let count = self.varint(input, headers_count)?;

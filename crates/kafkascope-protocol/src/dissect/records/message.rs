@@ -90,9 +90,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         options: DecodeOptions<'p>,
     ) -> Result<(), Halt> {
         let mut schema = ValueSchema::Unknown;
-        self.bytes(input, key, |walker, bytes, at| schema = walker.record_key(key, bytes, at, false, options))?;
+        self.bytes(input, key, |walker, bytes, at| schema = walker.record_key(key, bytes, (at, None), false, options))?;
         let schema = self.state.value_schema(schema);
-        self.bytes(input, value, |walker, bytes, at| walker.record_value(value, bytes, at, schema, options))
+        self.bytes(input, value, |walker, bytes, at| walker.record_value(value, bytes, (at, None), schema, options))
     }
 
     /// Reads a byte array and passes it to `emit` unless it is null.

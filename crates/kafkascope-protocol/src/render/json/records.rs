@@ -2,9 +2,10 @@
 
 use super::level::BatchLevel;
 use super::text::try_string;
-use super::{JsonWriter, base64, close_bracket, integer, member, string, withheld};
-use crate::dissect::{BatchInfo, DecodedValue, Format, PlainRecord, Value};
+use super::{JsonWriter, base64, close_bracket, integer, member, schema_value, string, withheld};
+use crate::dissect::{BatchInfo, DecodedValue, Format, Member, PlainRecord, SchemaValue, Value};
 use crate::protocol::Field;
+use crate::values::framing::likely_id;
 use crate::wire;
 
 /// A record's key and value, decoded in the formats of `--decode`. Written at the end of the record.
@@ -94,6 +95,21 @@ impl JsonWriter<'_, '_> {
             out.push(b',');
         }
         close_bracket(out, b']');
+        self.note_likely_id(b"\"key\":", record.key);
+        self.note_likely_id(b"\"value\":", record.value);
+        if !self.decoded.notes.is_empty() {
+            self.out.push(b',');
+            self.decoded.write(self.out);
+            self.out.pop();
+        }
+    }
+
+    /// Notes the likely schema id of bytes that are a key or value without a format.
+    #[cold]
+    pub(super) fn note_opaque(&mut self, member: Member<'_>, bytes: &[u8]) {
+        if let Some(field) = member.field().filter(|field| field.is_record_part()) {
+            self.note_likely_id(field.json_key.as_bytes(), Some(bytes));
+        }
     }
 
     /// Decodes a key or value in the format of its topic.
@@ -114,6 +130,46 @@ impl JsonWriter<'_, '_> {
             string(notes, &note);
             notes.push(b',');
         }
+    }
+
+    /// Decodes a key or value with its schema.
+    pub(super) fn decode_with_schema(&mut self, field: &Field, value: &SchemaValue<'_, '_>) {
+        let DecodedContents { depth, values, notes } = &mut self.decoded;
+        *depth = self.buffers.outer.len();
+        let start = values.len();
+        values.extend_from_slice(field.json_key.as_bytes());
+        let problem = schema_value(values, value);
+        if values.len() == start + field.json_key.len() {
+            values.truncate(start);
+        } else {
+            values.push(b',');
+        }
+        if let Some(problem) = problem {
+            problem.tally().add();
+            member(notes, field.json_key.as_bytes(), &problem.to_string());
+            notes.push(b',');
+        }
+    }
+
+    /// Notes the schema id that a key or value seems to start with.
+    #[inline]
+    fn note_likely_id(&mut self, json_key: &[u8], bytes: Option<&[u8]>) {
+        if let Some(bytes @ [0, ..]) = bytes {
+            self.write_likely_id(json_key, bytes);
+        }
+    }
+
+    #[inline(never)]
+    fn write_likely_id(&mut self, json_key: &[u8], bytes: &[u8]) {
+        let decoders = self.decoding.decoders.filter(|decoders| !decoders.has_registry());
+        let Some((id, decoders)) = likely_id(bytes).zip(decoders) else { return };
+        decoders.likely_ids().add();
+        let DecodedContents { depth, notes, .. } = &mut self.decoded;
+        *depth = self.buffers.outer.len();
+        notes.extend_from_slice(json_key);
+        notes.extend_from_slice(b"\"probably schema ");
+        integer(notes, id);
+        notes.extend_from_slice(b"\",");
     }
 
     /// Writes the name of a control record, whose type is in its key.

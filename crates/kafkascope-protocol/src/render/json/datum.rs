@@ -1,0 +1,105 @@
+//! JSON of keys and values that have a schema.
+
+use super::text::{base64, close_bracket, float, integer, lossy_string};
+use crate::dissect::{SchemaValue, ValueProblem, minify};
+use crate::render::datum::{self, Container, Name, Scalar, Sink};
+
+/// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.
+const MAX_LENGTH: usize = 64 << 20;
+
+/// Writes a key or value as far as it can be decoded, which may be not at all.
+pub fn schema_value<'p>(out: &mut Vec<u8>, value: &SchemaValue<'_, 'p>) -> Option<ValueProblem<'p>> {
+    let start = out.len();
+    let problem = datum::emit(value, &mut JsonSink { limit: start + MAX_LENGTH, last_key: start, out });
+    if out.len() > start {
+        // The comma.
+        out.pop();
+    }
+    problem
+}
+
+struct JsonSink<'o> {
+    out: &'o mut Vec<u8>,
+    limit: usize,
+    /// Where the latest key of a map starts.
+    last_key: usize,
+}
+
+impl JsonSink<'_> {
+    #[inline]
+    fn text(&mut self, text: &[u8]) {
+        /// Longer strings are faster in blocks.
+        const SHORT: usize = 48;
+        let is_plain = |all: bool, byte: &u8| all & (0x20..0x7f).contains(byte) & (*byte != b'"') & (*byte != b'\\');
+        if text.len() <= SHORT && text.iter().fold(true, is_plain) {
+            self.quoted(text);
+        } else {
+            lossy_string(self.out, text);
+        }
+    }
+
+    #[inline]
+    fn quoted(&mut self, text: &[u8]) {
+        self.out.push(b'"');
+        self.out.extend_from_slice(text);
+        self.out.push(b'"');
+    }
+}
+
+#[allow(clippy::inline_always, reason = "the kind of name or value is known where these are called")]
+impl Sink for JsonSink<'_> {
+    #[inline(always)]
+    fn name(&mut self, name: Name<'_>) {
+        match name {
+            Name::Field(field) => self.out.extend_from_slice(field.json_key.as_bytes()),
+            Name::Key(key) => {
+                self.last_key = self.out.len();
+                self.text(key);
+                self.out.push(b':');
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn scalar(&mut self, scalar: Scalar<'_>) {
+        let out = &mut *self.out;
+        match scalar {
+            Scalar::Null => out.extend_from_slice(b"null"),
+            Scalar::Bool(flag) => out.extend_from_slice(if flag { b"true" } else { b"false" }),
+            Scalar::Int(number) => integer(out, number),
+            Scalar::Float(number) if number.is_finite() => {
+                out.extend_from_slice(zmij::Buffer::new().format_finite(number).as_bytes());
+            }
+            Scalar::Double(number) if number.is_finite() => {
+                out.extend_from_slice(zmij::Buffer::new().format_finite(number).as_bytes());
+            }
+            Scalar::Float(number) => float(out, number.into()),
+            Scalar::Double(number) => float(out, number),
+            Scalar::Digits(digits) => self.quoted(digits),
+            Scalar::Text(text) => self.text(text),
+            Scalar::Bytes(bytes) => base64(out, bytes),
+            Scalar::Json(json) => out.extend_from_slice(minify(json).as_bytes()),
+        }
+        self.out.push(b',');
+    }
+
+    #[inline(always)]
+    fn open(&mut self, container: Container) {
+        self.out.push(if container == Container::Object { b'{' } else { b'[' });
+    }
+
+    #[inline(always)]
+    fn close(&mut self, container: Container) {
+        // The value of a map's key has a fault.
+        if self.out.last() == Some(&b':') {
+            self.out.truncate(self.last_key);
+        }
+        close_bracket(self.out, if container == Container::Object { b'}' } else { b']' });
+        self.out.push(b',');
+    }
+
+    #[inline]
+    fn is_full(&self) -> bool {
+        self.out.len() > self.limit
+    }
+}
