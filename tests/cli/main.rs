@@ -30,6 +30,7 @@ mod live;
 mod manual;
 mod order;
 mod records;
+mod registry;
 mod schema_codes;
 mod schema_history;
 mod schemas;

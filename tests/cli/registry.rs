@@ -1,0 +1,245 @@
+//! `--registry`, its settings, and `kafkascope schema fetch`.
+
+#[path = "../../src/registry/tests/server.rs"]
+mod server;
+
+use std::fs;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use self::server::{Server, error, ok, response};
+use crate::support::project_path;
+
+/// A working folder, which is also the configuration folder.
+struct Home(TempDir);
+
+struct Outcome {
+    code: i32,
+    out: String,
+    error: String,
+}
+
+impl Home {
+    fn new() -> Self {
+        let home = Self(TempDir::new().unwrap());
+        fs::create_dir(home.0.path().join("kafkascope")).unwrap();
+        fs::copy(project_path("captures/tour.pcapng"), home.0.path().join("tour.pcapng")).unwrap();
+        home
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        fs::write(self.0.path().join(name), content).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.0.path().join(name)).unwrap()
+    }
+
+    fn configure(&self, text: &str) {
+        self.write("kafkascope/config.toml", text);
+    }
+
+    /// Also checks that the password of these tests isn't printed.
+    fn run_with(&self, line: &str, variables: &[(&str, &str)]) -> Outcome {
+        let mut command = crate::kafkascope(&line.split(' ').collect::<Vec<_>>());
+        for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("KAFKASCOPE_")) {
+            command.env_remove(name);
+        }
+        let folder = self.0.path();
+        command.current_dir(folder).env("XDG_CONFIG_HOME", folder).env("APPDATA", folder).env_remove("NO_PROXY");
+        let output = command.env_remove("no_proxy").envs(variables.iter().copied()).output().unwrap();
+        let [out, error] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        assert!(!out.contains("hunter2") && !error.contains("hunter2"), "{line}: {error}");
+        Outcome { code: output.status.code().unwrap(), out, error }
+    }
+
+    fn succeed(&self, line: &str) -> String {
+        let outcome = self.run_with(line, &[]);
+        assert_eq!(outcome.code, 0, "{line}: {}", outcome.error);
+        outcome.out
+    }
+
+    fn fail(&self, line: &str, expected: &str) {
+        let outcome = self.run_with(line, &[]);
+        assert!(outcome.code == 2 && outcome.error.contains(expected), "{line}: {}", outcome.error);
+    }
+}
+
+fn rows(range: std::ops::Range<usize>) -> Value {
+    range.map(|id| json!({ "subject": format!("s{id}"), "version": 1, "id": id, "schema": "\"int\"" })).collect()
+}
+
+/// A registry with five schemas, which shortens pages to two.
+fn paged(target: &str) -> String {
+    let offset: usize = target.split("offset=").nth(1).unwrap().split('&').next().unwrap().parse().unwrap();
+    ok(&rows(offset..(offset + 2).min(5)))
+}
+
+fn parsed(text: &str) -> Value {
+    serde_json::from_str(text).unwrap()
+}
+
+#[test]
+fn fetches_all_pages() {
+    let (home, server) = (Home::new(), Server::start(paged));
+    assert_eq!(parsed(&home.succeed(&format!("schema fetch {}", server.url))), rows(0..5));
+    assert_eq!(server.targets()[0], "/schemas?deleted=true&subjectPrefix=%3A%2A%3A&offset=0&limit=1000");
+    home.succeed(&format!("schema fetch {}/contexts/.x/ -o saved.json", server.url));
+    assert_eq!(server.targets()[0], "/contexts/.x/schemas?deleted=true&offset=0&limit=1000");
+    home.succeed("show -c1 --registry saved.json tour.pcapng");
+
+    let old = Server::start(|target| if target.contains("subjectPrefix") { ok(&json!([])) } else { paged(target) });
+    assert_eq!(parsed(&home.succeed(&format!("schema fetch {}", old.url))), rows(0..5));
+}
+
+#[test]
+fn fetches_by_subject_without_pages() {
+    // Without the call, and ignoring `offset`.
+    for list in [error(404, ""), ok(&rows(0..1))] {
+        let server = Server::start(move |target| match target.split('?').next().unwrap() {
+            "/schemas" => list.clone(),
+            "/subjects" => ok(&json!(["s0", "s1", "secret"])),
+            "/subjects/s0/versions" | "/subjects/s1/versions" => ok(&json!([1])),
+            "/subjects/s0/versions/1" => ok(&rows(0..1)[0]),
+            "/subjects/s1/versions/1" => ok(&rows(1..2)[0]),
+            _ => error(40301, "no"),
+        });
+        let outcome = Home::new().run_with(&format!("schema fetch {}", server.url), &[]);
+        assert_eq!((outcome.code, parsed(&outcome.out)), (3, rows(0..2)));
+        assert!(outcome.error.contains("skipped: \"secret\": the registry denies access"), "{}", outcome.error);
+    }
+}
+
+#[test]
+fn failed_fetch_keeps_the_file() {
+    let server =
+        Server::start(|target| if target.contains("offset=0") { paged(target) } else { error(401, "hunter2") });
+    let home = Home::new();
+    home.write("saved.json", "old");
+    let url = server.url.replace("//", "//me:hunter2@");
+    home.fail(&format!("schema fetch {url} -o saved.json"), "refuses the credentials");
+    assert_eq!(home.read("saved.json"), "old");
+}
+
+#[test]
+fn credentials_reach_only_their_registry() {
+    let (home, server, other) = (Home::new(), Server::start(paged), Server::start(paged));
+    home.configure(&format!("[registry]\nurl = '{}'\nuser = 'me'\npassword = 'hunter2'", server.url));
+    let sent = |server: &Server, line: &str, variables: &[(&str, &str)]| {
+        assert_eq!(home.run_with(line, variables).code, 0);
+        let head = server.requests().remove(0);
+        let is_credential = |line: &&str| ["auth", "target", "confluent"].iter().any(|name| line.starts_with(name));
+        head.lines().filter(is_credential).collect::<Vec<_>>().join("; ")
+    };
+    let basic = "authorization: Basic bWU6aHVudGVyMg==";
+    assert_eq!(sent(&server, "schema fetch", &[("ALL_PROXY", &other.url), ("http_proxy", &other.url)]), basic);
+    assert!(other.requests().is_empty());
+    assert_eq!(sent(&server, &format!("schema fetch {}/", server.url), &[]), basic);
+    assert_eq!(sent(&other, &format!("schema fetch {}", other.url), &[]), "");
+    let password = ("KAFKASCOPE_REGISTRY_PASSWORD", "x\n");
+    assert_eq!(sent(&server, "schema fetch", &[password]), "authorization: Basic bWU6eA==");
+    let url = other.url.replace("//", "//me:hunter2@");
+    assert_eq!(sent(&other, &format!("schema fetch {url}"), &[password]), basic);
+    let bearer = [
+        ("KAFKASCOPE_REGISTRY_TOKEN", "t"),
+        ("KAFKASCOPE_REGISTRY_CLUSTER", "c"),
+        ("KAFKASCOPE_REGISTRY_IDENTITY_POOL", "p"),
+    ];
+    let expected = "authorization: Bearer t; target-sr-cluster: c; confluent-identity-pool-id: p";
+    assert_eq!(sent(&server, "schema fetch", &bearer), expected);
+}
+
+#[test]
+fn errors_hide_credentials() {
+    let (home, server) = (Home::new(), Server::start(|_| response("200 OK", "[]")));
+    let host = server.url.strip_prefix("http://").unwrap();
+    home.fail(&format!("show --registry me:hunter2@{host} tour.pcapng"), "a URL starts with http://");
+    home.fail(&format!("show --registry htp://me:hunter2@{host} tour.pcapng"), "must start with http://");
+    home.fail(&format!("schema fetch http://me:hunter2/@{host}"), "percent-encode");
+    home.fail(&format!("schema fetch a http://me:hunter2@{host}"), "http://***@");
+    home.fail(&format!("schema fetch http://:hunter2@{host}"), "a password needs a user");
+    let token = [("KAFKASCOPE_REGISTRY_TOKEN", "hunter2\nx")];
+    assert!(home.run_with(&format!("schema fetch {}", server.url), &token).error.contains("invalid characters"));
+    assert_eq!(home.run_with("show --help", &token).code, 0);
+    assert!(server.requests().is_empty());
+}
+
+#[test]
+fn verifies_certificates() {
+    let home = Home::new();
+    let ((server, pem), (misnamed, other)) =
+        (Server::with_tls("127.0.0.1", paged), Server::with_tls("example.com", paged));
+    home.write("kafkascope/ca.pem", pem.replace('\n', "\r\n"));
+    home.write("other.pem", other);
+    let fetch = format!("schema fetch {}", server.url);
+    home.fail(&fetch, "unknown CA; use --registry-ca FILE");
+    home.fail(&format!("{fetch} --registry-ca other.pem"), "isn't signed by a CA in the file");
+    home.fail(&format!("{fetch} --registry-ca tour.pcapng"), "cannot read the CA file tour.pcapng: no certificate");
+    home.fail(&format!("schema fetch {} --registry-ca other.pem", misnamed.url), "not valid for name");
+    assert!(server.requests().is_empty());
+    home.succeed(&format!("{fetch} --registry-ca kafkascope/ca.pem"));
+    home.succeed(&format!("--registry-ca kafkascope/ca.pem {fetch}"));
+    assert_eq!(home.run_with(&fetch, &[("SSL_CERT_FILE", "kafkascope/ca.pem")]).code, 0);
+    home.write("kafkascope/other.toml", format!("[registry]\nurl = '{}'\nca = 'ca.pem'", server.url));
+    home.succeed("schema fetch --config kafkascope/other.toml");
+    home.succeed("--config kafkascope/other.toml schema fetch");
+}
+
+#[test]
+fn reads_saved_files_and_protects_them() {
+    let home = Home::new();
+    let text = format!("\u{feff}{}\r\n", rows(0..1));
+    home.write("utf16.json", text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
+    home.succeed("show -c1 --registry utf16.json tour.pcapng");
+    home.fail("show -c1 --registry utf16.json -o utf16.json tour.pcapng", "it is the input");
+    home.write("error.json", r#"{"error_code":401,"message":"Unauthorized"}"#);
+    home.fail(
+        "records --registry error.json tour.pcapng",
+        "cannot read the registry error.json: the file has an error",
+    );
+
+    home.configure("[registry]\nurl = 'saved.json'");
+    home.write("kafkascope/saved.json", "[]");
+    home.fail("list -o kafkascope/saved.json tour.pcapng", "it is the input");
+    let server = Server::start(paged);
+    home.succeed(&format!("schema fetch {} -o kafkascope/saved.json", server.url));
+}
+
+#[test]
+fn settings_matter_only_where_records_do() {
+    let home = Home::new();
+    home.configure("\n[registry]\nurl = 'missing.json'");
+    for line in ["show -c1", "records", "export", "check", "list -f records.value=x"] {
+        home.fail(&format!("{line} tour.pcapng"), "config.toml:3: cannot read the registry");
+    }
+    for line in ["list -c1", "list -c1 -f acks=1", "stats -c1", "show -c1 --registry none", "show -c1 --registry="] {
+        home.succeed(&format!("{line} tour.pcapng"));
+    }
+    home.configure("[decode]\n'a' = 'xml'");
+    home.fail("show tour.pcapng", "config.toml:2: unknown format");
+    home.fail("layout Fetch --registry a", "'--registry' is not an option of 'layout'");
+    home.fail("schema list --registry-ca a", "'--registry-ca' is not an option of 'schema'");
+}
+
+#[test]
+fn command_line_overrides_configured_rules() {
+    let home = Home::new();
+    let export = |options: &str| home.succeed(&format!("export -f Produce -c2{options} tour.pcapng"));
+    let (hex, string) = (export(" --decode *=hex"), export(" --decode *=string"));
+    assert_ne!(hex, string);
+    home.configure("[decode]\n'*' = 'hex'");
+    assert_eq!((export(""), export(" --decode *=string")), (hex, string));
+}
+
+/// The terminal UI and `check` load two parts of the settings.
+#[cfg(target_os = "linux")]
+#[test]
+fn settings_can_come_from_a_pipe() {
+    let tour = project_path("captures/tour.pcapng");
+    for settings in ["[check]\nnothing = 1", "[decode]\na = 'xml'"] {
+        let mut command = crate::kafkascope(&["check", "--config", "/dev/stdin", tour.to_str().unwrap()]);
+        let output = command.write_stdin(settings).assert().code(2).get_output().clone();
+        assert!(String::from_utf8(output.stderr).unwrap().contains("/dev/stdin:2: "));
+    }
+}
