@@ -5,6 +5,7 @@ mod encoding;
 mod error;
 mod field;
 mod message;
+mod schemas;
 
 use std::sync::LazyLock;
 
@@ -13,6 +14,7 @@ pub use encoding::{encode_request, encode_response, minimal_request, minimal_res
 pub use error::Error;
 pub use field::{Fault, Field, Fields, Value};
 pub use message::{Message, decode_request, decode_response};
+pub use schemas::RecordSchemas;
 
 use kafkascope_protocol::protocol::Catalog;
 

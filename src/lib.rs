@@ -36,6 +36,7 @@
 //!   are listed.
 //! - **Read captures** with [`Capture`]: pcap and pcapng files, TCP reassembly, TLS with key logs, responses matched
 //!   to requests.
+//! - **Decode keys and values** in Avro, Protobuf and JSON with [`RecordSchemas`].
 //! - **Encode** messages from JSON with [`encode_request`] and [`encode_response`], for tests and tools.
 //!
 //! The schemas of Kafka 0.8 to 4.4 are built in. Passwords, tokens and other secrets are withheld from all output
@@ -71,8 +72,8 @@ mod slice;
 mod tui;
 
 pub use api::{
-    Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, Value, decode_request, decode_response,
-    encode_request, encode_response, minimal_request, minimal_response,
+    Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, RecordSchemas, Value, decode_request,
+    decode_response, encode_request, encode_response, minimal_request, minimal_response,
 };
 #[doc(hidden)]
 pub use compat::*;

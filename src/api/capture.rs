@@ -11,7 +11,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::stream::KeyLog;
 
-use super::{Error, Message, SCHEMAS};
+use super::{Error, Message, RecordSchemas, SCHEMAS};
 
 /// A capture file, read as an iterator over its Kafka messages.
 ///
@@ -32,6 +32,7 @@ pub struct Capture {
     messages: MessageReader<'static, Queue>,
     /// TLS secrets, until they are passed on before the first packet.
     keys: Option<KeyLog>,
+    schemas: Option<RecordSchemas>,
     is_finished: bool,
 }
 
@@ -82,7 +83,7 @@ impl Capture {
 
     fn new(packets: Captures) -> Self {
         let messages = MessageReader::new(&SCHEMAS, Options::default(), Queue::default());
-        Self { packets, messages, keys: Some(KeyLog::default()), is_finished: false }
+        Self { packets, messages, keys: Some(KeyLog::default()), schemas: None, is_finished: false }
     }
 
     /// Decrypts TLS connections with the secrets in a key log file (`SSLKEYLOGFILE` format). Secrets stored in a
@@ -102,6 +103,12 @@ impl Capture {
         let keys = self.keys.get_or_insert_default();
         keys.add_file(path).map_err(|source| Error::KeyLog { path: path.to_owned(), source })?;
         Ok(self)
+    }
+
+    /// Decodes the keys and values of records in all messages, as [`Message::with_schemas`] does.
+    #[must_use]
+    pub fn with_schemas(self, schemas: &RecordSchemas) -> Self {
+        Self { schemas: Some(schemas.clone()), ..self }
     }
 
     /// Processes the next packet, or the buffered data after the last one.
@@ -133,7 +140,8 @@ impl Iterator for Capture {
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            if let Some(message) = self.messages.sink().0.pop_front() {
+            if let Some(mut message) = self.messages.sink().0.pop_front() {
+                message.decoded.schemas.clone_from(&self.schemas);
                 return Some(Ok(message));
             }
             if self.is_finished {
@@ -172,6 +180,7 @@ impl MessageSink<'static> for Queue {
                 topics: message.topics.clone(),
                 is_sasl_token: message.kind == MessageKind::SaslToken,
                 show_secrets: false,
+                schemas: None,
             },
         });
     }

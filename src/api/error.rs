@@ -63,6 +63,18 @@ pub enum Error {
         /// The cause.
         source: io::Error,
     },
+    /// Schemas of keys and values can't be read, or are invalid.
+    #[error("{reason}")]
+    Schema {
+        /// The file or rule, and the cause.
+        reason: String,
+    },
+    /// A key or value has no schema, or doesn't fit it.
+    #[error("{reason}")]
+    Value {
+        /// The first wrong byte and what was expected there, or why there is no schema.
+        reason: String,
+    },
 }
 
 impl From<EncodeError> for Error {

@@ -20,7 +20,8 @@ pub struct Field {
     pub path: String,
     /// The value.
     pub value: Value,
-    /// Meaning of a number, such as `UNKNOWN_TOPIC_OR_PARTITION`; for a topic id, the name of the topic if known.
+    /// Meaning of a number, such as `UNKNOWN_TOPIC_OR_PARTITION`; for a topic id, the name of the topic if known. In
+    /// keys and values: the symbol of an enum, or the text of a decimal, time or UUID.
     pub label: Option<String>,
     /// Position in the [frame](Message::frame), including any length field.
     pub range: Range<usize>,
@@ -188,6 +189,7 @@ impl<'m> Fields<'m> {
             self.path.extend([dot, "header"]);
         }
         match node.kind.member() {
+            Some(Member::Field(field)) if field.is_bare() => {}
             Some(Member::Field(field)) => self.path.extend([dot, field.key()]),
             // Writing into a string cannot fail.
             Some(Member::Element(_, index)) => drop(write!(self.path, "[{index}]")),
@@ -196,6 +198,12 @@ impl<'m> Fields<'m> {
         if node.descendants > 0 {
             self.parents.push((self.next + 1 + node.descendants as usize, self.path.len()));
         }
+    }
+
+    /// Whether a node is a key or value whose schema isn't a struct.
+    fn is_bare(&self, index: usize) -> bool {
+        let root = self.tree.schema_value(&self.message.frame, index).and_then(|value| value.root());
+        root.is_some_and(|root| root.form == kafkascope_protocol::protocol::Form::Bare)
     }
 
     /// The value of a node; `None` if it isn't a field.
@@ -213,6 +221,8 @@ impl<'m> Fields<'m> {
             NodeKind::Scope(Scope::Records(..)) => {
                 Some(Value::Array(self.tree.children(index).filter(is_batch).count()))
             }
+            // Its only field has the same path.
+            NodeKind::Scope(Scope::Payload(..)) if self.is_bare(index) => None,
             NodeKind::Scope(Scope::Struct(..) | Scope::Payload(..) | Scope::Batch(..)) => Some(Value::Struct),
             NodeKind::Scope(_) | NodeKind::Part(_) | NodeKind::Fault(_) => None,
         }

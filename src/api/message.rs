@@ -13,7 +13,7 @@ use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
 use kafkascope_protocol::wire;
 use kafkascope_traffic::conversation::request_context;
 
-use super::{Api, Error, Fault, Field, Fields, SCHEMAS};
+use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 
 /// A request or response.
 ///
@@ -32,6 +32,7 @@ pub struct Message {
     pub(super) topics: TopicNames,
     pub(super) is_sasl_token: bool,
     pub(super) show_secrets: bool,
+    pub(super) schemas: Option<RecordSchemas>,
 }
 
 /// Decodes a request.
@@ -119,6 +120,7 @@ fn message(frame: &[u8], key: ApiKey, version: i16, found: LayoutMatch<'static>)
         topics: TopicNames::default(),
         is_sasl_token: false,
         show_secrets: false,
+        schemas: None,
     })
 }
 
@@ -165,6 +167,13 @@ impl Message {
         Self { show_secrets: true, ..self }
     }
 
+    /// Decodes the keys and values of records with these schemas. Their fields follow the `key` or `value` in
+    /// [`Message::fields`], and are in `_decoded` in [`Message::to_json`].
+    #[must_use]
+    pub fn with_schemas(self, schemas: &RecordSchemas) -> Self {
+        Self { schemas: Some(schemas.clone()), ..self }
+    }
+
     /// Decodes the response to this request.
     ///
     /// ```
@@ -185,7 +194,14 @@ impl Message {
         let response = decode_response(frame, key.0, version)?;
         let layout = MessageLayout { context: self.layout.context, ..response.layout };
         let (client_id, topics) = (self.client_id.clone(), self.topics.clone());
-        Ok(Self { layout, client_id, topics, show_secrets: self.show_secrets, ..response })
+        Ok(Self {
+            layout,
+            client_id,
+            topics,
+            show_secrets: self.show_secrets,
+            schemas: self.schemas.clone(),
+            ..response
+        })
     }
 
     /// Walks all fields of header and body in wire order, including those of records, also if they are compressed.
@@ -224,7 +240,12 @@ impl Message {
     }
 
     fn decoding(&self) -> DecodeOptions<'_> {
-        DecodeOptions { show_secrets: self.show_secrets, ..DecodeOptions::new(&SCHEMAS).with_topics(&self.topics) }
+        let decoders = self.schemas.as_ref().map(|schemas| &*schemas.0);
+        DecodeOptions {
+            show_secrets: self.show_secrets,
+            decoders,
+            ..DecodeOptions::new(&SCHEMAS).with_topics(&self.topics)
+        }
     }
 
     pub(super) fn tree(&self) -> Tree<'_> {

@@ -651,7 +651,8 @@ pub(crate) struct ExplainArgs {
     ///
     /// NAME is that of a schema (`OffsetCommitValue`), `record-batch` for one or more batches, such as a log segment,
     /// or a family of schemas: `kraft-record`, `remote-log-record`, `offsets-key`, `txn-key`, `share-key`,
-    /// `sasl-plain`, `sasl-scram`, `sasl-oauthbearer`.
+    /// `sasl-plain`, `sasl-scram`, `sasl-oauthbearer`. `value` and `key` are those of a record, decoded with --registry
+    /// or --decode; `value:TOPIC` selects the rule of a topic.
     #[arg(long = "as", value_name = "NAME[:N]", conflicts_with_all = ["response_of", "request"])]
     pub(crate) payload: Option<String>,
     /// Output format

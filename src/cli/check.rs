@@ -57,7 +57,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         verdict: Cell::new(None),
     };
     let outcome = input::read_as(
-        FormatTraits { is_whole: is_page, rereads: is_page, has_exchanges: false },
+        FormatTraits { is_whole: is_page, rereads: is_page, ..FormatTraits::default() },
         &[],
         &|input, options, out| findings::write(input, &check, options, out),
         common,

@@ -2,6 +2,7 @@
 
 mod printer;
 mod traffic;
+mod value;
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
@@ -21,12 +22,15 @@ use self::printer::Printer;
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
+use super::values;
 use crate::os::files::Output;
 use crate::report::ndjson::{self, PastedMessage};
 
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
     let hint = hint(arguments, catalog)?;
+    // Report invalid schemas before waiting for input.
+    values::decoders(common)?;
     let input = input(arguments)?;
     let mut printer = Printer::new(arguments.format, common);
     let mut input = paste::decode(&input).map_or(input, String::into_bytes);
@@ -117,6 +121,7 @@ fn write_parts(
         }
         printer.finish(&mut out)?;
     }
+    values::report(common);
     if !unknown.is_empty() {
         bail!("{}", unknown.join("\nkafkascope: "));
     }
@@ -174,25 +179,37 @@ impl Part<'_> {
     ) -> anyhow::Result<()> {
         let common = printer.common;
         let catalog = common::catalog(common)?;
+        let decoding = values::decoding(common)?;
+        let origin = value::Origin::new(arguments, common);
+        if origin.is_certain {
+            return origin.write(out, (self.bytes, self.description), decoding, printer).map(drop);
+        }
+        let mut findings = explain(catalog, self.bytes, hint)?.peekable();
+        // A guess is less likely than a value that the user has schemas for.
+        let is_open = |explained: &Explained<'_>| explained.guessed || matches!(explained.finding, Finding::Unknown);
+        let may_be_value = *hint == Hint::None && self.is_whole && findings.peek().is_none_or(is_open);
+        if may_be_value && origin.write(out, (self.bytes, self.description), decoding, printer)? {
+            return Ok(());
+        }
         let mut is_one = None;
         if let (Hint::ResponseOf(key, _), None) = (hint, &arguments.response_of) {
             let name = catalog.api(*key).map_or("", |api| &api.name);
             printer.note(&format!("{}decoded as the response to the {name} request before it", self.name));
         }
-        for explained in explain(catalog, self.bytes, hint)? {
+        for explained in findings {
             let is_one = *is_one.get_or_insert(self.is_whole && explained.end == self.bytes.len());
             let bytes = self.bytes.get(explained.start..explained.end).unwrap_or_default();
             let (start, end) = (self.start + explained.start, self.start + explained.end);
             let place = if is_one { String::new() } else { format!("bytes {start} to {end}: ") };
             let place = format!("{}{place}", self.name);
             if matches!(explained.finding, Finding::Unknown) {
-                unknown.push(format!("{place}{}", not_kafka(&explained.remarks)));
+                let value = value::hint(bytes).filter(|_| is_one).unwrap_or_default();
+                unknown.push(format!("{place}{}{value}", not_kafka(&explained.remarks)));
                 continue;
             }
             for remark in &explained.remarks {
                 common::note(&format!("{place}{remark}"), common);
             }
-            let decoding = common::decoding(catalog, common);
             if printer.format == ExplainFormat::Json {
                 out.write_all(&json(&explained, decoding, bytes))?;
                 continue;
@@ -250,6 +267,7 @@ fn hint(arguments: &ExplainArgs, catalog: &Catalog) -> anyhow::Result<Hint> {
     }
     if let Some(text) = &arguments.payload {
         let (name, version) = match text.split_once(':') {
+            Some((name @ ("key" | "value"), _)) => (name, None),
             Some((name, version)) => (name, Some(version.parse().with_context(|| format!("--as {text}"))?)),
             None => (text.as_str(), None),
         };
@@ -348,6 +366,7 @@ fn with_formatter(
             ("Records".to_owned(), "records".to_owned())
         }
     };
+    tree.count_problems(bytes);
     let title = (name.as_str(), ty.as_str());
     let formatter = TreeFormatter {
         catalog: decoding.catalog,

@@ -31,8 +31,11 @@ pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End
         }
     }
     let layout = TableLayout { table, format, fields, sources: Vec::new() };
-    let traits =
-        FormatTraits { has_exchanges: table == Table::Exchanges, is_whole: format.is_binary(), rereads: false };
+    let traits = FormatTraits {
+        has_exchanges: table == Table::Exchanges,
+        is_whole: format.is_binary(),
+        ..FormatTraits::default()
+    };
     if format.is_binary() && common.output.is_none() && io::stdout().is_terminal() {
         bail!("not writing binary data to a terminal; use -o FILE");
     }

@@ -4,6 +4,7 @@ use anyhow::{Context, bail};
 use kafkascope_analysis::filter::{FIELDS, Filter, Source};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::values::Patience;
 
 use super::args::{CaptureOptions, Common};
 use super::common;
@@ -79,4 +80,6 @@ pub(super) struct FormatTraits {
     pub(super) is_whole: bool,
     /// It reads the captures more than once.
     pub(super) rereads: bool,
+    /// How long decoding may wait for a schema registry.
+    pub(super) patience: Patience,
 }

@@ -90,9 +90,9 @@ pub(super) fn write(
 ) -> anyhow::Result<End> {
     let options = &common.capture;
     let catalog = common::catalog(common)?;
-    let decoders = values::decoders(common)?;
+    let decoders = values::decoders(common)?.with_patience(traits.patience);
     let format_options = FormatOptions {
-        decoding: DecodeOptions { decoders: Some(decoders), ..common::decoding(catalog, common) },
+        decoding: DecodeOptions { decoders: Some(&decoders), ..common::decoding(catalog, common) },
         zone: options.time_zone.clone(),
         time: options.time.unwrap_or_default(),
         width: common::terminal_width(common),
@@ -141,6 +141,7 @@ pub(super) fn write(
     for text in text.iter().chain(&summary.no_match) {
         common::note(text, common);
     }
+    values::report(common);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));

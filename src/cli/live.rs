@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use kafkascope_analysis::findings::Thresholds;
 use kafkascope_base::text::sanitize;
+use kafkascope_protocol::values::Patience;
 use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Common, LiveArgs};
@@ -105,6 +106,8 @@ fn stream(options: &LiveOptions, arguments: &LiveArgs, common: &Common) -> anyho
     common::handle_signals(Some(Arc::clone(&is_interrupted)))?;
     let (captures, stop) = start(options, arguments, Reread::No)?;
     watch(stop.clone(), arguments.duration, Some(is_interrupted));
+    // Packets are dropped while nothing reads them.
+    let traits = FormatTraits { patience: Patience::Brief, ..traits };
     let end = input::write(captures, keys, (true, traits), &[], format, common)?;
     if let Some(drops) = stop.drops() {
         common::note(&drops, common);

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_analysis::index::{Indexer, MessageIndex};
-use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Color, Common};
@@ -52,12 +51,11 @@ pub(super) fn show<L: FnOnce() + Send>(
     let options = &common.capture;
     config.time = options.time.unwrap_or(config.time);
     let catalog = common::catalog(common)?;
-    let decoders = values::decoders(common)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let keys = input::keys(common)?;
     let tui_options = tui::Options {
         subject: Subject { has_keys: keys.has_sources(), ..subject },
-        decoding: DecodeOptions { decoders: Some(decoders), ..common::decoding(catalog, common) },
+        decoding: values::decoding(common)?,
         colored: common.color != Color::Never,
         follow,
         filter: filter::filter(common)?,

@@ -13,7 +13,7 @@ use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
-use super::{filter, input};
+use super::{filter, input, values};
 use crate::os::{progress, signals};
 use crate::report::tls_notes::tls_notes;
 use crate::slice::{self, Withheld};
@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         common::note(&note, common);
     }
     let catalog = common::catalog(common)?;
-    let decoding = common::decoding(catalog, common);
+    let decoding = values::decoding(common)?;
     let captures = input::open(options, Reread::Yes, Arc::default())?;
     let keys = input::keys(common)?;
     let has_keys = keys.has_sources();

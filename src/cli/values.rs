@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, anyhow};
-use kafkascope_analysis::filter::Field;
-use kafkascope_protocol::dissect::Decoders;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
 
 use super::args::{Command, Common, SchemaCommand};
@@ -35,6 +34,18 @@ pub(super) fn decoders(common: &Common) -> anyhow::Result<&'static Decoders> {
     Ok(DECODERS.get_or_init(|| decoders))
 }
 
+/// How messages are decoded, including the keys and values of their records.
+pub(super) fn decoding(common: &Common) -> anyhow::Result<DecodeOptions<'static>> {
+    Ok(DecodeOptions { decoders: Some(decoders(common)?), ..common::decoding(common::catalog(common)?, common) })
+}
+
+/// Says which keys and values weren't decoded, and why.
+pub(super) fn report(common: &Common) {
+    for problem in decoders(common).iter().flat_map(|decoders| decoders.problems()) {
+        common::note(&problem, common);
+    }
+}
+
 /// Whether a command shows or examines keys and values even without a filter. Others don't read the settings.
 pub(super) fn shows_records(command: &Command) -> bool {
     match command {
@@ -55,11 +66,7 @@ pub(super) fn shows_records(command: &Command) -> bool {
 /// Whether the filter has a path that may lead into a key or value.
 fn filters_records(common: &Common) -> bool {
     // An invalid filter is reported where it is used.
-    let filter = filter::filter(common).ok().flatten();
-    filter.iter().flat_map(|filter| &filter.conditions).any(|condition| match &condition.field {
-        Field::Path(path) => path.keys.iter().any(|key| matches!(&**key, "key" | "value")),
-        _ => false,
-    })
+    filter::filter(common).ok().flatten().is_some_and(|filter| filter.looks_into_records())
 }
 
 /// Loads the settings. An unreadable file only causes a warning, because most commands don't need one.
@@ -82,8 +89,8 @@ fn registry(settings: &ValueSettings, common: &Common) -> anyhow::Result<Option<
     Ok(match location {
         Location::Off => None,
         Location::File(path) => Some(Arc::new(SavedRegistry::read(path).map_err(|error| {
-            let lacks_scheme = !path.exists() && path.extension().is_none_or(|extension| extension != "json");
-            let hint = if lacks_scheme { "; a URL starts with http:// or https://" } else { "" };
+            let has_no_scheme = !path.exists() && path.extension().is_none_or(|extension| extension != "json");
+            let hint = if has_no_scheme { "; a URL starts with http:// or https://" } else { "" };
             anyhow!("{place}cannot read the registry {location}: {error}{hint}")
         })?)),
         Location::Url(url) => {
@@ -142,7 +149,7 @@ pub(super) fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
 
 /// The file in a rule such as `orders=protobuf:order.proto#shop.Order`.
 fn schema_file(rule: &str) -> Option<&str> {
-    match rule.split_once('=')?.1.split_once(':')? {
+    match rule.split_once('=').map_or(rule, |(_, format)| format).split_once(':')? {
         ("protobuf", file) => Some(file.rsplit_once('#').map_or(file, |(file, _)| file)),
         (_, file) => Some(file),
     }

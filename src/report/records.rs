@@ -7,13 +7,13 @@ use std::sync::Arc;
 use clap::ValueEnum;
 use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
-use kafkascope_analysis::records::{self, Batch, Found, Record};
+use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_analysis::sheet::Contents;
-use kafkascope_base::text::{display_text, escaped};
+use kafkascope_base::text::{display_text, escaped, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
-use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
 use kafkascope_traffic::conversation::Message;
 
 use super::format::FormatOptions;
@@ -150,19 +150,27 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
             });
         }
         let start = self.line_start(message, rows);
-        records::read(message, self.options.decoding, (rows.filter, rows.history), &mut |found| match found {
-            Found::Record(batch, record) if self.format == RecordsFormat::Text => {
-                let notes = self.notes(message, rows, batch, record);
-                add(&|out| out.extend_from_slice(self.line(&start, batch, record, &notes).as_bytes()));
+        records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
+            match found {
+                Found::Record(batch, record) if self.format == RecordsFormat::Text => {
+                    let notes = self.notes(message, rows, batch, record);
+                    add(&|out| out.extend_from_slice(self.line(&start, batch, record, &notes).as_bytes()));
+                }
+                // Applications never see markers.
+                Found::Record(_, Record { control: None, value, value_decoded, .. }) => {
+                    add(&|out| match (value, value_decoded.whole()) {
+                        (Contents::Null, _) => {}
+                        (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
+                        (_, whole) if self.options.width.is_some() => {
+                            out.extend_from_slice(shown(value, whole).as_bytes())
+                        }
+                        (_, Some(DecodedValue::Text(text))) => out.extend_from_slice(text.as_bytes()),
+                        (Contents::Text(text), None) => out.extend_from_slice(text.as_bytes()),
+                        (Contents::Bytes(bytes), None) => out.extend_from_slice(bytes),
+                    })
+                }
+                _ => {}
             }
-            // Applications never see markers.
-            Found::Record(_, Record { control: None, value, .. }) => add(&|out| match value {
-                Contents::Null => {}
-                _ if self.options.width.is_some() => out.extend_from_slice(shown(value).as_bytes()),
-                Contents::Text(text) => out.extend_from_slice(text.as_bytes()),
-                Contents::Bytes(bytes) => out.extend_from_slice(bytes),
-            }),
-            _ => {}
         })
     }
 }
@@ -202,8 +210,10 @@ impl RecordsRenderer<'_, '_> {
             let room = |line: &str| {
                 self.options.width.map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)))
             };
-            let _ = write!(line, "{:<KEY$}  ", start(&shown(&record.key), (room(&line) / 3).max(MIN_CONTENTS)));
-            line.push_str(&start(&shown(&record.value), room(&line).max(MIN_CONTENTS)));
+            let key = shown(&record.key, record.key_decoded.value.as_ref());
+            let _ = write!(line, "{:<KEY$}  ", start(&key, (room(&line) / 3).max(MIN_CONTENTS)));
+            let value = shown(&record.value, record.value_decoded.value.as_ref());
+            line.push_str(&start(&value, room(&line).max(MIN_CONTENTS)));
         }
         line + notes
     }
@@ -222,6 +232,8 @@ impl RecordsRenderer<'_, '_> {
             rows.history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
             batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
             (record.faults > 0).then(|| "damaged".to_owned()),
+            decoding_note("key", &record.key_decoded),
+            decoding_note("value", &record.value_decoded),
         ];
         let notes: Vec<String> = notes.into_iter().flatten().collect();
         if notes.is_empty() { String::new() } else { format!("  ({})", notes.join(", ")) }
@@ -229,11 +241,19 @@ impl RecordsRenderer<'_, '_> {
 }
 
 /// A key or value in one line.
-fn shown(contents: &Contents) -> String {
-    match contents {
-        Contents::Null => "null".to_owned(),
-        Contents::Text(text) if text.is_empty() || &**text == "null" => format!("\"{text}\""),
-        Contents::Text(text) => escaped(text),
-        Contents::Bytes(bytes) => display_text(bytes),
+fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
+    let plain = |text: &str| if matches!(text, "" | "null") { format!("\"{text}\"") } else { escaped(text) };
+    match (contents, decoded) {
+        (_, Some(DecodedValue::Json(json))) => json.clone(),
+        (Contents::Null, _) => "null".to_owned(),
+        (_, Some(DecodedValue::Text(text))) => plain(text),
+        (Contents::Text(text), None) => plain(text),
+        (Contents::Bytes(bytes), None) => display_text(bytes),
     }
+}
+
+/// Why a key or value isn't decoded, or that it could be.
+fn decoding_note(part: &str, decoded: &Decoded) -> Option<String> {
+    let likely = || Some(format!("probably schema {}", decoded.schema.as_ref()?.strip_suffix('?')?));
+    decoded.note.as_deref().map(sanitize).or_else(likely).map(|note| format!("{part}: {note}"))
 }

@@ -64,6 +64,7 @@ impl<'p> TreeJsonWriter<'p> {
     ) -> FaultSummary {
         let mut tree = Tree::with_options(self.decoding.with_topics(message.topics));
         dissect(&message.layout, message.frame, &mut tree);
+        tree.count_problems(message.frame);
         let title = title(self.decoding.catalog, message);
         let formatter = TreeFormatter::new(self.decoding.catalog, &tree, message, &title);
         out.push(b'{');
@@ -185,6 +186,8 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usiz
             | Part::ArrayLength { count: Some(count), .. },
         ) => integer(out, count),
         NodeKind::Part(Part::Prefix(_, value)) => integer(out, value),
+        NodeKind::Part(Part::Marker(marker, value)) if marker.is_number() => integer(out, value),
+        NodeKind::Part(Part::Marker(..)) => string(out, formatter.line(index).value.trim_matches('"')),
         NodeKind::Part(Part::Delimiter(_)) => drop(lossy_string(out, bytes)),
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) if node.is_withheld => {
             withheld(out, node.span.len);

@@ -42,6 +42,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
         // On a terminal, notes are truncated to fit.
         let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
         let ((), faults) = with_formatter(message, self.options, |formatter| {
+            formatter.tree.count_problems(formatter.frame);
             write_tree_with(&mut text, formatter, options, |text| {
                 if text.len() > LARGE {
                     part.extend_from_slice(text.as_bytes());

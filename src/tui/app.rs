@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::matching::Matches as FilterReply;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Status, Step};
+use kafkascope_analysis::index::{MessageIndex, Status, Step};
 use kafkascope_analysis::row::{Row, RowBuilder};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -23,6 +23,7 @@ use super::jobs::filter::{self, ActiveFilter};
 use super::jobs::rows;
 use super::jobs::save::{Export, Saver, Selection};
 use super::jobs::search::{self, Search};
+use super::jobs::selected;
 use super::jobs::sort::{self, SortBy, SortJob};
 use super::jobs::target::Target;
 use super::jobs::worker::{Threads, Worker};
@@ -207,10 +208,7 @@ impl<'b, 'p> App<'b, 'p> {
             rows::decode(index, &mut rows, numbers, context);
         });
         let message = threads.spawn(move |number, context| {
-            let mut buffer = MessageBuffer::default();
-            let message = index.message(number, &mut buffer);
-            let decode = |message| Box::new(DecodedMessage::new(&message, decoding, index, &context.cancelled));
-            context.reply(message.map(decode).map_err(|error| error.to_string()));
+            selected::decode(index, decoding, number, context);
         });
         let search = threads.spawn(move |job, context| {
             search::search(index, decoding, &job, context);

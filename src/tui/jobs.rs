@@ -6,6 +6,7 @@ pub(crate) mod messages;
 pub(crate) mod rows;
 pub(crate) mod save;
 pub(crate) mod search;
+pub(crate) mod selected;
 pub(crate) mod sort;
 pub(crate) mod target;
 pub(crate) mod worker;

@@ -6,6 +6,7 @@
 mod condition;
 mod connections;
 mod contents;
+mod datum;
 mod error;
 mod evaluation;
 mod field;
@@ -119,6 +120,11 @@ impl Filter {
     pub fn note(&self) -> Option<String> {
         let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
         (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")))
+    }
+
+    /// Whether a condition is about the keys or values of records.
+    pub fn looks_into_records(&self) -> bool {
+        self.bits(|condition| matches!(&condition.field, Field::Path(path) if datum::split(path).is_some())) != 0
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.

@@ -3,10 +3,13 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, FaultSummary, Member, Nesting, Scope, Span, TopicNames, Value, Visitor,
-    Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, SchemaValue,
+    Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
+use kafkascope_protocol::render::json;
+use kafkascope_protocol::values::Tally;
+use kafkascope_protocol::values::framing::likely_id;
 use kafkascope_traffic::conversation::Message;
 
 use crate::filter::{self, RowFilter, RowValues};
@@ -44,6 +47,35 @@ pub struct Record {
     pub value: Contents,
     pub headers: Vec<Header>,
     pub faults: u64,
+    pub key_decoded: Decoded,
+    pub value_decoded: Decoded,
+}
+
+/// A key or value in the user's format or schema.
+#[derive(Debug, Default)]
+pub struct Decoded {
+    /// As far as it could be decoded.
+    pub value: Option<DecodedValue>,
+    /// Only the start of the bytes was decoded.
+    pub is_partial: bool,
+    /// The id of the schema, or its type if the record has none. An id that is a guess ends with `?`.
+    pub schema: Option<String>,
+    /// Why there is no complete value, or how it differs from the bytes.
+    pub note: Option<String>,
+}
+
+impl Decoded {
+    /// The value, unless it is partial.
+    pub fn whole(&self) -> Option<&DecodedValue> {
+        self.value.as_ref().filter(|_| !self.is_partial)
+    }
+}
+
+/// Whether a caller reads [`Decoded`] keys and values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Decoding {
+    Wanted,
+    Unwanted,
 }
 
 /// Something that was read completely.
@@ -60,7 +92,7 @@ pub fn topic_name(names: &TopicNames, id: [u8; 16]) -> Arc<str> {
 /// Passes the selected batches and records of a message to a function. A batch is selected with any of its records.
 pub fn read<'m, 'p>(
     message: &Message<'m, 'p>,
-    options: DecodeOptions<'p>,
+    (options, decoding): (DecodeOptions<'p>, Decoding),
     (filter, history): (RowFilter<'m>, Option<&History>),
     found: &mut dyn FnMut(Found<'_>),
 ) -> FaultSummary {
@@ -86,6 +118,8 @@ pub fn read<'m, 'p>(
         depth: 0,
         in_headers: false,
         faults: FaultSummary::default(),
+        decoding,
+        tallies: Vec::new(),
     };
     dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
     reader.faults
@@ -105,6 +139,9 @@ struct Reader<'r, 'm, 'p> {
     depth: u32,
     in_headers: bool,
     faults: FaultSummary,
+    decoding: Decoding,
+    /// Count the problems of the current record, if it is selected.
+    tallies: Vec<&'p Tally>,
 }
 
 /// Evaluates the filter while the records are read.
@@ -139,7 +176,26 @@ impl Selection<'_, '_> {
     }
 }
 
-impl Reader<'_, '_, '_> {
+impl<'p> Reader<'_, '_, 'p> {
+    /// Passes on the value of a field.
+    fn field(&mut self, member: Member<'p>, value: Value<'_>) {
+        let Member::Field(field) = member else { return };
+        if self.record.is_some() {
+            self.contents(field, value, self.depth);
+        } else if self.in_batch {
+            self.batch_field(field, value);
+        } else {
+            self.message_field(field, value);
+        }
+    }
+
+    /// Where the decoded form of a member goes, if it is a key or value and that is wanted.
+    fn decoded(&mut self, member: Member<'_>) -> Option<&mut Decoded> {
+        let field = member.field().filter(|field| self.decoding == Decoding::Wanted && field.is_record_part())?;
+        let record = self.record.as_mut()?;
+        Some(if field.key() == "key" { &mut record.key_decoded } else { &mut record.value_decoded })
+    }
+
     /// Key or value of a record or header.
     fn contents(&mut self, field: &Field, value: Value<'_>, depth: u32) {
         let Some(record) = &mut self.record else { return };
@@ -229,6 +285,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
                 self.batch.records += 1;
                 if selection.accepts(&self.batch, record.offset, selection.outside_of_record) {
                     selection.has_selected = true;
+                    self.tallies.iter().for_each(|tally| tally.add());
                     (self.found)(Found::Record(&self.batch, &record));
                 }
             }
@@ -265,18 +322,42 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         let control = info.filter(|info| info.is_control()).map(|_| -1);
         self.record = Some(Record { offset, control, timestamp, ..Record::default() });
         self.depth = 1;
+        self.tallies.clear();
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         self.selection.contents.iter_mut().for_each(|contents| contents.value(member, value, span));
-        let Member::Field(field) = member else { return };
-        if self.record.is_some() {
-            self.contents(field, value, self.depth);
-        } else if self.in_batch {
-            self.batch_field(field, value);
-        } else {
-            self.message_field(field, value);
+        self.field(member, value);
+        if let Value::Bytes(Some(bytes @ [0, ..])) = value
+            && let Some(decoders) = self.options.decoders.filter(|decoders| !decoders.has_registry())
+            && let Some((id, decoded)) = likely_id(bytes).zip(self.decoded(member))
+        {
+            decoded.schema = Some(format!("{id}?"));
+            self.tallies.push(decoders.likely_ids());
         }
+    }
+
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
+        self.selection.contents.iter_mut().for_each(|contents| contents.content(member, bytes, format, span));
+        self.field(member, Value::Bytes(Some(bytes)));
+        if let Some(decoded) = self.decoded(member) {
+            let dissect::Decoded { value, note } = format.decode(bytes);
+            *decoded = Decoded { value, note, ..Decoded::default() };
+        }
+    }
+
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.selection.contents.iter_mut().for_each(|contents| contents.schema_value(member, value));
+        self.field(member, Value::Bytes(Some(value.bytes)));
+        let Some(decoded) = self.decoded(member) else { return };
+        let (json, problem) = json::schema_text(value);
+        *decoded = Decoded {
+            value: json.map(DecodedValue::Json),
+            is_partial: problem.is_some(),
+            schema: value.schema_name(),
+            note: problem.as_ref().map(ToString::to_string),
+        };
+        self.tallies.extend(problem.map(|problem| problem.tally()));
     }
 
     fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {

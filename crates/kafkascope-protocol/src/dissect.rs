@@ -234,6 +234,12 @@ impl<'p> DecodeOptions<'p> {
         DecodeOptions { topics: Some(topics), ..self }
     }
 
+    /// Doesn't wait for a schema registry. What it hasn't answered yet stays bytes, with a note.
+    #[must_use]
+    pub fn impatient(self) -> Self {
+        Self { decoders: self.decoders.map(Decoders::impatient), ..self }
+    }
+
     /// Maximum decompressed size of a message's records. By default 100 times the compressed size, which real data
     /// rarely exceeds, but at least 16 MiB and at most 64 MiB.
     pub fn inflate_limit(self, compressed: u32) -> u32 {

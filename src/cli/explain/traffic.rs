@@ -16,6 +16,7 @@ use super::printer::Printer;
 use super::write_parts;
 use crate::cli::args::{ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
+use crate::cli::values;
 use crate::report::ndjson::write_faults;
 
 pub(super) fn write(
@@ -36,7 +37,7 @@ pub(super) fn write(
     common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
     let catalog = common::catalog(common)?;
-    let decoding = common::decoding(catalog, common).with_topics(&found.topics);
+    let decoding = values::decoding(common)?.with_topics(&found.topics);
     for (number, DumpedMessage { envelope, frame, .. }) in (1..).zip(&found.messages) {
         let guess =
             envelope.inferred.then(|| "its start or API is guessed, because earlier data is missing".to_owned());

@@ -180,7 +180,10 @@ impl RowBuilder<'_, '_, '_> {
 
     fn line(&mut self, index: usize, node: &Node<'_>) -> NodeLine {
         let NodeLine { name, ty, mut value, mut note } = self.formatter.line(index);
-        let is_described = node.kind.member().is_some() && self.formatter.tree.format_of(index).is_none();
+        // The notes of keys and values are about their bytes, not their field.
+        let is_described =
+            node.kind.member().is_some_and(|member| !member.field().is_some_and(|field| field.is_record_part()))
+                && self.formatter.tree.format_of(index).is_none();
         if self.privacy.is_content(index) {
             value = format!("<not shown: {}>", byte_count(node.span.len));
             note.clear();

@@ -198,6 +198,7 @@ impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
         flush: &mut dyn FnMut(&mut Sections),
     ) -> FaultSummary {
         let (section, faults) = with_formatter(message, self.options, |formatter| {
+            formatter.tree.count_problems(formatter.frame);
             (!self.is_full.load(Ordering::Relaxed)).then(|| {
                 let summary = self.summarizer.summarize(message);
                 let [errors, text] = [summary.errors, summary.text].map(|text| shortened(text.to_owned(), MAX_TEXT));

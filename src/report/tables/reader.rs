@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_analysis::pipeline::Rows;
-use kafkascope_analysis::records::{self, Batch, Found, Record};
+use kafkascope_analysis::records::{self, Batch, Decoding, Found, Record};
 use kafkascope_analysis::sheet::Cell;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Side;
@@ -92,7 +92,8 @@ impl<'p> RowReader<'p> {
             cells.chain(fields.iter().cloned()).collect()
         };
         if has_rows_of_records {
-            return records::read(message, *decoding, (rows.filter, rows.history), &mut |found| match (
+            let wanted = if layout.table == Table::Records { Decoding::Wanted } else { Decoding::Unwanted };
+            return records::read(message, (*decoding, wanted), (rows.filter, rows.history), &mut |found| match (
                 found,
                 layout.table,
             ) {

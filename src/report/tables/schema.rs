@@ -5,9 +5,11 @@ use std::sync::Arc;
 use clap::ValueEnum;
 use kafkascope_analysis::history::History;
 use kafkascope_analysis::names::code_name;
-use kafkascope_analysis::records::{Batch, Record};
+use kafkascope_analysis::records::{Batch, Decoded, Record};
 use kafkascope_analysis::sheet::{Cell, ColumnType};
+use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::render::json;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;
@@ -124,6 +126,23 @@ fn body(row: &Row<'_, '_>) -> Cell {
 
 fn faults(row: &Row<'_, '_>) -> Cell {
     Cell::count(row.faults)
+}
+
+fn text(text: Option<&String>) -> Cell {
+    text.map_or(Cell::Null, |text| Cell::text(text))
+}
+
+/// A key or value as JSON. A part of one is left out, because queries would take it for the whole.
+fn decoded(decoded: &Decoded) -> Cell {
+    match decoded.whole() {
+        None => Cell::Null,
+        Some(DecodedValue::Json(text)) => Cell::text(text),
+        Some(DecodedValue::Text(text)) => {
+            let mut quoted = Vec::new();
+            json::string(&mut quoted, text);
+            Cell::text(&String::from_utf8_lossy(&quoted))
+        }
+    }
 }
 
 static MESSAGES: &[Column] = &[
@@ -252,6 +271,12 @@ static RECORDS: &[Column] = &[
     column("end_to_end_ms", ColumnType::Float, |row| {
         row.batch.history.produced.map_or(Cell::Null, |time| milliseconds(row.message.time.since(time)))
     }),
+    column("key_decoded", ColumnType::Text, |row| decoded(&row.record.key_decoded)),
+    column("value_decoded", ColumnType::Text, |row| decoded(&row.record.value_decoded)),
+    column("key_schema", ColumnType::Text, |row| text(row.record.key_decoded.schema.as_ref())),
+    column("value_schema", ColumnType::Text, |row| text(row.record.value_decoded.schema.as_ref())),
+    column("key_note", ColumnType::Text, |row| text(row.record.key_decoded.note.as_ref())),
+    column("value_note", ColumnType::Text, |row| text(row.record.value_decoded.note.as_ref())),
 ];
 
 impl Table {

@@ -23,7 +23,7 @@ impl App<'_, '_> {
 
     /// Copies the selected field in a form of the menu; with a capital letter, to a file.
     pub(super) fn copy(&mut self, letter: char) {
-        let (index, decoding) = (self.index, self.decoding);
+        let (index, decoding) = (self.index, self.decoding.impatient());
         let form = letter.to_ascii_lowercase();
         let Some(view) = self.message.view.as_ref().filter(|_| COPY_MENU.iter().any(|(known, _)| *known == form))
         else {

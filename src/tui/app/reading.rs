@@ -277,7 +277,7 @@ impl App<'_, '_> {
 
 /// Opens a value if it's a text or bytes.
 fn viewer(message: &DecodedMessage<'_>, node: u32) -> Option<Viewer> {
-    let Some(Value::String(Some(content)) | Value::Bytes(Some(content))) = message.value(node) else { return None };
+    let content = content(message, node)?;
     let decoded = match message.describer().decoded(node as usize).and_then(|decoded| decoded.value) {
         Some(DecodedValue::Text(text) | DecodedValue::Json(text)) => Some(text),
         None => None,
@@ -289,7 +289,15 @@ fn viewer(message: &DecodedMessage<'_>, node: u32) -> Option<Viewer> {
 
 /// Whether a node has a text or bytes to read.
 fn is_readable(message: &DecodedMessage<'_>, node: u32) -> bool {
-    matches!(message.value(node), Some(Value::String(Some([_, ..])) | Value::Bytes(Some([_, ..]))))
+    content(message, node).is_some_and(|content| !content.is_empty())
+}
+
+/// The bytes of a text, a byte array, or a key or value whose fields are its children.
+fn content<'m>(message: &'m DecodedMessage<'_>, node: u32) -> Option<&'m [u8]> {
+    match message.value(node) {
+        Some(Value::String(content) | Value::Bytes(content)) => content,
+        _ => message.tree.schema_value(&message.frame, node as usize).map(|value| value.bytes),
+    }
 }
 
 /// The value to open for a node: itself, or the value of the first record in it, or the longest text.

@@ -1,8 +1,9 @@
 //! Filter conditions for selected messages and fields.
 
-use kafkascope_analysis::filter::{entity_field, find_field, pattern_of, quote};
+use kafkascope_analysis::filter::{entity_field, find_field, literal, pattern_of, quote};
+use kafkascope_base::text::is_unsafe;
 use kafkascope_protocol::dissect::{NodeKind, Value, uuid_text, value_of};
-use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Type};
 use kafkascope_traffic::conversation::Message;
 
 use super::decoded::DecodedMessage;
@@ -42,12 +43,21 @@ impl Condition {
         if message.is_secret(node) {
             return Err(format!("{} is a secret", message.name(node)));
         }
-        let Some(NodeKind::Value(member)) = message.kind(node) else { return Err(no_value()) };
         let path = field_path(message, node).ok_or_else(no_value)?;
+        if message.tree.value_plan(node as usize).is_some() {
+            if literal(&path) != path || path.contains(is_unsafe) {
+                return Err(format!("the path of {} has characters that filters can't have", message.name(node)));
+            }
+            if let Some(label) = message.describer().label_of(node as usize) {
+                return Ok(Self::new(&path, &literal(&label)));
+            }
+        }
+        let Some(NodeKind::Value(member)) = message.kind(node) else { return Err(no_value()) };
         let (value, number) = match value_of(member.ty(), message.bytes(node)) {
             Some(Value::Int(number)) => (number.to_string(), Some(number)),
             Some(Value::Uint(number)) => (number.to_string(), None),
-            Some(Value::Float(number)) => (number.to_string(), None),
+            Some(Value::Float(_)) => (message.describer().line(node as usize).value, None),
+            Some(Value::NullStruct) if matches!(member.ty(), Type::Value(..)) => ("null".to_owned(), None),
             Some(Value::Bool(flag)) => (flag.to_string(), None),
             Some(Value::Uuid(id)) => (quote(&uuid_text(id)), None),
             Some(Value::String(Some(content)) | Value::Bytes(Some(content))) => (quote(&pattern_of(content)), None),

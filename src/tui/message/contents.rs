@@ -26,6 +26,13 @@ const MAX_FIELDS: usize = 40;
 pub(crate) fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<Piece> {
     let mut line = Line { message, pieces: Vec::new(), length: 0 };
     match message.kind(node) {
+        // Keys and values with a schema, and their timestamps and decimals.
+        Some(NodeKind::Scope(Scope::Payload(_, plan))) if plan.is_value() && in_short => {}
+        Some(NodeKind::Scope(Scope::Payload(..) | Scope::Struct(..)))
+            if let Some(text) = short_value(message, node) =>
+        {
+            line.value(&text);
+        }
         Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => line.fields(node, in_short),
         _ if in_short => {}
         Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
@@ -163,6 +170,7 @@ impl Line<'_, '_> {
                 (Some(counted(count.into(), "element", "elements")), false)
             }
             Some(NodeKind::Scope(Scope::Records(_, length))) => (Some(byte_count(length)), false),
+            Some(NodeKind::Scope(Scope::Struct(..))) => (message.describer().label_of(node as usize), true),
             _ => return,
         };
         let Some(text) = text else { return };
@@ -231,7 +239,7 @@ fn short_value(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
         Value::Bool(flag) => flag.to_string(),
         Value::Int(number) => number.to_string(),
         Value::Uint(number) => number.to_string(),
-        Value::Float(number) => format!("{number:?}"),
+        Value::Float(_) => describer.line(node as usize).value,
         Value::Uuid(uuid) if uuid == [0; 16] => return None,
         Value::Uuid(uuid) => uuid_text(uuid),
         Value::String(content) | Value::Bytes(content) => short_text(content?),

@@ -1,6 +1,6 @@
 //! The forms in which a field can be copied.
 
-use kafkascope_protocol::dissect::{NodeKind, Part, Value, uuid_text, value_of};
+use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Value, uuid_text, value_of};
 
 use super::decoded::DecodedMessage;
 use super::node_path;
@@ -105,13 +105,21 @@ fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, String> {
     if message.is_secret(node) {
         return Err(format!("{name} is a secret; use --show-secrets to copy it"));
     }
+    let describer = message.describer();
+    if message.tree.value_plan(node as usize).is_some() {
+        let json = describer.decoded(node as usize).and_then(|decoded| decoded.value);
+        let json = json.map(|(DecodedValue::Json(text) | DecodedValue::Text(text))| text);
+        if let Some(text) = json.or_else(|| describer.label_of(node as usize)) {
+            return Ok(text.into_bytes());
+        }
+    }
     let text = match message.kind(node) {
         Some(NodeKind::Value(member)) => match value_of(member.ty(), bytes) {
             None | Some(Value::Withheld(_)) => return Err(format!("{name} can't be decoded")),
             Some(Value::Bool(flag)) => flag.to_string(),
             Some(Value::Int(number)) => number.to_string(),
             Some(Value::Uint(number)) => number.to_string(),
-            Some(Value::Float(number)) => format!("{number:?}"),
+            Some(Value::Float(_)) => describer.line(node as usize).value,
             Some(Value::Uuid(uuid)) => uuid_text(uuid),
             Some(Value::String(Some(content)) | Value::Bytes(Some(content)) | Value::Records(Some(content))) => {
                 return Ok(content.to_vec());
@@ -131,9 +139,11 @@ fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, String> {
             | Part::FieldSize(number)
             | Part::ByteLength { length: number, .. } => number.to_string(),
             Part::Prefix(_, value) => value.to_string(),
+            Part::Marker(marker, value) if marker.is_number() => value.to_string(),
+            Part::Marker(..) => describer.line(node as usize).value,
             _ => return Ok(bytes.to_vec()),
         },
-        Some(NodeKind::Fault(_)) => message.describer().line(node as usize).value,
+        Some(NodeKind::Fault(_)) => describer.line(node as usize).value,
         Some(NodeKind::Scope(_)) | None => {
             return Err(format!("{name} has no value of its own; copy it as JSON (j) or hex (h)"));
         }

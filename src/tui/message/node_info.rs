@@ -106,9 +106,14 @@ fn structure(scope: Scope<'_>) -> String {
         }
         Scope::Body(plan) => format!("the fields of version {} in order{}", plan.version, tagged(plan.flexible)),
         Scope::Struct(_, of) if of.unordered => "fields in any order, each after a key with its number".to_owned(),
+        Scope::Payload(_, plan) if plan.is_value() => format!("{}, after the framing that names its schema", plan.name),
         Scope::Struct(_, of) => format!("fields in order{}; no length", tagged(of.flexible)),
         Scope::Array(member, ..) => match member.ty() {
             Type::CompactArray(_) => "count + 1 as a varint, then the elements; 0 is null".to_owned(),
+            Type::Value(..) => "blocks of elements, each after its count; the last one is empty".to_owned(),
+            Type::Array(_) if member.field().is_some_and(Field::is_in_value) => {
+                "each element after a key, or numbers packed after one key and their size".to_owned()
+            }
             Type::Array(_) => "4-byte count, then the elements; -1 is null".to_owned(),
             _ => String::new(),
         },

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 use std::fmt::Write;
 
-use kafkascope_protocol::dissect::{Member, NodeKind, Scope};
+use kafkascope_base::text::sanitize;
+use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Value};
+use kafkascope_protocol::protocol::Form;
 use serde_json::value::RawValue;
 
 use super::decoded::DecodedMessage;
@@ -26,6 +28,10 @@ fn segments(message: &DecodedMessage<'_>, node: u32) -> (Vec<Segment>, bool) {
     };
     for at in nodes.into_iter().rev() {
         let Some(kind) = message.kind(at) else { break };
+        if message.tree.value_plan(at as usize).is_some() {
+            is_in_json &= value_segments(message, at, &mut segments);
+            continue;
+        }
         segments.push(match kind {
             NodeKind::Scope(Scope::Header(..)) => Segment::Key("header".to_owned()),
             NodeKind::Scope(Scope::Body(_)) => Segment::Key("body".to_owned()),
@@ -59,6 +65,56 @@ fn segments(message: &DecodedMessage<'_>, node: u32) -> (Vec<Segment>, bool) {
     (segments, is_in_json)
 }
 
+/// Adds the steps to a node in a key or value that has a schema. Returns whether its JSON has the node.
+fn value_segments(message: &DecodedMessage<'_>, node: u32, segments: &mut Vec<Segment>) -> bool {
+    let form = |node: u32| match message.kind(node)? {
+        NodeKind::Scope(Scope::Struct(_, of)) => Some(of.form),
+        NodeKind::Scope(Scope::Payload(..)) => {
+            Some(message.tree.schema_value(&message.frame, node as usize)?.root()?.form)
+        }
+        _ => None,
+    };
+    let outer = message.parent(node).and_then(form);
+    let Some(kind) = message.kind(node) else { return false };
+    match (kind, kind.member()) {
+        (NodeKind::Scope(Scope::Inflated(_)), _) => {}
+        (NodeKind::Scope(Scope::Payload(..)), Some(Member::Field(field))) => {
+            segments.extend([DECODED, field.key()].map(|key| Segment::Key(key.to_owned())));
+        }
+        (_, Some(Member::Element(..))) if form(node) == Some(Form::MapEntry) => {
+            let is_key = |child: &usize| message.name(*child as u32) == "key";
+            let mut keys = message.tree.children(node as usize).filter(is_key).map(|child| message.value(child as u32));
+            segments.push(Segment::Key(match keys.find_map(|key| key) {
+                Some(Value::String(key)) => String::from_utf8_lossy(key.unwrap_or_default()).into_owned(),
+                Some(Value::Int(key)) => key.to_string(),
+                Some(Value::Uint(key)) => key.to_string(),
+                Some(Value::Bool(key)) => key.to_string(),
+                _ => return false,
+            }));
+        }
+        (_, Some(Member::Element(_, index))) => segments.push(Segment::Index(index)),
+        (_, Some(Member::Field(field))) => match outer {
+            _ if field.is_bare() => {}
+            Some(Form::MapEntry) => return field.key() == "value",
+            Some(Form::Wrapper | Form::Value) => {}
+            Some(Form::Any) if field.tag == Some(1) => segments.push(Segment::Key("@type".to_owned())),
+            Some(Form::Any) if form(node) == Some(Form::Plain) => {}
+            _ => {
+                segments.push(Segment::Key(field.key().to_owned()));
+                return !matches!(outer, Some(Form::Timestamp | Form::Duration | Form::FieldMask));
+            }
+        },
+        (_, None) => {
+            segments.push(Segment::Key(message.name(node)));
+            return false;
+        }
+    }
+    true
+}
+
+/// The member of a record's JSON that has its decoded key and value.
+const DECODED: &str = "_decoded";
+
 /// Formats the path of a node: `topics[0].name` in the body, `header.clientId` in the header. For a fault, it's the
 /// path of the field with the fault.
 pub(crate) fn path(message: &DecodedMessage<'_>, node: u32) -> String {
@@ -71,7 +127,7 @@ pub(crate) fn path(message: &DecodedMessage<'_>, node: u32) -> String {
     for segment in segments.iter().skip(usize::from(is_in_body)) {
         match segment {
             Segment::Key(key) if text.is_empty() => text.push_str(key),
-            Segment::Key(key) => text.extend([".", key]),
+            Segment::Key(key) => text.extend([".", &sanitize(key)]),
             // Writing to a string can't fail.
             Segment::Index(index) => drop(write!(text, "[{index}]")),
         }
@@ -83,15 +139,16 @@ pub(crate) fn path(message: &DecodedMessage<'_>, node: u32) -> String {
 /// if the JSON doesn't contain the node.
 pub(crate) fn field_path(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
     let (segments, is_in_json) = segments(message, node);
-    let keys: Vec<String> = segments
-        .into_iter()
-        .filter_map(|segment| match segment {
-            Segment::Key(key) => Some(key.trim_start_matches('_').to_owned()),
-            Segment::Index(_) => None,
-        })
-        .collect();
-    let start = keys.iter().rposition(|key| key == "records").unwrap_or(0);
-    keys.get(start..).filter(|_| is_in_json).map(|keys| keys.join("."))
+    let mut keys = segments.iter().filter_map(|segment| match segment {
+        Segment::Key(key) => Some(key.as_str()),
+        Segment::Index(_) => None,
+    });
+    let outer: Vec<&str> =
+        keys.by_ref().take_while(|key| *key != DECODED).map(|key| key.trim_start_matches('_')).collect();
+    let start = outer.iter().rposition(|key| *key == "records").unwrap_or(0);
+    // The names in keys and values are the user's.
+    let all: Vec<&str> = outer.into_iter().skip(start).chain(keys).collect();
+    is_in_json.then(|| all.join("."))
 }
 
 /// Finds a node in the JSON of its message. `None` if the JSON doesn't contain it.

@@ -1,10 +1,15 @@
 //! Evaluates conditions on everything that a message contains, including records and payloads.
 
 use arrayvec::ArrayVec;
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Scope, Span, Value, Visitor, sasl_name};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Fault, FaultKind, Member, SchemaValue, Scope, Span, Value, Visitor, sasl_name,
+};
 use kafkascope_protocol::protocol::{self, Plan, Type};
+use kafkascope_protocol::render::datum;
 use kafkascope_protocol::select::FieldPath;
+use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
+use super::datum::{DatumMatcher, Target};
 use super::evaluation::Evaluation;
 use super::{Condition, Field};
 
@@ -22,11 +27,14 @@ pub(crate) struct Contents<'m, 'p> {
     /// The latest payload and array.
     payload: Option<&'p Plan>,
     array: Option<&'p protocol::Field>,
+    /// Conditions on keys and values.
+    targets: Vec<Target>,
 }
 
 impl<'m, 'p> Contents<'m, 'p> {
     pub(super) fn new(evaluation: Evaluation<'m, 'p>) -> Self {
         Self {
+            targets: Target::all(&evaluation),
             evaluation,
             keys: ArrayVec::new(),
             in_header: false,
@@ -48,6 +56,26 @@ impl<'m, 'p> Contents<'m, 'p> {
             if self.evaluation.wanted & !self.evaluation.met & 1 << number != 0 {
                 evaluate(&mut self.evaluation, &self.keys, number, condition);
             }
+        }
+    }
+
+    /// The part of a record that a member is, if conditions are about it.
+    fn wanted_part(&self, member: Member<'_>, is_wanted: impl Fn(&Target) -> bool) -> Option<RecordPart> {
+        let field = member.field().filter(|field| !self.targets.is_empty() && field.is_record_part())?;
+        let target = self.targets.iter().find(|target| target.part.name() == field.key() && is_wanted(target))?;
+        Some(target.part)
+    }
+
+    /// Looks into a key or value that has no schema. It may be JSON.
+    fn plain_part(&mut self, member: Member<'_>, bytes: &[u8]) {
+        let Some(part) = self.wanted_part(member, Target::is_inside) else { return };
+        if matches!(bytes.trim_ascii_start(), [b'{' | b'[', ..]) {
+            DatumMatcher::new(&mut self.evaluation, &self.targets, part).json(bytes);
+        } else if let Some(decoders) = self.evaluation.decoding.decoders
+            && !decoders.has_registry()
+            && likely_id(bytes).is_some()
+        {
+            decoders.likely_ids().add_filtered();
         }
     }
 
@@ -114,6 +142,18 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         let field = member.field();
         if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
             self.value_of(field.map(protocol::Field::key), member, value);
+        }
+        if let Value::Bytes(Some(bytes)) = value {
+            self.plain_part(member, bytes);
+        }
+    }
+
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.value_of(member.field().map(protocol::Field::key), member, Value::Bytes(Some(value.bytes)));
+        if let Some(part) = self.wanted_part(member, |_| true)
+            && let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part))
+        {
+            problem.tally().add_filtered();
         }
     }
 

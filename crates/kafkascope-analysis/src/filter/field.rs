@@ -85,6 +85,8 @@ pub enum FieldType {
     Milliseconds,
     /// Depends on the message.
     Any,
+    /// In the key or value of a record: depends on its schema.
+    Datum,
 }
 
 /// Where the value of a field comes from, which determines when it is known.
@@ -215,6 +217,9 @@ pub fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
 /// The type of the fields that a path can stand for.
 pub(super) fn type_of(path: &FieldPath, catalog: &Catalog) -> FieldType {
     use Primitive::{Int8, Int16, Int32, Int64, Uint16};
+    if super::datum::split(path).is_some() {
+        return FieldType::Datum;
+    }
     // Paths can continue in payloads, so only the last key is compared.
     let Some(key) = path.keys.last() else { return FieldType::Any };
     let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
@@ -241,7 +246,8 @@ pub(super) fn is_in_contents(path: &FieldPath, catalog: &Catalog) -> bool {
         let [outer, inner] = [outer, inner].map(|keys| FieldPath { keys: keys.to_vec(), ..FieldPath::default() });
         is_in_data(&inner) && catalog.schemas().any(|schema| has_path(schema, &outer, holds_contents))
     };
-    path.keys.len() <= MAX_DEPTH && (is_in_data(path) || (1..path.keys.len()).any(is_split))
+    super::datum::split(path).is_some()
+        || path.keys.len() <= MAX_DEPTH && (is_in_data(path) || (1..path.keys.len()).any(is_split))
 }
 
 /// Whether a field can contain records or a payload.

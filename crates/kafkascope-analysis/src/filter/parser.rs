@@ -445,7 +445,7 @@ impl<'t> Parser<'t> {
         if let Some(info) = field::find(name) {
             return Ok((info.field.clone(), info.ty));
         }
-        if let Some(path) = self.path(name) {
+        if let Some(path) = self.path(name).or_else(|| self.path_in_record(&format!("records.{name}"))) {
             let ty = field::type_of(&path, self.names.catalog);
             return Ok((Field::Path(path), ty));
         }
@@ -462,6 +462,24 @@ impl<'t> Parser<'t> {
 
     /// Parses the JSON path of a field that some message has.
     fn path(&self, name: &str) -> Option<FieldPath> {
+        self.path_in_record(name).or_else(|| self.path_in_message(name))
+    }
+
+    /// Parses a path into the key or value of a record. Their names are the user's, so any of them is accepted.
+    fn path_in_record(&self, name: &str) -> Option<FieldPath> {
+        // As in JSON output.
+        let name = name.replacen("records._decoded.", "records.", 1);
+        let starts = ["records.key.", "records.value.", "records._key.", "records._value."];
+        let end = starts.into_iter().filter_map(|start| Some(name.find(start)? + start.len())).min()?;
+        let (outer, inner) = name.split_at(end);
+        let mut path = self.path_in_message(outer.strip_suffix('.')?)?;
+        path.keys.extend(inner.split('.').map(|key| key.trim_end_matches("[]").into()));
+        // Filters can't select elements by their index, and a condition on such a name would silently never match.
+        let is_indexed = |key: &str| key.split_once('[').is_some_and(|(_, index)| index.starts_with(char::is_numeric));
+        path.keys.iter().all(|key| !key.is_empty() && !is_indexed(key)).then_some(path)
+    }
+
+    fn path_in_message(&self, name: &str) -> Option<FieldPath> {
         // Contents of a field have its name with an underscore: `_metadata`.
         let keys = name.split('.').map(|key| key.strip_prefix('_').unwrap_or(key));
         let name = keys.collect::<Vec<_>>().join(".");
@@ -566,10 +584,11 @@ impl FieldType {
                         | Self::Integer
                         | Self::Milliseconds
                         | Self::Any
+                        | Self::Datum
                 )
             }
             _ => {
-                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Integer | Self::Any)
+                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Integer | Self::Any | Self::Datum)
             }
         }
     }

@@ -113,7 +113,9 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
     match ty {
         FieldType::Text => Ok(vec![Value::Text(Pattern::parse(text, operator, false)?)]),
         FieldType::Any if operator.is_ordering() && integer(text).is_none() => Err("expected a number".to_owned()),
-        FieldType::Any => Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))]),
+        FieldType::Any | FieldType::Datum => {
+            Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))])
+        }
         FieldType::Integer => {
             let pattern = Pattern::parse(text, operator, true)?;
             let mut codes = names.catalog.enumerations().iter().flat_map(|enumeration| enumeration.codes.iter());

@@ -198,11 +198,16 @@ impl<'p> StatsRenderer<'p> {
         let selects_records = rows.filter.bits().selects_records();
         if selects_records {
             let mut counts = HashMap::<u32, u32>::default();
-            records::read(message, self.decoding, (rows.filter, rows.history), &mut |found| {
-                if let Found::Record(batch, records::Record { control: None, .. }) = found {
-                    *counts.entry(batch.start).or_default() += 1;
-                }
-            });
+            records::read(
+                message,
+                (self.decoding, records::Decoding::Unwanted),
+                (rows.filter, rows.history),
+                &mut |found| {
+                    if let Found::Record(batch, records::Record { control: None, .. }) = found {
+                        *counts.entry(batch.start).or_default() += 1;
+                    }
+                },
+            );
             observation.select_records(message.frame, |batch| counts.get(&batch.start).copied().unwrap_or(0));
         }
         observation.select_partitions(|row, (topic, partition)| match row.carried().filter(|_| selects_records) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use kafkascope_base::units::counted;
 
@@ -19,6 +19,7 @@ pub struct Decoders {
     patience: Patience,
     /// Keys and values that seem to have a schema id, although there is no registry.
     likely_ids: Arc<Tally>,
+    impatient: OnceLock<Box<Self>>,
 }
 
 /// One user-defined rule.
@@ -76,14 +77,16 @@ pub enum DecoderError {
 
 impl Decoders {
     /// Adds a rule: `TOPIC=FORMAT`, `TOPIC:key=FORMAT` or `TOPIC:value=FORMAT`. A topic ending with `*` is a prefix.
-    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema.
+    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema; without a topic, it is that of all values.
     pub fn add(&mut self, rule: &str) -> Result<(), DecoderError> {
         self.add_in(rule, Path::new(""))
     }
 
     /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
     pub fn add_in(&mut self, rule: &str, folder: &Path) -> Result<(), DecoderError> {
-        let (subject, format) = rule.split_once('=').ok_or(DecoderError::Syntax)?;
+        let has_no_topic = ["avro:", "protobuf:"].iter().any(|start| rule.starts_with(start));
+        let split = rule.split_once('=').or(has_no_topic.then_some(("*:value", rule)));
+        let (subject, format) = split.ok_or(DecoderError::Syntax)?;
         let (topic, part) = match subject.split_once(':') {
             None => (subject, None),
             Some((topic, "key")) => (topic, Some(RecordPart::Key)),
@@ -94,12 +97,14 @@ impl Decoders {
         if !(is_prefix && name.is_empty()) && super::topics::topic_name(name.as_bytes()).is_none() {
             return Err(DecoderError::Topic(topic.to_owned()));
         }
+        self.impatient.take();
         self.rules.push(Rule { topic: name.into(), is_prefix, part, decoder: Decoder::parse(format, folder)? });
         Ok(())
     }
 
     /// Sets the registry for keys and values that name their schema and have no rule.
     pub fn set_registry(&mut self, registry: Arc<dyn Registry>) {
+        self.impatient.take();
         self.lookups = Some(Lookups::new(registry));
     }
 
@@ -107,6 +112,11 @@ impl Decoders {
     #[must_use]
     pub fn with_patience(&self, patience: Patience) -> Self {
         Self { patience, ..self.clone() }
+    }
+
+    /// The same decoders with [`Patience::None`], for as long as these live.
+    pub fn impatient(&self) -> &Self {
+        self.impatient.get_or_init(|| Box::new(self.with_patience(Patience::None)))
     }
 
     /// Whether there are neither rules nor a registry.

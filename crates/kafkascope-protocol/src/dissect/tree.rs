@@ -9,6 +9,8 @@ use super::{
     Visitor, value_of,
 };
 use crate::protocol::{Plan, Type};
+use crate::values::FailureKind;
+use crate::values::framing::likely_id;
 
 /// A decoded message.
 #[derive(Debug)]
@@ -166,9 +168,40 @@ impl<'p> Tree<'p> {
         Some(SchemaValue::new(node.reading, bytes, span, inflated))
     }
 
-    /// How the keys and values that have or name a schema are read, with the indices of their nodes.
-    pub fn readings(&self) -> impl Iterator<Item = (usize, Reading<'p>)> {
-        self.readings.iter().map(|node| (node.index as usize, node.reading))
+    /// Whether a key or value isn't decoded because the registry hasn't answered yet.
+    pub fn is_pending(&self) -> bool {
+        self.readings.iter().any(|node| node.reading.schema.is_err_and(|failure| failure.kind == FailureKind::Pending))
+    }
+
+    /// Counts the keys and values that aren't decoded, for [`Decoders::problems`](super::Decoders::problems).
+    pub fn count_problems(&self, frame: &[u8]) {
+        let Some(decoders) = self.options.and_then(|options| options.decoders) else { return };
+        for SchemaNode { index, reading, .. } in &self.readings {
+            let is_fault = |node: &Node<'_>| matches!(node.kind, NodeKind::Fault(_));
+            match reading.schema {
+                Ok(schema) if self.subtree(*index as usize).iter().any(is_fault) => schema.misfits.add(),
+                Ok(_) => {}
+                Err(failure) => failure.tally.add(),
+            }
+        }
+        for (index, node) in self.nodes.iter().enumerate().filter(|_| !decoders.has_registry()) {
+            if let NodeKind::Value(Member::Field(field)) = node.kind
+                && field.is_record_part()
+                && let Some(Value::Bytes(Some(bytes))) = self.value(frame, node)
+                && likely_id(bytes).is_some()
+                && self.format_of(index).is_none()
+            {
+                decoders.likely_ids().add();
+            }
+        }
+    }
+
+    /// A node and its descendants.
+    fn subtree(&self, index: usize) -> &[Node<'p>] {
+        self.nodes
+            .get(index)
+            .and_then(|node| self.nodes.get(index..=index + node.descendants as usize))
+            .unwrap_or_default()
     }
 
     /// The plan of the key or value that a node is in.

@@ -12,7 +12,7 @@ mod text;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-pub use self::datum::schema_value;
+pub use self::datum::{schema_text, schema_value};
 use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
@@ -21,9 +21,10 @@ pub use self::text::{base64, float, integer, lossy_string, member, string, withh
 use super::token_text::{TokenText, is_token_text, token_text};
 use crate::dissect::{
     BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope, Span, Value,
-    Visitor,
+    Visitor, dissect_value,
 };
 use crate::protocol::{EnumerationId, Field, Plan, Struct, TopicField};
+use crate::values::framing::RecordPart;
 
 /// A visitor that appends the members `"header":{…},"body":{…},` and undecoded bytes to an open object.
 #[derive(Debug)]
@@ -592,6 +593,14 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     fn fault(&mut self, fault: &Fault) {
         self.faults.push(fault.clone());
     }
+}
+
+/// Appends a key or value by itself to an open object, with the members that it has in a record.
+pub fn record_part(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, (topic, part): (&str, RecordPart), bytes: &[u8]) {
+    let mut writer = JsonWriter::new(decoding, out);
+    writer.level.batch = Some(BatchLevel::Record);
+    dissect_value::<dyn Visitor>(topic.as_bytes(), part, bytes, &mut writer);
+    writer.decoded.write(writer.out);
 }
 
 /// Returns whether an array has the messages inside a compressed message.

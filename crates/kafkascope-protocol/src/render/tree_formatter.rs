@@ -375,10 +375,11 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     /// Decodes a record's key or value in the format of `--decode`, or with its schema.
     pub fn decoded(&self, index: usize) -> Option<Decoded> {
         if let Some(value) = self.tree.schema_value(self.frame, index) {
-            let mut json = Vec::new();
-            let note = json::schema_value(&mut json, &value).map(|problem| problem.to_string());
-            let value = String::from_utf8(json).ok().filter(|json| !json.is_empty()).map(DecodedValue::Json);
-            return Some(Decoded { value, note });
+            let (json, problem) = json::schema_text(&value);
+            return Some(Decoded {
+                value: json.map(DecodedValue::Json),
+                note: problem.map(|problem| problem.to_string()),
+            });
         }
         let format = self.tree.format_of(index)?;
         let node = self.tree.nodes().get(index)?;

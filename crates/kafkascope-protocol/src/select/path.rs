@@ -57,7 +57,9 @@ impl FieldPath {
     /// Whether a path from the message to a field ends with this one. Case doesn't matter.
     pub fn is_end_of<'k>(&self, keys: impl DoubleEndedIterator<Item = &'k str>) -> bool {
         let mut keys = keys.rev();
-        self.keys.iter().rev().all(|own| keys.next().is_some_and(|key| key.eq_ignore_ascii_case(own)))
+        // In JSON, the contents of a payload have its name with an underscore.
+        let mut own = self.keys.iter().rev().map(|own| own.strip_prefix('_').unwrap_or(own));
+        own.all(|own| keys.next().is_some_and(|key| key.eq_ignore_ascii_case(own)))
     }
 }
 

@@ -60,6 +60,16 @@ pub enum Marker {
     BlockSize,
 }
 
+impl Marker {
+    /// Whether its bytes are one number.
+    pub fn is_number(self) -> bool {
+        matches!(
+            self,
+            Self::Magic | Self::SchemaId | Self::Compression | Self::Branch | Self::BlockCount | Self::BlockSize
+        )
+    }
+}
+
 /// Registries count their ids from 1 or 100,001, so larger numbers are probably something else.
 const MAX_LIKELY_ID: u32 = 10_000_000;
 

@@ -33,6 +33,8 @@ pub enum Patience {
     Full,
     /// At most a quarter of a second in five seconds, which capture buffers can bridge.
     Brief,
+    /// Not at all.
+    None,
 }
 
 const BRIEF_WAIT: Duration = Duration::from_millis(250);
@@ -77,6 +79,9 @@ struct Queue {
     waited: Option<(Instant, Duration)>,
 }
 
+// Answers are only added, and each in one step.
+impl std::panic::RefUnwindSafe for Lookups {}
+
 impl Lookups {
     /// Creates an empty cache.
     pub fn new(registry: Arc<dyn Registry>) -> Arc<Self> {
@@ -108,6 +113,7 @@ impl Lookups {
 
     /// The number of answers. When it grows, something that was pending may be known.
     pub fn answered(&self) -> usize {
+        // The lock makes sure that all that are counted can be found.
         self.known.read().map_or(0, |_| self.answers.count())
     }
 
@@ -154,7 +160,7 @@ impl Lookups {
         let is_open = |queue: &mut Queue| queue.open.contains(query);
         if patience == Patience::Full {
             drop(self.answered.wait_while(queue, is_open));
-        } else {
+        } else if patience == Patience::Brief {
             let now = Instant::now();
             let period = queue.waited.filter(|(start, _)| now.duration_since(*start) < BRIEF_PERIOD);
             let (start, waited) = period.unwrap_or((now, Duration::ZERO));

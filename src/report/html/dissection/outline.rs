@@ -2,6 +2,7 @@
 
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Part, Scope, Span};
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_protocol::values::framing::Marker;
 
 use super::privacy::Privacy;
 use super::{is_error, is_fault};
@@ -98,7 +99,12 @@ fn is_repeated(kind: NodeKind<'_>) -> bool {
             NodeKind::Scope(Scope::Batch(..))
                 | NodeKind::Fault(_)
                 | NodeKind::Part(
-                    Part::Tag(_) | Part::TagSize(_) | Part::UnknownTag(..) | Part::FieldKey { .. } | Part::FieldSize(_)
+                    Part::Tag(_)
+                        | Part::TagSize(_)
+                        | Part::UnknownTag(..)
+                        | Part::FieldKey { .. }
+                        | Part::FieldSize(_)
+                        | Part::Marker(Marker::Branch | Marker::BlockCount | Marker::BlockSize, _)
                 )
         )
 }

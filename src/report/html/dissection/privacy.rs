@@ -79,8 +79,9 @@ fn end_of_alignment(formatter: &TreeFormatter<'_, '_>) -> usize {
     let (tree, nodes) = (formatter.tree, formatter.tree.nodes());
     let kind =
         |node: &Node<'_>| if let NodeKind::Fault(fault) = node.kind { Some(tree.fault_at(fault)?.kind) } else { None };
-    let is_misaligned =
-        |kind: FaultKind| !matches!(kind, FaultKind::Crc { .. } | FaultKind::Truncated { .. }) && !kind.is_limit();
+    let is_misaligned = |kind: FaultKind| {
+        !matches!(kind, FaultKind::Crc { .. } | FaultKind::Truncated { .. } | FaultKind::Value(_)) && !kind.is_limit()
+    };
     let Some(fault) = nodes.iter().position(|node| kind(node).is_some_and(is_misaligned)) else { return nodes.len() };
     let is_odd = |node: &Node<'_>| match tree.value(formatter.frame, node) {
         Some(Value::String(Some(text))) => !text.is_empty() && topic_name(text).is_none(),

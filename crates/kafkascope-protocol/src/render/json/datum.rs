@@ -18,6 +18,13 @@ pub fn schema_value<'p>(out: &mut Vec<u8>, value: &SchemaValue<'_, 'p>) -> Optio
     problem
 }
 
+/// Like [`schema_value`], for callers that need the text by itself.
+pub fn schema_text<'p>(value: &SchemaValue<'_, 'p>) -> (Option<String>, Option<ValueProblem<'p>>) {
+    let mut json = Vec::with_capacity(value.bytes.len() * 4);
+    let problem = schema_value(&mut json, value);
+    (String::from_utf8(json).ok().filter(|json| !json.is_empty()), problem)
+}
+
 struct JsonSink<'o> {
     out: &'o mut Vec<u8>,
     limit: usize,

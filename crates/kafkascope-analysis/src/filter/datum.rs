@@ -1,0 +1,234 @@
+//! Conditions on what is in the key or value of a record, such as `records.value.customer.id = 7`.
+
+use std::cmp::Ordering;
+
+use kafkascope_protocol::render::datum::{Container, Name, Scalar, Sink};
+use kafkascope_protocol::select::FieldPath;
+use kafkascope_protocol::values::framing::RecordPart;
+
+use super::evaluation::Evaluation;
+use super::{Condition, Field, Operator, Pattern, Value};
+
+/// Splits a path that leads to the key or value of a record, or into it. Returns the names after `key` or `value`.
+pub(super) fn split(path: &FieldPath) -> Option<(RecordPart, &[Box<str>])> {
+    let part =
+        |key: &str| [RecordPart::Key, RecordPart::Value].into_iter().find(|part| key.eq_ignore_ascii_case(part.name()));
+    if let [key] = &*path.keys {
+        return Some((part(key)?, &[]));
+    }
+    (1..path.keys.len()).find_map(|at| match path.keys.split_at(at) {
+        ([.., records], [key, inner @ ..]) if records.eq_ignore_ascii_case("records") => Some((part(key)?, inner)),
+        _ => None,
+    })
+}
+
+/// A condition on a part of keys or values.
+#[derive(Debug)]
+pub(super) struct Target {
+    condition: u8,
+    pub(super) part: RecordPart,
+    /// Each name follows a dot, so names that contain dots need no quotes.
+    path: String,
+}
+
+impl Target {
+    /// The targets of the conditions that an evaluation wants.
+    pub(super) fn all(evaluation: &Evaluation<'_, '_>) -> Vec<Self> {
+        let wanted = (0..).zip(evaluation.conditions).filter(|(number, _)| evaluation.wanted & 1 << number != 0);
+        let targets = wanted.filter_map(|(condition, Condition { field, .. })| {
+            let Field::Path(path) = field else { return None };
+            let (part, inner) = split(path)?;
+            Some(Self { condition, part, path: inner.iter().flat_map(|name| [".", name]).collect() })
+        });
+        targets.collect()
+    }
+
+    /// Whether it is about something in the key or value, not about all of it.
+    pub(super) fn is_inside(&self) -> bool {
+        !self.path.is_empty()
+    }
+}
+
+/// Evaluates conditions on one key or value.
+pub(super) struct DatumMatcher<'e, 'm, 'p> {
+    evaluation: &'e mut Evaluation<'m, 'p>,
+    targets: &'e [Target],
+    part: RecordPart,
+    /// Of the current value, like [`Target::path`]. Elements have that of their array.
+    path: Vec<u8>,
+    /// For each open container: the length of its path, and the number of containers in it.
+    open: Vec<(usize, i64)>,
+}
+
+impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
+    pub(super) fn new(evaluation: &'e mut Evaluation<'m, 'p>, targets: &'e [Target], part: RecordPart) -> Self {
+        Self { evaluation, targets, part, path: Vec::new(), open: Vec::new() }
+    }
+
+    /// Evaluates the conditions on JSON text. Other bytes meet none.
+    pub(super) fn json(&mut self, text: &[u8]) {
+        if let Ok(value) = serde_json::from_slice(text) {
+            self.json_value(&value);
+        }
+    }
+
+    fn json_value(&mut self, value: &serde_json::Value) {
+        match value {
+            serde_json::Value::Null => self.scalar(Scalar::Null),
+            serde_json::Value::Bool(flag) => self.scalar(Scalar::Bool(*flag)),
+            serde_json::Value::Number(number) => self.scalar(Scalar::Digits(number.to_string().as_bytes())),
+            serde_json::Value::String(text) => self.scalar(Scalar::Text(text.as_bytes())),
+            serde_json::Value::Array(elements) => {
+                self.open(Container::Array);
+                for element in elements {
+                    self.json_value(element);
+                }
+                self.close(Container::Array);
+            }
+            serde_json::Value::Object(members) => {
+                self.open(Container::Object);
+                for (name, member) in members {
+                    self.name(Name::Key(name.as_bytes()));
+                    self.json_value(member);
+                }
+                self.close(Container::Object);
+            }
+        }
+    }
+
+    /// Evaluates the conditions on the current path.
+    fn note(&mut self, accepts: impl Fn(&Condition) -> bool) {
+        for target in self.targets {
+            if target.part == self.part && target.path.as_bytes().eq_ignore_ascii_case(&self.path) {
+                self.evaluation.note(target.condition, true, &accepts);
+            }
+        }
+    }
+}
+
+impl Sink for DatumMatcher<'_, '_, '_> {
+    fn name(&mut self, name: Name<'_>) {
+        self.path.truncate(self.open.last().map_or(0, |(length, _)| *length));
+        self.path.push(b'.');
+        self.path.extend_from_slice(match name {
+            Name::Field(field) => field.name.as_bytes(),
+            Name::Key(key) => key,
+        });
+    }
+
+    fn scalar(&mut self, scalar: Scalar<'_>) {
+        match scalar {
+            Scalar::Null => self.note(Condition::accepts_null),
+            Scalar::Bool(flag) => self.note(|condition| condition.accepts_name(if flag { "true" } else { "false" })),
+            Scalar::Int(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
+            Scalar::Float(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
+            Scalar::Double(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
+            Scalar::Digits(digits) => self.note(|condition| accepts_digits(condition, digits)),
+            Scalar::Text(text) => self.note(|condition| accepts_text(condition, text)),
+            Scalar::Bytes(bytes) => self.note(|condition| condition.accepts_text(bytes)),
+            Scalar::Json(text) => self.json(text.as_bytes()),
+        }
+    }
+
+    fn open(&mut self, container: Container) {
+        if container == Container::Object {
+            self.note(|condition| condition.operator == Operator::Exists);
+        }
+        if let Some((_, containers)) = self.open.last_mut() {
+            *containers += 1;
+        }
+        self.open.push((self.path.len(), 0));
+    }
+
+    fn close(&mut self, container: Container) {
+        let (length, containers) = self.open.pop().unwrap_or_default();
+        self.path.truncate(length);
+        // As in Kafka's messages, an array of structs stands for its length.
+        if container == Container::Array && containers > 0 && length > 0 {
+            self.note(|condition| condition.accepts_number(containers));
+        }
+    }
+}
+
+/// Compares a number exactly, however many digits it has.
+fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
+    let order = |literal: &[u8]| Some(Decimal::parse(digits)?.compare(&Decimal::parse(literal)?));
+    let is_integer = |value: &Value| match value {
+        Value::Any(_, Some(number)) => accepts_order(condition.operator, order(number.to_string().as_bytes())),
+        _ => false,
+    };
+    literals(condition).any(|literal| accepts_order(condition.operator, order(literal)))
+        || condition.values.iter().any(is_integer)
+        || condition.accepts_text(digits)
+}
+
+/// Texts that are numbers are ordered as such, and others by their bytes, which suits dates and times.
+fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
+    if condition.operator.is_ordering() && Decimal::parse(text).is_some() {
+        return accepts_digits(condition, text);
+    }
+    let order = |literal: &[u8]| Some(without_zeros(text).cmp(without_zeros(literal)));
+    condition.accepts_text(text) || literals(condition).any(|literal| accepts_order(condition.operator, order(literal)))
+}
+
+/// A time without its `Z`, and without zeros at the end of its fraction. Other texts are unchanged.
+fn without_zeros(text: &[u8]) -> &[u8] {
+    let time = text.strip_suffix(b"Z").unwrap_or(text);
+    let point = time.iter().position(|byte| *byte == b'.').unwrap_or(time.len());
+    match time.split_at(point) {
+        ([.., b'0'..=b'9', b':', _, _, b':', _, _], fraction) if fraction.iter().skip(1).all(u8::is_ascii_digit) => {
+            let significant = fraction.iter().rposition(|digit| *digit > b'0').map_or(0, |last| last + 1);
+            time.split_at(point + significant).0
+        }
+        _ => text,
+    }
+}
+
+fn literals(condition: &Condition) -> impl Iterator<Item = &[u8]> {
+    condition.values.iter().filter_map(|value| match value {
+        Value::Any(Pattern::Exact(literal), _) => Some(&**literal),
+        _ => None,
+    })
+}
+
+fn accepts_order(operator: Operator, order: Option<Ordering>) -> bool {
+    order.is_some_and(|order| match operator {
+        Operator::Equal => order.is_eq(),
+        Operator::Less => order.is_lt(),
+        Operator::LessOrEqual => order.is_le(),
+        Operator::Greater => order.is_gt(),
+        Operator::GreaterOrEqual => order.is_ge(),
+        Operator::Exists | Operator::Contains | Operator::Matches => false,
+    })
+}
+
+/// The number `sign` × 0.`digits` × 10 ^ `exponent`.
+struct Decimal {
+    sign: i8,
+    exponent: i64,
+    /// Without zeros at either end.
+    digits: Vec<u8>,
+}
+
+impl Decimal {
+    fn parse(text: &[u8]) -> Option<Self> {
+        let text = str::from_utf8(text).ok()?;
+        let (sign, text) = text.strip_prefix('-').map_or((1, text), |text| (-1, text));
+        let (number, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let all = [whole, fraction].concat();
+        if all.is_empty() || !all.bytes().all(|digit| digit.is_ascii_digit()) {
+            return None;
+        }
+        let significant = all.trim_start_matches('0');
+        let shift = i64::try_from(significant.len()).ok()? - i64::try_from(fraction.len()).ok()?;
+        let digits: Vec<u8> = significant.trim_end_matches('0').into();
+        let exponent = i64::from(exponent.parse::<i32>().ok()?) + shift;
+        Some(if digits.is_empty() { Self { sign: 0, exponent: 0, digits } } else { Self { sign, exponent, digits } })
+    }
+
+    fn compare(&self, other: &Self) -> Ordering {
+        let magnitude = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
+        self.sign.cmp(&other.sign).then(if self.sign < 0 { magnitude.reverse() } else { magnitude })
+    }
+}
