@@ -439,6 +439,14 @@ pub trait Visitor<'p> {
         let _ = record;
     }
 
+    /// Like [`Visitor::plain_record`], with the key and the value if they have or name a schema. Their spans count from
+    /// their first byte.
+    #[inline]
+    fn schema_record(&mut self, record: &PlainRecord<'_>, parts: &[Option<SchemaValue<'_, 'p>>; 2]) {
+        let _ = parts;
+        self.plain_record(record);
+    }
+
     /// Returns true to stop decoding further array elements, tagged fields and records. They are reported as a fault
     /// for which [`FaultKind::is_limit`] is true.
     #[inline]

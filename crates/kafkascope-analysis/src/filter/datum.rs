@@ -124,7 +124,7 @@ impl Sink for DatumMatcher<'_, '_, '_> {
             Scalar::Float(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
             Scalar::Double(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
             Scalar::Digits(digits) => self.note(|condition| accepts_digits(condition, digits)),
-            Scalar::Text(text) => self.note(|condition| accepts_text(condition, text)),
+            Scalar::Text(text) | Scalar::Formatted(text) => self.note(|condition| accepts_text(condition, text)),
             Scalar::Bytes(bytes) => self.note(|condition| condition.accepts_text(bytes)),
             Scalar::Json(text) => self.json(text.as_bytes()),
         }

@@ -2,7 +2,7 @@
 //! <https://avro.apache.org/docs/1.12.0/specification/#binary-encoding>.
 #![allow(clippy::inline_always, reason = "a call would take as long as decoding a value")]
 
-use super::primitive::scalar;
+use super::primitive::primitive;
 use super::walk::{Halt, Walker};
 use super::{FaultKind, Member, Part, Scope, Span, Value, ValueFault, Visitor};
 use crate::protocol::{Element, Encoding, Plan, Struct, Symbols, Type, Union};
@@ -32,7 +32,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             Type::Value(Encoding::Array | Encoding::Map, _, index) => {
                 self.avro_array(input, plan, plan.block_element(index), member)
             }
-            Type::Value(encoding, _, size) => self.avro_scalar(input, plan, (encoding, size), member),
+            Type::Value(encoding, ..) => self.avro_scalar(input, plan, encoding, member),
             _ => Err(Halt),
         }
     }
@@ -41,7 +41,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     #[inline(always)]
     fn branch(&mut self, input: &mut Bytes<'_>, union: &'p Union, member: Member<'p>) -> Result<Member<'p>, Halt> {
         let before = *input;
-        let index = self.read(input, wire::varlong, member)?;
+        let index;
+        (*input, index) = match long(before) {
+            Some(read) => read,
+            None => (before, self.read(input, wire::varlong, member)?),
+        };
         let at = self.span(before.offset(), *input);
         let position = usize::try_from(index).unwrap_or(usize::MAX);
         let (branch, count) = match (union, member) {
@@ -64,36 +68,56 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         &mut self,
         input: &mut Bytes<'_>,
         plan: &'p Plan,
-        (encoding, size): (Encoding, u32),
+        encoding: Encoding,
         member: Member<'p>,
     ) -> Result<(), Halt> {
-        let mut rest = *input;
-        let value = self.read(
-            &mut rest,
-            #[inline(always)]
-            |bytes| scalar(encoding, size, bytes),
-            member,
-        )?;
-        let at = self.span(input.offset(), rest);
-        match (encoding, value) {
-            (Encoding::String, Value::String(Some(text))) => self.check_text(member, text, rest)?,
-            (Encoding::Int, Value::Int(number)) if i32::try_from(number).is_err() => {
-                return Err(self.misfit(member, at, ValueFault::Int(number)));
+        // The common encodings have their own calls of the visitor, so that their values stay in registers.
+        match (encoding, long(*input)) {
+            (Encoding::Null, _) => self.accept(input, *input, member, Value::NullStruct),
+            (Encoding::Long, Some((rest, number))) => self.accept(input, rest, member, Value::Int(number)),
+            (Encoding::Int, Some((rest, number))) if i32::try_from(number).is_ok() => {
+                self.accept(input, rest, member, Value::Int(number));
             }
-            (Encoding::Boolean, _) if let [byte @ 2..=u8::MAX, ..] = input.as_slice() => {
-                return Err(self.misfit(member, at, ValueFault::Boolean((*byte).into())));
+            (Encoding::String, Some((rest, length))) if let Some((text, rest)) = take(rest, length) => {
+                self.check_text(member, text, rest)?;
+                self.accept(input, rest, member, Value::String(Some(text)));
             }
-            (Encoding::Symbol, Value::Int(index)) => {
+            (Encoding::Bytes, Some((rest, length))) if let Some((bytes, rest)) = take(rest, length) => {
+                self.accept(input, rest, member, Value::Bytes(Some(bytes)));
+            }
+            (Encoding::Symbol, Some((rest, index))) => {
                 let count = plan.symbols(member.ty()).map_or(0, Symbols::count);
                 if !(0..count.into()).contains(&index) {
-                    return Err(self.misfit(member, at, ValueFault::Index(index, count)));
+                    return Err(self.misfit(member, self.span(input.offset(), rest), ValueFault::Index(index, count)));
                 }
+                self.accept(input, rest, member, Value::Int(index));
             }
-            _ => {}
+            _ => return self.other_scalar(input, member),
         }
-        *input = rest;
-        self.visitor.value(member, value, at);
         Ok(())
+    }
+
+    /// Decodes a value of fixed size, or reports why another one is invalid.
+    #[inline(never)]
+    fn other_scalar(&mut self, input: &mut Bytes<'_>, member: Member<'p>) -> Result<(), Halt> {
+        let mut rest = *input;
+        let value = self.read(&mut rest, |bytes| primitive(member.ty(), bytes), member)?;
+        let fault = match (value, input.as_slice()) {
+            (Value::Int(number), _) => ValueFault::Int(number),
+            (Value::Bool(_), [byte @ 2..=u8::MAX, ..]) => ValueFault::Boolean((*byte).into()),
+            _ => {
+                self.accept(input, rest, member, value);
+                return Ok(());
+            }
+        };
+        Err(self.misfit(member, self.span(input.offset(), rest), fault))
+    }
+
+    /// Reports a value that ends at `rest`.
+    #[inline(always)]
+    fn accept<'b>(&mut self, input: &mut Bytes<'b>, rest: Bytes<'b>, member: Member<'p>, value: Value<'_>) {
+        self.visitor.value(member, value, self.span(input.offset(), rest));
+        *input = rest;
     }
 
     #[inline(never)]
@@ -162,7 +186,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     #[inline(always)]
     fn block_number(&mut self, input: &mut Bytes<'_>, marker: Marker, name: &str) -> Result<(i64, Span), Halt> {
         let start = input.offset();
-        let number = self.read_part(input, wire::varlong, name, "long")?;
+        let number;
+        (*input, number) = match long(*input) {
+            Some(read) => read,
+            None => (*input, self.read_part(input, wire::varlong, name, "long")?),
+        };
         let at = self.span(start, *input);
         self.visitor.part(Part::Marker(marker, number), at);
         Ok((number, at))
@@ -185,4 +213,23 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.member_fault(member, at, FaultKind::Value(kind));
         Halt
     }
+}
+
+/// Reads a valid zigzag varint. [`wire::varlong`] says what is wrong with others; its result is too large for registers.
+#[inline(always)]
+fn long(input: Bytes<'_>) -> Option<(Bytes<'_>, i64)> {
+    let mut raw = 0_u64;
+    for (index, byte) in input.as_slice().iter().take(10).enumerate() {
+        raw |= u64::from(byte & 0x7f) << (7 * index);
+        if *byte < 0x80 {
+            return Some((input.split(index + 1).1, (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()));
+        }
+    }
+    None
+}
+
+#[inline(always)]
+fn take(input: Bytes<'_>, length: i64) -> Option<(&[u8], Bytes<'_>)> {
+    let (bytes, rest) = input.split(usize::try_from(length).ok().filter(|length| *length <= input.len())?);
+    Some((bytes.as_slice(), rest))
 }

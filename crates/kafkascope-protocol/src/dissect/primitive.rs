@@ -83,13 +83,6 @@ fn protobuf(primitive: Primitive, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
 /// Reads a value that only record keys and values have. Those that consist of others read as a null struct.
 #[inline(never)]
 fn encoded(encoding: Encoding, size: u32, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
-    scalar(encoding, size, input)
-}
-
-/// Like [`encoded`], for callers that know the encoding.
-#[allow(clippy::inline_always, reason = "as for `primitive`")]
-#[inline(always)]
-pub(super) fn scalar(encoding: Encoding, size: u32, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
     let fixed32 = |value: fn(u32) -> Value<'static>| wire::fixed32(input).map(|(rest, raw)| (rest, value(raw)));
     let take = |size: usize| wire::take(input, size).map(|(rest, bytes)| (rest, Value::Bytes(Some(bytes))));
     match encoding {

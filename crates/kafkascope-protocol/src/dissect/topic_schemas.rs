@@ -8,7 +8,6 @@ use super::schema_value::{Reading, SchemaValue};
 use crate::values::framing::{Framing, RecordPart, SchemaHeader};
 use crate::values::registry::{SchemaId, SchemaType};
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
-use crate::wire::{self, Bytes};
 
 /// What is known about the keys and values of a topic within one message.
 #[derive(Debug)]
@@ -154,17 +153,13 @@ fn with_given<'p>(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, by
 }
 
 /// The headers of a record that name the schemas of its key and value. Like Java's clients, takes the last ones.
-#[inline(never)]
-pub(super) fn schema_headers(record: Bytes<'_>) -> [Option<SchemaHeader<'_>>; 2] {
+#[inline]
+pub(super) fn schema_headers<'b>(
+    headers: impl Iterator<Item = (&'b [u8], Option<&'b [u8]>)>,
+) -> [Option<SchemaHeader<'b>>; 2] {
     let [mut key, mut value] = [None; 2];
-    let mut rest = Bytes::new(wire::read(record.as_slice(), wire::batch::record).map_or(&[], |record| record.headers));
-    while !rest.is_empty()
-        && let Ok((after, (name, bytes))) = wire::batch::header(rest)
-    {
-        if let Some(header) = SchemaHeader::read(name, bytes.unwrap_or_default()) {
-            *(if header.part == RecordPart::Key { &mut key } else { &mut value }) = Some(header);
-        }
-        rest = after;
+    for header in headers.filter_map(|(name, bytes)| SchemaHeader::read(name, bytes?)) {
+        *(if header.part == RecordPart::Key { &mut key } else { &mut value }) = Some(header);
     }
     [key, value]
 }

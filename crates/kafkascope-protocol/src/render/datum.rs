@@ -26,8 +26,10 @@ pub enum Scalar<'a> {
     Double(f64),
     /// A number that JSON has as a string, so that it stays exact: a decimal, or 64 bits in Protobuf.
     Digits(&'a [u8]),
-    /// A string, symbol, time or UUID. Invalid UTF-8 comes with a fault.
+    /// A string or symbol. Invalid UTF-8 comes with a fault.
     Text(&'a [u8]),
+    /// A date, time or UUID, which needs no escaping.
+    Formatted(&'a [u8]),
     /// Bytes.
     Bytes(&'a [u8]),
     /// Valid JSON from the wire.
@@ -152,9 +154,11 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
             return self.sink.name(Name::Key(key));
         }
         self.name(member);
-        match member.ty() {
-            Type::Value(_, logical, _) if logical != Logical::None => emit_logical(logical, value, self.sink),
-            ty => self.sink.scalar(scalar(self.plan, ty, value)),
+        match (member.ty(), value) {
+            (Type::Value(_, logical, _), Value::Int(_) | Value::Bytes(_)) if logical != Logical::None => {
+                emit_logical(logical, value, self.sink);
+            }
+            (ty, _) => self.sink.scalar(scalar(self.plan, ty, value)),
         }
     }
 
@@ -208,12 +212,12 @@ pub(super) fn logical_text(out: &mut Text, logical: Logical, value: Value<'_>) -
     }
 }
 
-#[inline(never)]
+#[inline]
 fn emit_logical<S: Sink + ?Sized>(logical: Logical, value: Value<'_>, sink: &mut S) {
     let mut text = Text::new();
     match (logical_text(&mut text, logical, value), logical, value) {
         (Some(()), Logical::Decimal(_), _) => sink.scalar(Scalar::Digits(&text)),
-        (Some(()), ..) => sink.scalar(Scalar::Text(&text)),
+        (Some(()), ..) => sink.scalar(Scalar::Formatted(&text)),
         (None, Logical::Duration, Value::Bytes(Some(bytes))) if let Some(parts) = logical::duration(bytes) => {
             sink.open(Container::Object);
             for (name, number) in parts {

@@ -534,9 +534,15 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     }
 
     fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        self.schema_record(record, &[None, None]);
+    }
+
+    #[allow(clippy::inline_always, reason = "plain records have no parts")]
+    #[inline(always)]
+    fn schema_record(&mut self, record: &PlainRecord<'_>, parts: &[Option<SchemaValue<'_, 'p>>; 2]) {
         self.out.push(b'{');
         self.record(record.offset, record.timestamp);
-        self.record_contents(record);
+        self.record_contents(record, parts);
         self.out.extend_from_slice(b"},");
     }
 
@@ -571,7 +577,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
         self.write_any_value(member, Value::Bytes(Some(value.bytes)));
         if let Member::Field(field) = member {
-            self.decode_with_schema(field, value);
+            self.decode_with_schema(field.json_key.as_bytes(), value);
         }
     }
 

@@ -1,14 +1,18 @@
 //! Record batches of format 2 (KIP-98).
 
 use super::batch_info::checksum;
+use super::plain::headers_of;
 use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
 use crate::dissect::state::{SecretPolicy, ValueSchema};
 use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
-use crate::dissect::{Codec, DecodeOptions, FaultKind, Member, Nesting, Part, Scope, Span, Value, Visitor};
+use crate::dissect::{
+    Codec, DecodeOptions, FaultKind, Member, Nesting, Part, SchemaValue, Scope, Span, Value, Visitor,
+};
 use crate::protocol::{Field, Plan};
+use crate::values::framing::RecordPart;
 use crate::wire::batch::{BatchHeader, batch_header};
 use crate::wire::{self, Bytes, WireErrorKind};
 
@@ -96,8 +100,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 if are_plain
                     && self.visitor.takes_plain_records()
                     && let Some((record, size)) = PlainRecord::read(input.as_slice(), list.info, list.last_offset_delta)
+                    && self.plain_record(&record)
                 {
-                    self.visitor.plain_record(&record);
                     *input = input.split(size).1;
                 } else {
                     result = self.record(input, found, list).map(|is_valid| invalid += u32::from(!is_valid));
@@ -120,12 +124,37 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         result
     }
 
+    /// Passes on a whole record. Returns false instead if it has to be decoded field by field.
+    #[inline]
+    fn plain_record(&mut self, record: &PlainRecord<'_>) -> bool {
+        if self.schemas.is_some() {
+            return self.schema_record(record);
+        }
+        self.visitor.plain_record(record);
+        true
+    }
+
+    #[inline(never)]
+    fn schema_record(&mut self, record: &PlainRecord<'_>) -> bool {
+        let [key_header, value_header] = schema_headers(record.headers());
+        let mut read = |part, header, bytes: Option<_>| {
+            Some(SchemaValue::alone(self.schemas.as_mut()?.read(part, None, header, bytes?)?, bytes?))
+        };
+        let parts =
+            [read(RecordPart::Key, key_header, record.key), read(RecordPart::Value, value_header, record.value)];
+        // Decompression counts against the limit of the message.
+        let is_whole = parts.iter().flatten().all(|value| value.reading.compressed(value.bytes).is_none());
+        if is_whole {
+            self.visitor.schema_record(record, &parts);
+        }
+        is_whole
+    }
+
     /// Whether the valid records of a batch are [`PlainRecord`]s.
     fn are_plain(&self, list: &RecordList<'p>) -> bool {
         !list.info.is_control()
             && self.state.topic.is_none()
             && self.state.formats == Formats::default()
-            && self.schemas.is_none()
             && self.secret_policy == SecretPolicy::ShowAll
             && !list.options.catalog.is_overridden(&list.layout.name)
     }
@@ -170,7 +199,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             return Err(Halt);
         };
         // They come after the key and the value that they are about.
-        let [key_header, value_header] = if self.schemas.is_some() { schema_headers(*input) } else { [None; 2] };
+        let [key_header, value_header] =
+            if self.schemas.is_some() { schema_headers(headers_of(*input)) } else { [None; 2] };
         self.value(input, list.layout, Member::Field(attributes), false)?;
         let since = self.varlong(input, timestamp_delta)?;
         let start = input.offset();

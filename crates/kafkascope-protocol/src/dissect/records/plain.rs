@@ -3,8 +3,8 @@
 use super::BatchInfo;
 use crate::wire::{self, Bytes, batch};
 
-/// A valid record of format 2 whose key and value are opaque bytes: they have no schema or user-defined format, and
-/// aren't secret.
+/// A valid record of format 2 whose key and value are opaque bytes: they have none of Kafka's schemas and no
+/// user-defined format, and aren't secret.
 #[derive(Debug, Clone, Copy)]
 pub struct PlainRecord<'b> {
     /// Absolute offset.
@@ -42,11 +42,22 @@ impl<'b> PlainRecord<'b> {
     /// Iterates over the keys and values of the headers.
     #[inline]
     pub fn headers(&self) -> impl Iterator<Item = Header<'b>> + use<'b> {
-        let mut rest = Bytes::new(self.headers);
-        std::iter::from_fn(move || {
-            let (after, header) = batch::header(rest).ok()?;
-            rest = after;
-            Some(header)
-        })
+        headers(self.headers)
     }
+}
+
+/// The headers of the record with these fields. An invalid record has none.
+#[inline(never)]
+pub(super) fn headers_of(fields: Bytes<'_>) -> impl Iterator<Item = Header<'_>> {
+    headers(wire::read(fields.as_slice(), batch::record).map_or(&[], |record| record.headers))
+}
+
+#[inline]
+fn headers(bytes: &[u8]) -> impl Iterator<Item = Header<'_>> {
+    let mut rest = Bytes::new(bytes);
+    std::iter::from_fn(move || {
+        let (after, header) = batch::header(rest).ok()?;
+        rest = after;
+        Some(header)
+    })
 }

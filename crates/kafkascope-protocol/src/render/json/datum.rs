@@ -35,10 +35,7 @@ struct JsonSink<'o> {
 impl JsonSink<'_> {
     #[inline]
     fn text(&mut self, text: &[u8]) {
-        /// Longer strings are faster in blocks.
-        const SHORT: usize = 48;
-        let is_plain = |all: bool, byte: &u8| all & (0x20..0x7f).contains(byte) & (*byte != b'"') & (*byte != b'\\');
-        if text.len() <= SHORT && text.iter().fold(true, is_plain) {
+        if is_plain(text) {
             self.quoted(text);
         } else {
             lossy_string(self.out, text);
@@ -82,7 +79,7 @@ impl Sink for JsonSink<'_> {
             }
             Scalar::Float(number) => float(out, number.into()),
             Scalar::Double(number) => float(out, number),
-            Scalar::Digits(digits) => self.quoted(digits),
+            Scalar::Digits(text) | Scalar::Formatted(text) => self.quoted(text),
             Scalar::Text(text) => self.text(text),
             Scalar::Bytes(bytes) => base64(out, bytes),
             Scalar::Json(json) => out.extend_from_slice(minify(json).as_bytes()),
@@ -108,5 +105,39 @@ impl Sink for JsonSink<'_> {
     #[inline]
     fn is_full(&self) -> bool {
         self.out.len() > self.limit
+    }
+}
+
+/// Whether a text is ASCII that needs no escapes, as most short strings are. Looks at eight bytes at a time.
+#[inline]
+fn is_plain(text: &[u8]) -> bool {
+    const ONES: u64 = u64::MAX / 0xff;
+    let is_plain = |word: [u8; 8]| {
+        let word = u64::from_ne_bytes(word);
+        // A byte below `limit` borrows, which sets its high bit.
+        let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit));
+        let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+        (word | below(word, b' ') | equal(b'"') | equal(b'\\') | equal(0x7f)) & (ONES << 7) == 0
+    };
+    match text.last_chunk() {
+        Some(last) => is_plain(*last) && text.as_chunks().0.iter().all(|word| is_plain(*word)),
+        None => {
+            is_plain(text.iter().fold(ONES * u64::from(b' '), |word, byte| word << 8 | u64::from(*byte)).to_ne_bytes())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn plain_text_is_printable_ascii_without_quotes() {
+        for (length, byte) in (1..20).flat_map(|length| (0..=255).map(move |byte| (length, byte))) {
+            for position in 0..length {
+                let mut text = vec![b'#'; length];
+                text[position] = byte;
+                let expected = (b' '..=b'~').contains(&byte) && !b"\"\\".contains(&byte);
+                assert_eq!(super::is_plain(&text), expected, "{text:?}");
+            }
+        }
     }
 }

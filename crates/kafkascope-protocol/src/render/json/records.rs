@@ -84,7 +84,12 @@ impl JsonWriter<'_, '_> {
     }
 
     /// Writes the members after a record's offset and timestamp. Must agree with `schemas/layouts/RecordBatch.json`.
-    pub(super) fn record_contents(&mut self, record: &PlainRecord<'_>) {
+    #[inline]
+    pub(super) fn record_contents(
+        &mut self,
+        record: &PlainRecord<'_>,
+        [key, value]: &[Option<SchemaValue<'_, '_>>; 2],
+    ) {
         let out = &mut *self.out;
         key_and_value(out, record.key, record.value);
         out.extend_from_slice(b"\"headers\":[");
@@ -95,9 +100,13 @@ impl JsonWriter<'_, '_> {
             out.push(b',');
         }
         close_bracket(out, b']');
-        self.note_likely_id(b"\"key\":", record.key);
-        self.note_likely_id(b"\"value\":", record.value);
-        if !self.decoded.notes.is_empty() {
+        for (json_key, bytes, part) in [("\"key\":", record.key, key), ("\"value\":", record.value, value)] {
+            match part {
+                Some(part) => self.decode_with_schema(json_key.as_bytes(), part),
+                None => self.note_likely_id(json_key.as_bytes(), bytes),
+            }
+        }
+        if !self.decoded.values.is_empty() || !self.decoded.notes.is_empty() {
             self.out.push(b',');
             self.decoded.write(self.out);
             self.out.pop();
@@ -133,20 +142,20 @@ impl JsonWriter<'_, '_> {
     }
 
     /// Decodes a key or value with its schema.
-    pub(super) fn decode_with_schema(&mut self, field: &Field, value: &SchemaValue<'_, '_>) {
+    pub(super) fn decode_with_schema(&mut self, json_key: &[u8], value: &SchemaValue<'_, '_>) {
         let DecodedContents { depth, values, notes } = &mut self.decoded;
         *depth = self.buffers.outer.len();
         let start = values.len();
-        values.extend_from_slice(field.json_key.as_bytes());
+        values.extend_from_slice(json_key);
         let problem = schema_value(values, value);
-        if values.len() == start + field.json_key.len() {
+        if values.len() == start + json_key.len() {
             values.truncate(start);
         } else {
             values.push(b',');
         }
         if let Some(problem) = problem {
             problem.tally().add();
-            member(notes, field.json_key.as_bytes(), &problem.to_string());
+            member(notes, json_key, &problem.to_string());
             notes.push(b',');
         }
     }
