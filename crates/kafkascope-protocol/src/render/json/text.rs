@@ -3,7 +3,6 @@
 use std::io::Write;
 
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::text::is_unsafe;
 use wide::u8x32;
 
@@ -195,6 +194,12 @@ pub fn float(out: &mut Vec<u8>, number: f64) {
     }
 }
 
+#[cfg(any(target_arch = "x86_64", all(target_arch = "aarch64", target_feature = "neon")))]
+static BASE64: std::sync::LazyLock<base64::engine::Simd> =
+    std::sync::LazyLock::new(|| base64::engine::Simd::standard(base64::engine::general_purpose::PAD));
+#[cfg(not(any(target_arch = "x86_64", all(target_arch = "aarch64", target_feature = "neon"))))]
+static BASE64: base64::engine::GeneralPurpose = base64::engine::general_purpose::STANDARD;
+
 /// Writes bytes as a base64 string.
 pub fn base64(out: &mut Vec<u8>, bytes: &[u8]) {
     out.push(b'"');
@@ -202,7 +207,7 @@ pub fn base64(out: &mut Vec<u8>, bytes: &[u8]) {
     out.resize(start + bytes.len().div_ceil(3) * 4, 0);
     if let Some(encoded) = out.get_mut(start..) {
         // The buffer has exactly the size of the encoded bytes.
-        let _ = STANDARD.encode_slice(bytes, encoded);
+        let _ = BASE64.encode_slice(bytes, encoded);
     }
     out.push(b'"');
 }
