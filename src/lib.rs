@@ -63,6 +63,8 @@ mod live;
 #[cfg(feature = "cli")]
 mod os;
 #[cfg(feature = "cli")]
+mod proxy;
+#[cfg(feature = "cli")]
 mod registry;
 #[cfg(feature = "cli")]
 mod report;
