@@ -21,6 +21,7 @@ pub use example::example_frame;
 pub use json::from_json;
 pub use minimal::minimal;
 pub use random::{RandomOptions, random, random_frame};
+pub use write::uvarint;
 pub use write::varlong;
 pub use write::{EncodeError, Header, encode, frame, frame_from_instances, minimal_frame, payload, prefix};
 

@@ -319,7 +319,7 @@ impl Writer<'_> {
 }
 
 /// Encodes an unsigned variable-length integer (KIP-482).
-pub(super) fn uvarint(out: &mut Vec<u8>, value: u32) {
+pub fn uvarint(out: &mut Vec<u8>, value: u32) {
     uvarlong(out, value.into());
 }
 
