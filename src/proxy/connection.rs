@@ -188,7 +188,7 @@ impl<H: Host> Connection<'_, H> {
             Ok(()) => self.tapped.close(side, false),
             Err(Broken::Source(error)) => {
                 if error.kind() == io::ErrorKind::InvalidData {
-                    self.host.tap().note(&format!("connection to {} failed: {error}", self.name));
+                    self.host.tap().note(&format!("TLS failed with {}: {error}", self.name));
                 }
                 self.tapped.close(side, true);
             }

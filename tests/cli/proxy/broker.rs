@@ -1,0 +1,103 @@
+//! A scripted broker on loopback, with or without TLS.
+
+use std::io::{self, Read, Write};
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, channel};
+use std::thread;
+
+use base64::Engine;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::WebPkiClientVerifier;
+use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
+
+use super::PATIENCE;
+
+pub(super) trait Stream: Read + Write + Send {}
+
+impl<S: Read + Write + Send> Stream for S {}
+
+/// Hands its connections to the test.
+pub(super) struct Broker {
+    pub(super) port: u16,
+    connections: Receiver<Box<dyn Stream>>,
+}
+
+impl Broker {
+    pub(super) fn start(tls: Option<Arc<ServerConfig>>) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (port, (sender, connections)) = (listener.local_addr().unwrap().port(), channel::<Box<dyn Stream>>());
+        thread::spawn(move || {
+            for mut socket in listener.incoming().map(Result::unwrap) {
+                socket.set_read_timeout(Some(PATIENCE)).unwrap();
+                let Some(config) = &tls else {
+                    drop(sender.send(Box::new(socket)));
+                    continue;
+                };
+                let mut connection = ServerConnection::new(Arc::clone(config)).unwrap();
+                if connection.complete_io(&mut socket).is_ok() {
+                    drop(sender.send(Box::new(StreamOwned::new(connection, socket))));
+                } else {
+                    // Closing with unread data would replace the alert with a reset.
+                    drop(io::copy(&mut socket, &mut io::sink()));
+                }
+            }
+        });
+        Self { port, connections }
+    }
+
+    pub(super) fn accept(&self) -> Box<dyn Stream> {
+        self.connections.recv_timeout(PATIENCE).unwrap()
+    }
+
+    pub(super) fn has_no_connection(&self) -> bool {
+        self.connections.try_recv().is_err()
+    }
+}
+
+/// A certificate authority.
+pub(super) struct Authority(CertifiedIssuer<'static, KeyPair>);
+
+impl Authority {
+    pub(super) fn new(name: &str) -> Self {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, name);
+        Self(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
+    }
+
+    pub(super) fn pem(&self) -> String {
+        pem("CERTIFICATE", self.0.der())
+    }
+
+    /// A certificate that is valid until the start of a year, and its key.
+    fn issue(&self, host: &str, until: i32) -> (CertificateDer<'static>, Vec<u8>) {
+        let (mut params, key) = (CertificateParams::new([host.to_owned()]).unwrap(), KeyPair::generate().unwrap());
+        params.not_after = rcgen::date_time_ymd(until, 1, 1);
+        (params.signed_by(&key, &self.0).unwrap().der().clone(), key.serialize_der())
+    }
+
+    /// A client's certificate and key.
+    pub(super) fn client_pem(&self) -> String {
+        let (certificate, key) = self.issue("client", 4000);
+        pem("PRIVATE KEY", &key) + &pem("CERTIFICATE", &certificate)
+    }
+
+    pub(super) fn server(&self, host: &str, until: i32, requires_certificate: bool) -> Arc<ServerConfig> {
+        let (certificate, key) = self.issue(host, until);
+        let mut roots = RootCertStore::empty();
+        roots.add(self.0.der().clone()).unwrap();
+        let verifier = if requires_certificate {
+            WebPkiClientVerifier::builder(roots.into()).build().unwrap()
+        } else {
+            WebPkiClientVerifier::no_client_auth()
+        };
+        let builder = ServerConfig::builder().with_client_cert_verifier(verifier);
+        builder.with_single_cert(vec![certificate], PrivateKeyDer::try_from(key).unwrap()).unwrap().into()
+    }
+}
+
+fn pem(label: &str, der: &[u8]) -> String {
+    format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", base64::prelude::BASE64_STANDARD.encode(der))
+}
