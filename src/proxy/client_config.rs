@@ -1,9 +1,26 @@
 //! The settings of a Java or librdkafka client, as far as they are about reaching brokers.
 
+mod encryption;
+mod jks;
+mod pem;
+mod pkcs12;
+mod properties;
+mod store;
+#[cfg(test)]
+mod tests;
+mod tls;
+
 use std::path::{Path, PathBuf};
 
+use kafkascope_base::small_file;
+use kafkascope_base::text::sanitize;
+
+use self::properties::Properties;
 use super::address::Address;
 use super::upstream::Connector;
+
+/// Size limit for the properties and for each file that they name.
+const MAX_FILE: u64 = 4 << 20;
 
 /// How a client reaches its cluster. The default is plain text without SASL.
 #[derive(Debug, Default)]
@@ -25,6 +42,59 @@ pub(crate) struct ClientConfig {
 impl ClientConfig {
     /// Reads a properties file and the files that it names. Errors are one line with the cause, and have no secrets.
     pub(crate) fn read(path: &Path) -> Result<Self, String> {
-        Err(format!("{}: not supported", path.display()))
+        let name = sanitize(&path.display().to_string());
+        let bytes = small_file::read(path, MAX_FILE).map_err(|error| format!("cannot read {name}: {error}"))?;
+        let folder = path.parent().unwrap_or(path);
+        let read = || {
+            let (properties, alternative) = Properties::parse(&bytes)?;
+            Self::from_properties(&properties, folder)
+                .or_else(|error| alternative.and_then(|other| Self::from_properties(&other, folder).ok()).ok_or(error))
+        };
+        read().map_err(|cause| format!("{name}: {cause}"))
     }
+
+    fn from_properties(properties: &Properties, folder: &Path) -> Result<Self, String> {
+        let mut config = Self::default();
+        if let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])? {
+            config.bootstrap = Address::parse_list(list).map_err(|cause| format!("{key}: {cause}"))?;
+        }
+        let protocol = properties.get("security.protocol")?.map(str::to_ascii_uppercase);
+        let (has_sasl, has_tls) = match protocol.as_deref() {
+            None | Some("PLAINTEXT") => (false, false),
+            Some("SSL") => (false, true),
+            Some("SASL_PLAINTEXT") => (true, false),
+            Some("SASL_SSL") => (true, true),
+            Some(_) => return Err("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".into()),
+        };
+        config.has_sasl = has_sasl;
+        if has_sasl {
+            check_mechanism(properties)?;
+        }
+        if has_tls {
+            tls::configure(&mut config, properties, folder)?;
+        } else if protocol.is_none() && properties.keys().any(suggests_security) {
+            config.warnings.push("security.protocol isn't set, so the SSL and SASL settings aren't used".into());
+        }
+        Ok(config)
+    }
+}
+
+/// Also true for keys with a prefix like `producer.` or `spring.kafka.`, which clients don't read themselves.
+fn suggests_security(key: &str) -> bool {
+    key.split(['.', '_']).any(|part| ["ssl", "sasl", "security"].iter().any(|word| part.eq_ignore_ascii_case(word)))
+}
+
+/// Rejects mechanisms that fail when the client connects to another host name than the broker's.
+fn check_mechanism(properties: &Properties) -> Result<(), String> {
+    let subject = match properties.first_of(&["sasl.mechanism", "sasl.mechanisms"])? {
+        None => "sasl.mechanism isn't set, and its default GSSAPI".to_owned(),
+        Some((key, name)) if ["GSSAPI", "AWS_MSK_IAM"].iter().any(|bound| name.eq_ignore_ascii_case(bound)) => {
+            format!("{key}: {name}")
+        }
+        Some(_) => return Ok(()),
+    };
+    Err(format!(
+        "{subject} binds the login to the broker's host name, so it fails through a proxy; \
+         capture the traffic and use a key log instead (docs/tls.md)"
+    ))
 }
