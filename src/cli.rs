@@ -16,8 +16,10 @@ mod manual;
 mod normalize;
 mod open;
 mod parser;
+mod proxy;
 mod requests;
 mod schema;
+mod session;
 mod show;
 mod slice;
 mod stats;
@@ -52,6 +54,7 @@ fn run(command: &Command, common: &Common) -> anyhow::Result<End> {
     match command {
         Command::Open(_) => open::run(common),
         Command::Live(live) => live::run(live, common),
+        Command::Proxy(proxy) => proxy::run(proxy, common),
         Command::List(list) => input::read(&[], list.format(), common),
         Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {

@@ -1,12 +1,12 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
+mod live;
 mod schema;
 mod values;
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
@@ -14,10 +14,9 @@ use clap_complete::Shell;
 use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_analysis::zone::Zone;
-use kafkascope_base::quantity::{DURATIONS, SIZES, duration};
+use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
-use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 use crate::report::findings::CheckFormat;
 use crate::report::format::Format;
 use crate::report::list::{self, TimeFormat};
@@ -26,6 +25,7 @@ use crate::report::stats::{StatsFormat, StatsTable};
 use crate::report::tables::{Table, TableFormat};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
+pub(crate) use live::{LiveArgs, ProxyArgs, SessionArgs};
 pub(crate) use schema::{FetchArgs, SchemaCommand};
 pub(crate) use values::ValueOptions;
 
@@ -35,9 +35,6 @@ pub(super) const HELP_WIDTH: usize = 100;
 // Headings in the help.
 const DECODING: &str = "Decoding";
 const DISPLAY: &str = "Display";
-const RECORDING: &str = "Recording";
-const LIMITS: &str = "Limits";
-const INTERFACE: &str = "Interface";
 
 /// The whole command line.
 #[derive(Debug, Parser)]
@@ -245,6 +242,8 @@ pub(crate) enum Command {
     Open(Files),
     /// Capture from a network interface; without one, list interfaces
     Live(LiveArgs),
+    /// See your own client's traffic through a local proxy, also with TLS
+    Proxy(ProxyArgs),
     /// Print one line per message (default when output is piped)
     List(ListArgs),
     /// Print messages as annotated trees
@@ -329,82 +328,6 @@ impl Command {
         Self::List(ListArgs { files, exchanges: false })
     }
 }
-
-/// Arguments of `live`.
-#[derive(Debug, Args)]
-#[command(override_usage = "kafkascope live [OPTIONS] [IFACE [BPF]]", after_help = LIVE_EXAMPLES)]
-#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
-pub(crate) struct LiveArgs {
-    /// Interface to capture from, or `any`, and a capture filter
-    ///
-    /// See pcap-filter(7) for the syntax. Without a filter, all TCP traffic is captured, including tunnels and IP
-    /// fragments.
-    #[arg(value_name = "IFACE [BPF]")]
-    pub(crate) words: Vec<String>,
-    /// Interface to capture from; the same as the argument IFACE
-    #[arg(short, long, value_name = "IFACE", hide_short_help = true)]
-    pub(crate) interface: Option<String>,
-    /// Print one line per message (default when output is piped)
-    #[arg(long, conflicts_with = "export")]
-    pub(crate) list: bool,
-    /// Print one line per request and response
-    #[arg(long, conflicts_with = "export")]
-    pub(crate) exchanges: bool,
-    /// Print one line per record
-    #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check"])]
-    pub(crate) records: bool,
-    /// Report problems as soon as they are apparent
-    #[arg(long, conflicts_with_all = ["export", "list", "exchanges"])]
-    pub(crate) check: bool,
-    /// Write messages as JSON
-    #[arg(long, value_name = "FORMAT", value_parser = message_format(), num_args = 0..=1, require_equals = true,
-          default_missing_value = "ndjson")]
-    pub(crate) export: Option<&'static Format>,
-    /// Save captured packets to FILE
-    #[arg(short, long, value_name = "FILE", help_heading = RECORDING)]
-    pub(crate) write: Option<PathBuf>,
-    /// Start a new file each time SIZE is reached: 100M, 2G
-    ///
-    /// The files are called `FILE_00001`, `FILE_00002` and so on, with the number before the extension.
-    #[arg(long, value_name = "SIZE", value_parser = size, requires = "write", allow_negative_numbers = true,
-          help_heading = RECORDING)]
-    pub(crate) ring_size: Option<u64>,
-    /// Keep only the newest N of these files
-    #[arg(long, value_name = "N", allow_negative_numbers = true, requires = "ring_size", help_heading = RECORDING,
-          value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) ring_files: Option<u32>,
-    /// Overwrite existing files
-    #[arg(long, requires = "write", help_heading = RECORDING)]
-    pub(crate) force: bool,
-    /// Stop after N packets
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = LIMITS,
-          value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) packets: Option<u64>,
-    /// Stop after TIME: 90s, 15m, 8h
-    #[arg(long, value_name = "TIME", value_parser = duration, allow_negative_numbers = true, help_heading = LIMITS)]
-    pub(crate) duration: Option<Duration>,
-    /// Stop after capturing SIZE bytes: 500M, 2G
-    #[arg(long, value_name = "SIZE", value_parser = size, allow_negative_numbers = true, help_heading = LIMITS)]
-    pub(crate) size: Option<u64>,
-    /// Maximum number of bytes to capture per packet
-    #[arg(short, long, value_name = "BYTES", default_value_t = DEFAULT_SNAP_LENGTH, allow_negative_numbers = true,
-          value_parser = size_in(1, 1..=262_144), help_heading = INTERFACE)]
-    pub(crate) snaplen: u32,
-    /// Size of the system's packet buffer
-    #[arg(short = 'B', long, value_name = "MIB", default_value_t = DEFAULT_BUFFER, allow_negative_numbers = true,
-          value_parser = size_in(1 << 20, 1..=2047), help_heading = INTERFACE)]
-    pub(crate) buffer: u32,
-    /// Capture traffic between other hosts, too
-    #[arg(long, help_heading = INTERFACE)]
-    pub(crate) promiscuous: bool,
-}
-
-const LIVE_EXAMPLES: &str = "Examples:
-  kafkascope live                              list interfaces
-  kafkascope live any                          browse the traffic of all interfaces
-  kafkascope live eth0 host 10.0.0.7 --list    print one line per message
-  kafkascope live lo --export | jq .api        process messages as JSON
-  kafkascope live eth0 -w shop.pcapng --ring-size 100M --ring-files 10";
 
 /// Parses a number of bytes: `500`, `100M`, `2GiB`.
 fn size(text: &str) -> Result<u64, &'static str> {

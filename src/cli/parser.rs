@@ -102,6 +102,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
     let unused: &[&str] = match command {
         "open" => &["count", "jobs", "output", "summary", "verbose"],
         "live" => &["read", "follow", "verbose"],
+        "proxy" => &["read", "follow", "verbose", "keylog", "check_checksums"],
         "list" => &["max_inflate", "verbose"],
         "records" => &["color", "names", "verbose"],
         "stats" => &["decode", "registry", "registry_ca", "time", "verbose", "config"],
@@ -159,6 +160,7 @@ fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     inputs.extend(values::inputs(command, common));
     match command {
         Command::Explain(explain) => inputs.extend(explain.read.clone()),
+        Command::Proxy(proxy) => inputs.extend(proxy.client_config.clone()),
         Command::Check(check) => inputs.extend(check.baseline.clone()),
         Command::Schema(SchemaCommand::Diff { what, .. }) => {
             // Files can be given with a version: `draft.json:3`.

@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
 
-use super::args::{Command, Common, SchemaCommand};
+use super::args::{Command, Common, LiveArgs, ProxyArgs, SchemaCommand};
 use super::{common, filter};
 use crate::config::ConfigError;
 use crate::config::values::ValueSettings;
@@ -55,9 +55,9 @@ pub(super) fn shows_records(command: &Command) -> bool {
         | Command::Export(_)
         | Command::Check(_)
         | Command::Explain(_) => true,
-        Command::Live(live) => {
-            let is_list = live.list || live.exchanges || !common::is_interactive();
-            live.records || live.check || live.export.is_some() || !is_list
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
+            let is_list = session.list || session.exchanges || !common::is_interactive();
+            session.records || session.check || session.export.is_some() || !is_list
         }
         _ => false,
     }

@@ -48,6 +48,16 @@ pub(crate) struct Output {
     is_terminal: bool,
 }
 
+/// Who may read a file that is written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Readers {
+    /// Those of the file that it replaces, or as the umask says.
+    #[default]
+    Usual,
+    /// On Unix only the user, even if it replaces a file.
+    Owner,
+}
+
 struct Unpublished {
     file: TempPath,
     target: PathBuf,
@@ -95,10 +105,18 @@ impl Output {
     /// # Errors
     /// When nothing can be written there.
     pub(crate) fn create(path: &Path, may_replace: bool) -> io::Result<Self> {
-        Self::open(path, may_replace).map_err(|error| cannot_write(Some(path), &error))
+        Self::create_for(Readers::Usual, path, may_replace)
     }
 
-    fn open(path: &Path, may_replace: bool) -> io::Result<Self> {
+    /// As [`Output::create`], for a file with these readers.
+    ///
+    /// # Errors
+    /// When nothing can be written there.
+    pub(crate) fn create_for(readers: Readers, path: &Path, may_replace: bool) -> io::Result<Self> {
+        Self::open(readers, path, may_replace).map_err(|error| cannot_write(Some(path), &error))
+    }
+
+    fn open(readers: Readers, path: &Path, may_replace: bool) -> io::Result<Self> {
         let output = |file: fs::File, unpublished| {
             let is_terminal = file.is_terminal();
             let writer: Box<dyn Write + Send> =
@@ -128,13 +146,17 @@ impl Output {
         builder.prefix(".kafkascope-");
         // The umask applies, as to any new file.
         #[cfg(unix)]
-        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666));
+        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(if readers == Readers::Owner {
+            0o600
+        } else {
+            0o666
+        }));
         // Locked, so that a signal can't end the process between the two steps.
         let mut names = temporary();
         let (file, temporary_path) = builder.tempfile_in(folder)?.into_parts();
         names.push(temporary_path.to_path_buf());
         drop(names);
-        if let Some(about) = existing {
+        if let Some(about) = existing.filter(|_| readers == Readers::Usual) {
             // Only root can give files away; others own what they write.
             #[cfg(unix)]
             let _ = {

@@ -54,7 +54,11 @@ impl Connector {
         let connect = || {
             let socket = Arc::new(TcpStream::connect((address.host.as_str(), address.port))?);
             socket.set_nodelay(true)?;
-            Ok(Upstream { reader: UpstreamReader(Arc::clone(&socket)), writer: UpstreamWriter(Arc::clone(&socket)), socket })
+            Ok(Upstream {
+                reader: UpstreamReader(Arc::clone(&socket)),
+                writer: UpstreamWriter(Arc::clone(&socket)),
+                socket,
+            })
         };
         connect().map_err(|error: io::Error| ConnectError { cause: error.to_string(), unreachable: None })
     }

@@ -48,3 +48,7 @@ pub use source::{Source, Spool};
 
 #[cfg(test)]
 mod tests;
+
+/// The TCP option of segments that were generated from a proxy's streams: an experimental kind (RFC 6994), its length,
+/// and an identifier.
+pub(crate) const GENERATED_OPTION: [u8; 4] = [253, 4, b'K', b'S'];

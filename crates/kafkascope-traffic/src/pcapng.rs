@@ -1,11 +1,15 @@
 //! Writes pcapng files (draft-ietf-opsawg-pcapng), either from captured packets or from messages.
 
+mod generated_tcp;
 mod packet_builder;
+
+use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
 use crate::capture::LinkType;
 
+pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
 
 /// The resolution of timestamps.
@@ -136,6 +140,19 @@ pub fn statistics(out: &mut Vec<u8>, statistics: &Statistics, resolution: Resolu
         option(out, PACKETS_RECEIVED, &statistics.received.to_le_bytes());
         option(out, DROPPED_BY_INTERFACE, &statistics.dropped_by_interface.to_le_bytes());
         option(out, DROPPED_BY_SYSTEM, &statistics.dropped_by_system.to_le_bytes());
+        out.extend(END_OF_OPTIONS);
+    });
+}
+
+/// Writes the name of a host.
+pub fn host_name(out: &mut Vec<u8>, address: IpAddr, name: &str) {
+    block(out, 4, |out| {
+        let (kind, address) = match address {
+            IpAddr::V4(address) => (1, address.octets().to_vec()),
+            IpAddr::V6(address) => (2, address.octets().to_vec()),
+        };
+        // Records have the layout of options.
+        option(out, kind, &[&address, name.as_bytes(), &[0]].concat());
         out.extend(END_OF_OPTIONS);
     });
 }

@@ -1,0 +1,182 @@
+//! What `live` and `proxy` share: shows packets as they arrive, until a limit is reached or the user ends it.
+
+use std::io::Read;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::bail;
+use kafkascope_analysis::findings::Thresholds;
+use kafkascope_protocol::values::Patience;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::stream::KeyLog;
+
+use super::args::{Common, SessionArgs};
+use super::common::{self, End};
+use super::filter::{self, FormatTraits};
+use super::input::{self, Write};
+use super::{check, open};
+use crate::live::{Recorder, Ring};
+use crate::os::files::find_same;
+use crate::report::format::Format;
+use crate::report::records::{self, RecordsFormat};
+use crate::report::{exchanges, findings, list};
+use crate::tui::Subject;
+
+/// How often to check whether the session has to end.
+const TICK: Duration = Duration::from_millis(50);
+
+/// A session whose options are valid.
+pub(super) struct Session<'a> {
+    arguments: &'a SessionArgs,
+    common: &'a Common,
+    /// None for the terminal UI.
+    printing: Option<Printing>,
+}
+
+struct Printing {
+    thresholds: Thresholds,
+    keys: KeyLog,
+    is_interrupted: Arc<AtomicBool>,
+}
+
+/// Ends a source of packets from any thread.
+pub(super) trait Control: Clone + Send + 'static {
+    /// Ends it after all packets up to now.
+    fn drain(&self);
+
+    /// Ends it when nobody needs the last packets.
+    fn stop(&self) {
+        self.drain();
+    }
+
+    /// Describes losses that the packets themselves don't show.
+    fn drops(&self) -> Option<String> {
+        None
+    }
+}
+
+impl<'a> Session<'a> {
+    /// Reports invalid options before anything is started. From here on, a signal ends a session that prints.
+    pub(super) fn prepare(arguments: &'a SessionArgs, common: &'a Common) -> anyhow::Result<Self> {
+        if let Some(path) = &arguments.write {
+            check_recording(path, arguments.ring_size.is_some(), common)?;
+        }
+        let SessionArgs { check, list, records, exchanges, export, .. } = *arguments;
+        if !(check || list || records || exchanges || export.is_some()) && common::is_interactive() {
+            if common.output.is_some() {
+                bail!("-o needs --list or --export; to save packets, use -w FILE");
+            }
+            return Ok(Self { arguments, common, printing: None });
+        }
+        let thresholds = if check { check::thresholds(common)? } else { Thresholds::default() };
+        filter::for_format(common, traits(arguments))?;
+        let printing = Printing { thresholds, keys: input::keys(common)?, is_interrupted: Arc::default() };
+        common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
+        Ok(Self { arguments, common, printing: Some(printing) })
+    }
+
+    /// Whether it runs in the terminal UI.
+    pub(super) fn is_interactive(&self) -> bool {
+        self.printing.is_none()
+    }
+
+    /// How the recording is split into files.
+    pub(super) fn ring(&self) -> Option<Ring> {
+        self.arguments.ring_size.map(|size| Ring { size, files: self.arguments.ring_files })
+    }
+
+    /// Shows the capture that `start` returns.
+    pub(super) fn run<F: Read + Send + 'static, C: Control>(
+        self,
+        subject: Subject,
+        start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
+    ) -> anyhow::Result<End> {
+        let Self { arguments, common, printing } = self;
+        let name = subject.name.clone();
+        let open = |again, is_interrupted| {
+            let (feed, control) = start()?;
+            let mut captures = Captures::new();
+            captures.add_live(&name, feed, again)?;
+            watch(control.clone(), arguments.duration, is_interrupted);
+            anyhow::Ok((captures, control))
+        };
+        if let Some(printing) = printing {
+            let (captures, control) = open(Reread::No, Some(Arc::clone(&printing.is_interrupted)))?;
+            let end = print(captures, printing, arguments, common)?;
+            if let Some(drops) = control.drops() {
+                common::note(&drops, common);
+            }
+            return Ok(end);
+        }
+        let recording = arguments.write.as_ref().map(|path| match arguments.ring_size {
+            Some(_) => format!("the ring {}", path.display()),
+            None => path.display().to_string(),
+        });
+        let is_transient = recording.is_none();
+        let open = || {
+            let (captures, control) = open(Reread::Yes, None)?;
+            Ok((captures, move || if is_transient { control.stop() } else { control.drain() }))
+        };
+        let inputs = common.inputs.iter().chain(&arguments.write).cloned().collect();
+        open::show(open, Subject { recording, is_transient, inputs, ..subject }, true, common)
+    }
+}
+
+/// Refuses to record packets to a file that the command uses in another way.
+fn check_recording(path: &Path, is_ring: bool, common: &Common) -> anyhow::Result<()> {
+    let name = path.display();
+    if path.as_os_str() == "-" {
+        bail!("-w needs the name of a file; `kafkascope-capture` writes packets to standard output");
+    }
+    for other in common.inputs.iter().chain(&common.output) {
+        if Recorder::may_write(path, is_ring, other) || find_same(Some(path), [other]).is_some() {
+            let why = if is_ring { "it may be a file of the ring" } else { "packets would replace it: -w" };
+            bail!("cannot use {}: {why} {name}; name another file", other.display());
+        }
+    }
+    Ok(())
+}
+
+/// Prints messages until the capture ends.
+fn print(captures: Captures, printing: Printing, arguments: &SessionArgs, common: &Common) -> anyhow::Result<End> {
+    let Printing { thresholds, keys, .. } = printing;
+    let check: Write<'_> = &|input, options, out| findings::watch(input, &thresholds, options, out);
+    let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
+    let format: Write<'_> = match (arguments.check, arguments.records) {
+        (true, _) => check,
+        (_, true) => records,
+        _ => &lines(arguments).write,
+    };
+    // Packets are dropped while nothing reads them.
+    let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
+    input::write(captures, keys, (true, traits), &[], format, common)
+}
+
+/// The format of messages, unless findings or records are printed.
+fn lines(arguments: &SessionArgs) -> &'static Format {
+    arguments.export.unwrap_or(if arguments.exchanges { &exchanges::FORMAT } else { &list::FORMAT })
+}
+
+fn traits(arguments: &SessionArgs) -> FormatTraits {
+    if arguments.check || arguments.records { FormatTraits::default() } else { FormatTraits::of(lines(arguments)) }
+}
+
+/// Ends the capture after `duration` or when a signal was received.
+fn watch(control: impl Control, duration: Option<Duration>, is_interrupted: Option<Arc<AtomicBool>>) {
+    // A time that the clock can't represent never comes.
+    let deadline = duration.and_then(|duration| Instant::now().checked_add(duration));
+    if deadline.is_none() && is_interrupted.is_none() {
+        return;
+    }
+    thread::spawn(move || {
+        let is_over = || deadline.is_some_and(|deadline| Instant::now() >= deadline);
+        let is_interrupted = || is_interrupted.as_ref().is_some_and(|signal| signal.load(Ordering::Relaxed));
+        while !is_over() && !is_interrupted() {
+            thread::sleep(TICK);
+        }
+        control.drain();
+    });
+}

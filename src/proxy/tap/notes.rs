@@ -1,0 +1,55 @@
+//! Passes texts for the user from forwarding threads to the one that shows them, without repetitions.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use kafkascope_base::text::sanitize;
+
+/// A text isn't repeated within this time.
+const INTERVAL: Duration = Duration::from_secs(30);
+/// Limits the different texts per interval, and those that wait to be shown.
+const MAX_TEXTS: usize = 64;
+/// In bytes. Brokers choose parts of the texts.
+const MAX_LENGTH: usize = 1000;
+const TOO_MANY: &str = "too many different problems; some aren't shown";
+
+/// Texts that wait to be shown.
+#[derive(Debug, Default)]
+pub(crate) struct Notes(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// The texts of the last interval, oldest first.
+    recent: VecDeque<(Instant, String)>,
+    waiting: Vec<String>,
+}
+
+impl Notes {
+    pub(super) fn add(&self, text: &str) {
+        self.add_at(text, Instant::now());
+    }
+
+    pub(super) fn add_at(&self, text: &str, now: Instant) {
+        let text = text.get(..text.floor_char_boundary(MAX_LENGTH)).unwrap_or(text);
+        let State { recent, waiting } = &mut *self.lock();
+        while recent.pop_front_if(|(time, _)| now.duration_since(*time) >= INTERVAL).is_some() {}
+        let is_recent = |text: &str| recent.iter().any(|(_, known)| known == text);
+        let is_crowded = recent.len().max(waiting.len()) >= MAX_TEXTS;
+        let text = if is_crowded && !is_recent(text) { TOO_MANY } else { text };
+        if !is_recent(text) && !waiting.iter().any(|known| known == text) {
+            recent.push_back((now, text.to_owned()));
+            waiting.push(text.to_owned());
+        }
+    }
+
+    /// Returns the texts since the last call, each as one line that is safe to print.
+    pub(crate) fn take(&self) -> Vec<String> {
+        let waiting = std::mem::take(&mut self.lock().waiting);
+        waiting.iter().map(|text| sanitize(text)).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
