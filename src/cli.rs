@@ -42,12 +42,12 @@ use common::End;
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
-        Ok((command, common)) => common::exit(run(&command, &common)),
+        Ok((command, mut common)) => common::exit(run(&command, &mut common)),
         Err(error) => usage(error),
     })
 }
 
-fn run(command: &Command, common: &Common) -> anyhow::Result<End> {
+fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);
     }

@@ -1,5 +1,6 @@
-//! Output files and signals.
+//! Output files, signals and limits of the process.
 
 pub(crate) mod files;
+pub(crate) mod process;
 pub(crate) mod progress;
 pub(crate) mod signals;

@@ -25,8 +25,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{Endpoint, Event, Message, MessageReader, MessageSink, Options};
 use kafkascope_traffic::pcapng::PacketBuilder;
-use redact::Redactor;
-pub(crate) use redact::{Level, Withheld};
+pub(crate) use redact::{Level, Redactor, Withheld};
 use secrets::Secrets;
 pub(crate) use select::{add_exchanges, add_required, whole_connections};
 
@@ -124,6 +123,9 @@ impl Packets<'_> {
         let mut buffer = MessageBuffer::default();
         let mut packets = Vec::new();
         let mut builder = PacketBuilder::new(&mut packets);
+        if index.transports(&mut 0).0.iter().any(|transport| transport.is_generated) {
+            builder.mark();
+        }
         // A connection is only closed if its last message is saved. Otherwise, it would seem to have been idle.
         let mut unfinished: HashMap<_, _> =
             index.entries(0, Step::Forward).map(|entry| (entry.connection, entry.index)).collect();

@@ -17,9 +17,11 @@ mod input;
 mod jobs;
 mod message;
 mod panes;
+mod proxy_info;
 mod terminal;
 mod views;
 
+pub(crate) use proxy_info::ProxyInfo;
 pub(crate) use terminal::{prepare, run};
 
 #[cfg(test)]
@@ -38,6 +40,8 @@ pub(crate) struct Subject {
     pub(crate) is_transient: bool,
     /// Files that the user can't save to because they are in use.
     pub(crate) inputs: Vec<PathBuf>,
+    /// Set if the packets are those of a proxy. Saved files are then private.
+    pub(crate) proxy: Option<ProxyInfo>,
 }
 
 /// Options of the UI.

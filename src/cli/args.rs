@@ -17,6 +17,7 @@ use kafkascope_analysis::zone::Zone;
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
+use crate::os::files::Readers;
 use crate::report::findings::CheckFormat;
 use crate::report::format::Format;
 use crate::report::list::{self, TimeFormat};
@@ -112,6 +113,9 @@ pub(crate) struct Common {
     /// Files that the command reads. Results must not replace them.
     #[arg(skip)]
     pub(crate) inputs: Vec<PathBuf>,
+    /// Who may read the file of `-o`.
+    #[arg(skip)]
+    pub(crate) readers: Readers,
 }
 
 /// Options for reading captures.

@@ -17,6 +17,7 @@ use super::args::{Color, Common};
 use crate::os::files::{self, Output, find_same};
 use crate::os::progress::{self, Progress};
 use crate::os::signals;
+use crate::proxy::tap::Notes;
 use crate::report::colors::Colors;
 
 /// How a successful command ended.
@@ -115,17 +116,31 @@ pub(super) fn decoding<'p>(catalog: &'p Catalog, common: &Common) -> DecodeOptio
 /// Opens the file of `-o`, or standard output. The caller has to [publish](Output::publish) it in the end. With
 /// `grows`, the file is visible at once, because the command may run for as long as its input grows.
 pub(super) fn output(common: &Common, grows: bool) -> anyhow::Result<Output> {
+    check_output(common)?;
+    let Some(path) = file(common) else { return Ok(Output::stdout()?) };
+    let mut output = Output::create_for(common.readers, path, true)?;
+    if grows {
+        output.publish()?;
+    }
+    Ok(output)
+}
+
+/// Refuses to write results to an input.
+pub(super) fn check_output(common: &Common) -> anyhow::Result<()> {
     let path = file(common);
     if let Some(input) = find_same(path, &common.inputs) {
         let output = path.map_or_else(|| "to standard output".to_owned(), |path| path.display().to_string());
         bail!("cannot write {output}: it is the input {}", input.display());
     }
-    let Some(path) = path else { return Ok(Output::stdout()?) };
-    let mut output = Output::create(path, true)?;
-    if grows {
-        output.publish()?;
+    Ok(())
+}
+
+/// Fails if a proxy couldn't save everything. Its notes have the reason.
+pub(super) fn check_recording(notes: &Notes) -> anyhow::Result<()> {
+    if notes.has_recording_failed() {
+        bail!("the recording is incomplete");
     }
-    Ok(output)
+    Ok(())
 }
 
 /// Ends the process on a signal without leaving incomplete messages, temporary files or capturing programs. With

@@ -15,7 +15,7 @@ use super::args::{Color, Common};
 use super::common::{self, End};
 use super::{filter, input, values};
 use crate::config::Config;
-use crate::tui::{self, Subject};
+use crate::tui::{self, ProxyInfo, Subject};
 
 pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
@@ -104,7 +104,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         {
             thread::sleep(Duration::from_millis(5));
         }
-        let end = end(outcome, index);
+        let end = end(outcome, index, &tui_options.subject);
         if is_working() || !indexing.is_finished() {
             crate::os::files::remove_unpublished();
             std::process::exit(common::exit(end).into());
@@ -124,9 +124,14 @@ const RECORDING_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time to wait for the other threads, which may be decoding a large message.
 const WORKER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Reports damaged captures and returns how the command ended.
-fn end(outcome: anyhow::Result<Option<i32>>, index: &MessageIndex<'_>) -> anyhow::Result<End> {
+/// Reports damaged captures and the notes of a proxy, and returns how the command ended.
+fn end(outcome: anyhow::Result<Option<i32>>, index: &MessageIndex<'_>, subject: &Subject) -> anyhow::Result<End> {
     let signal = outcome?;
+    if let Some(ProxyInfo { notes, .. }) = &subject.proxy {
+        notes.take();
+        notes.history().iter().for_each(|note| common::log(note));
+        common::check_recording(notes)?;
+    }
     let errors = index.status().errors;
     for error in &errors {
         common::log(error);

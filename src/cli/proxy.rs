@@ -1,52 +1,151 @@
 //! `kafkascope proxy`: shows the traffic of clients that connect through it.
 
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
+use kafkascope_base::text::sanitize;
 
 use super::args::{Common, ProxyArgs};
 use super::common::{self, End};
 use super::session::{Control, Session};
+use crate::live::Recorder;
+use crate::os::files::Readers;
+use crate::os::process;
 use crate::proxy::address::Address;
 use crate::proxy::client_config::ClientConfig;
-use crate::proxy::tap::{Limits, Tap};
+use crate::proxy::tap::{Limits, Masker, Notes, Tap};
 use crate::proxy::{self, ProxyOptions};
-use crate::tui::Subject;
+use crate::tui::{ProxyInfo, Subject};
 
-pub(super) fn run(arguments: &ProxyArgs, common: &Common) -> anyhow::Result<End> {
+/// How often notes are printed.
+const TICK: Duration = Duration::from_millis(50);
+
+pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<End> {
+    let host = advertised_host(arguments)?;
     let config = arguments.client_config.as_deref().map(ClientConfig::read).transpose();
     let config = config.map_err(|error| anyhow!(error))?.unwrap_or_default();
-    let bootstrap = match &arguments.bootstrap {
-        Some(text) => Address::parse_list(text).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?,
-        None => config.bootstrap,
-    };
-    if bootstrap.is_empty() {
-        bail!("no brokers to connect to");
-    }
+    let bootstrap = bootstrap(arguments, &config)?;
+    common.inputs.extend(config.files.iter().cloned());
+    common.readers = Readers::Owner;
+    let common = &*common;
     let session = Session::prepare(&arguments.session, common)?;
-    let (tap, feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
-    let host = arguments.advertise.clone().unwrap_or_else(|| arguments.listen.ip().to_string());
+    let catalog = common::catalog(common)?;
+
+    let warnings = warnings(arguments, &config);
+    let (tap, mut feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
     let options =
         ProxyOptions { bootstrap, connector: config.connector, listen: arguments.listen, advertise: host.clone() };
-    let port = proxy::start(options, common::catalog(common)?, tap.clone())?.port();
+    process::raise_file_limit();
+    let address = Address { host, port: proxy::start(options, catalog, tap.clone())?.port() };
+    process::lower_priority();
+    // Only now, so that a port in use doesn't cost an earlier recording.
+    if let Some(path) = &arguments.session.write {
+        let recorder = Recorder::create_for(Readers::Owner, path, session.ring(), arguments.session.force)?;
+        let masker = || Masker::new(common::decoding(catalog, common), common.capture.conversation());
+        feed.record(recorder, (!common.show_secrets).then(masker))?;
+    }
+
     let protocol = if config.has_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" };
-    let address = Address { host, port };
-    common::log(&format!(
-        "change two settings of your client:\nbootstrap.servers={address}\nsecurity.protocol={protocol}"
-    ));
+    let settings = [format!("bootstrap.servers={address}"), format!("security.protocol={protocol}")];
+    let info = ProxyInfo { settings, warnings, notes: tap.notes() };
+    info.warnings.iter().for_each(|warning| common::log(warning));
+    common::log(&format!("{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
+
+    let (ended, has_ended) = mpsc::channel();
+    let start = || Ok((feed, Ending { tap: tap.clone(), ended }));
+    let subject = Subject { name: format!("proxy {address}"), proxy: Some(info), ..Subject::default() };
+    if session.is_interactive() {
+        return session.run(subject, start);
+    }
     let notes = tap.notes();
-    thread::spawn(move || {
-        loop {
-            notes.take().iter().for_each(|note| common::log(note));
-            thread::sleep(Duration::from_millis(50));
-        }
-    });
-    session.run(Subject { name: "proxy".to_owned(), ..Subject::default() }, || Ok((feed, tap)))
+    let end = printing_notes(&notes, || {
+        session.run(subject, start).inspect_err(|error| {
+            if common::is_broken_pipe(error) {
+                common::log("the output was closed, so the proxy ends");
+            } else if is_disk_full(error) {
+                common::log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
+                // It also fails if nothing can end the session any more.
+                let _ = has_ended.recv();
+            }
+        })
+    })?;
+    common::check_recording(&notes).map(|()| end)
 }
 
-impl Control for Tap {
+/// The host that clients connect to. Refuses to be reachable from other machines by accident.
+fn advertised_host(ProxyArgs { listen, advertise, .. }: &ProxyArgs) -> anyhow::Result<String> {
+    match advertise {
+        Some(host) => Ok(host.clone()),
+        None if listen.ip().to_canonical().is_loopback() => Ok(listen.ip().to_string()),
+        None => bail!(
+            "--listen {listen} isn't a loopback address, so others could connect and read unencrypted traffic; \
+             to allow that, add --advertise HOST with the name by which clients reach this machine"
+        ),
+    }
+}
+
+fn bootstrap(arguments: &ProxyArgs, config: &ClientConfig) -> anyhow::Result<Vec<Address>> {
+    let servers = match &arguments.bootstrap {
+        Some(text) => Address::parse_list(text).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?,
+        None => config.bootstrap.clone(),
+    };
+    match &arguments.client_config {
+        _ if !servers.is_empty() => Ok(servers),
+        Some(path) => bail!("{} has no bootstrap.servers; name a broker: kafkascope proxy HOST:PORT", path.display()),
+        None => {
+            bail!("no broker to connect to; give its HOST:PORT, or your client's settings with --client-config FILE")
+        }
+    }
+}
+
+fn warnings(ProxyArgs { listen, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
+    let mut warnings = config.warnings.clone();
+    if !listen.ip().to_canonical().is_loopback() {
+        warnings.push(format!("traffic and passwords are unencrypted between clients and {}", listen.ip()));
+    }
+    if config.has_client_certificate {
+        warnings
+            .push("the proxy presents your client certificate: anyone who reaches its ports acts as you".to_owned());
+    }
+    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).collect()
+}
+
+/// Prints notes while something runs. They have a thread of their own, because standard output may be blocked.
+fn printing_notes<T>(notes: &Arc<Notes>, run: impl FnOnce() -> T) -> T {
+    let (running, has_ended) = mpsc::channel::<()>();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            let mut is_running = true;
+            while is_running {
+                is_running = has_ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout);
+                notes.take().iter().for_each(|note| common::log(note));
+            }
+        });
+        let _running = running;
+        run()
+    })
+}
+
+fn is_disk_full(error: &anyhow::Error) -> bool {
+    let mut kinds = error.chain().filter_map(|cause| cause.downcast_ref().map(io::Error::kind));
+    kinds.any(|kind| matches!(kind, ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge))
+}
+
+/// Ends the session.
+#[derive(Clone)]
+struct Ending {
+    tap: Tap,
+    ended: Sender<()>,
+}
+
+impl Control for Ending {
     fn drain(&self) {
-        self.end();
+        self.tap.end();
+        // Without a receiver, the process is about to end.
+        let _ = self.ended.send(());
     }
 }

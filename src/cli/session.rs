@@ -17,13 +17,13 @@ use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
-use super::{check, open};
+use super::{check, open, values};
 use crate::live::{Recorder, Ring};
 use crate::os::files::find_same;
 use crate::report::format::Format;
 use crate::report::records::{self, RecordsFormat};
 use crate::report::{exchanges, findings, list};
-use crate::tui::Subject;
+use crate::tui::{self, Subject};
 
 /// How often to check whether the session has to end.
 const TICK: Duration = Duration::from_millis(50);
@@ -64,13 +64,18 @@ impl<'a> Session<'a> {
         if let Some(path) = &arguments.write {
             check_recording(path, arguments.ring_size.is_some(), common)?;
         }
+        values::decoders(common)?;
         let SessionArgs { check, list, records, exchanges, export, .. } = *arguments;
         if !(check || list || records || exchanges || export.is_some()) && common::is_interactive() {
             if common.output.is_some() {
                 bail!("-o needs --list or --export; to save packets, use -w FILE");
             }
+            filter::filter(common)?;
+            // A source may start threads before the UI does.
+            tui::prepare();
             return Ok(Self { arguments, common, printing: None });
         }
+        common::check_output(common)?;
         let thresholds = if check { check::thresholds(common)? } else { Thresholds::default() };
         filter::for_format(common, traits(arguments))?;
         let printing = Printing { thresholds, keys: input::keys(common)?, is_interrupted: Arc::default() };

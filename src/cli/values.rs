@@ -134,7 +134,8 @@ pub(super) fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     let mut inputs = Vec::from_iter(options.registry.as_ref().and_then(Location::file).map(Path::to_owned));
     inputs.extend(options.registry_ca.clone());
     inputs.extend(options.decode.iter().filter_map(|rule| schema_file(rule)).map(PathBuf::from));
-    let may_write = options.shows_records || common.output.is_some() || matches!(command, Command::Live(_));
+    let may_write =
+        options.shows_records || common.output.is_some() || matches!(command, Command::Live(_) | Command::Proxy(_));
     // Invalid settings are reported where they are used.
     if may_write && let Ok(settings) = ValueSettings::load(common.config.as_deref(), |name| std::env::var_os(name)) {
         // `schema fetch` is how this file is updated.

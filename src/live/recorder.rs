@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use kafkascope_traffic::capture::ByteOrder;
 
-use crate::os::files::Output;
+use crate::os::files::{Output, Readers};
 
 /// Writes a live capture to a file or a ring of files.
 ///
@@ -17,6 +17,7 @@ pub struct Recorder {
     path: PathBuf,
     ring: Option<Ring>,
     overwrite: bool,
+    readers: Readers,
     file: Output,
     /// The files of the ring that still exist, oldest first; the last one is being written.
     files: VecDeque<PathBuf>,
@@ -58,6 +59,8 @@ enum Kind {
     Section,
     /// Needed to read later packets.
     Preamble,
+    /// Names of hosts, which are repeated in each file as far as there is room.
+    Names,
     Packet,
     Other,
 }
@@ -74,12 +77,18 @@ impl Recorder {
     /// # Errors
     /// When it exists already and `overwrite` isn't set, or can't be created.
     pub fn create(path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
+        Self::create_for(Readers::Usual, path, ring, overwrite)
+    }
+
+    /// As [`Recorder::create`], for files with these readers.
+    pub(crate) fn create_for(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
         let first = if ring.is_some() { numbered(path, 1) } else { path.to_owned() };
         Ok(Self {
-            file: create(&first, overwrite)?,
+            file: create(readers, &first, overwrite)?,
             path: path.to_owned(),
             ring,
             overwrite,
+            readers,
             files: VecDeque::from([first]),
             file_count: 1,
             written: 0,
@@ -106,7 +115,7 @@ impl Recorder {
     ///
     /// # Errors
     /// When writing fails or the next file can't be created.
-    pub(super) fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut pending = std::mem::take(&mut self.pending);
         pending.extend_from_slice(bytes);
         let (mut from, mut to) = (0, 0);
@@ -120,6 +129,9 @@ impl Recorder {
             match kind {
                 Kind::Section => self.preamble = block.to_vec(),
                 Kind::Preamble if self.preamble.len() + length <= PREAMBLE_LIMIT => {
+                    self.preamble.extend_from_slice(block);
+                }
+                Kind::Names if self.preamble.len() + length <= PREAMBLE_LIMIT / 2 => {
                     self.preamble.extend_from_slice(block);
                 }
                 // Packets would refer to interfaces that their file doesn't describe.
@@ -170,6 +182,7 @@ impl Recorder {
                 let kind = match kind {
                     _ if bytes.starts_with(&SECTION_HEADER) => Kind::Section,
                     1 => Kind::Preamble,
+                    4 => Kind::Names,
                     2 | 3 | 6 => Kind::Packet,
                     _ => Kind::Other,
                 };
@@ -192,7 +205,7 @@ impl Recorder {
     fn begin_next(&mut self) -> io::Result<()> {
         self.file_count += 1;
         let path = numbered(&self.path, self.file_count);
-        self.file = create(&path, self.overwrite)?;
+        self.file = create(self.readers, &path, self.overwrite)?;
         self.files.push_back(path);
         if let Some(max_files) = self.ring.and_then(|ring| ring.files) {
             while self.files.len() > max_files.max(1) as usize {
@@ -231,8 +244,8 @@ fn format(bytes: &[u8]) -> Option<Format> {
     })
 }
 
-fn create(path: &Path, overwrite: bool) -> io::Result<Output> {
-    let created = Output::create(path, overwrite).and_then(|mut file| file.publish().map(|()| file));
+fn create(readers: Readers, path: &Path, overwrite: bool) -> io::Result<Output> {
+    let created = Output::create_for(readers, path, overwrite).and_then(|mut file| file.publish().map(|()| file));
     created.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => {
             io::Error::new(error.kind(), format!("{} exists already; --force overwrites it", path.display()))

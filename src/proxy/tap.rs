@@ -1,12 +1,16 @@
 //! Turns what the proxy forwards into packets. No method waits for whatever reads them.
 //!
 //! Forwarding threads copy their bytes into a [`queue`] of limited size. All other work is done by the thread that
-//! reads the [`Feed`]: it generates [`packets`], and saves them if there is a recording.
+//! reads the [`Feed`]: it generates [`packets`], and saves them if there is a recording, usually after
+//! [`masking`] their secrets.
 
 mod feed;
+mod masking;
 mod notes;
 mod packets;
 mod queue;
+#[cfg(test)]
+mod tests;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,6 +18,7 @@ use std::sync::Arc;
 use kafkascope_protocol::protocol::Side;
 
 pub(crate) use self::feed::{Feed, Limits};
+pub(crate) use self::masking::Masker;
 pub(crate) use self::notes::Notes;
 use self::queue::{Event, Queue};
 use super::address::Address;

@@ -86,12 +86,12 @@ impl Withheld {
 }
 
 /// Redacts messages.
-pub(super) struct Redactor<'p> {
+pub(crate) struct Redactor<'p> {
     decoding: DecodeOptions<'p>,
     pub(super) level: Level,
     pub(super) secrets: Secrets,
     names: Names,
-    pub(super) withheld: Withheld,
+    pub(crate) withheld: Withheld,
     /// The messages were redacted before.
     pub(super) is_checking: bool,
 }
@@ -99,7 +99,7 @@ pub(super) struct Redactor<'p> {
 const MASK: u8 = b'*';
 
 impl<'p> Redactor<'p> {
-    pub(super) fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {
+    pub(crate) fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {
         let decoding = DecodeOptions { show_secrets: false, decoders: None, ..decoding };
         let (secrets, names) = (Secrets::default(), Names::default());
         Self { decoding, level, secrets, names, withheld: Withheld::default(), is_checking: false }
@@ -116,7 +116,7 @@ impl<'p> Redactor<'p> {
 
     /// Redacts a message, including the bytes after its first gap. If something can't be redacted, the message ends
     /// before it.
-    pub(super) fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
+    pub(crate) fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
         /// Number of times that a message is truncated before only its start is kept.
         const ATTEMPTS: usize = 4;
         let mut frame = message.frame.to_vec();

@@ -35,6 +35,9 @@ use super::panes::list::ListPane;
 use super::panes::view::MessagePanes;
 use super::views::{Job, LadderScope, PagePane, ViewKind, Views, connections, findings, ladder, overview};
 use super::{Options, Subject};
+
+/// How often to look for notes of a proxy.
+const NOTES_INTERVAL: Duration = Duration::from_millis(250);
 use crate::config::action::{Action, Motion};
 use crate::config::keys::{Key, Keymap, Pressed};
 use crate::config::screen::Arrangement;
@@ -520,7 +523,7 @@ impl<'b, 'p> App<'b, 'p> {
             },
             Question::Element => self.go_to_element(text.trim()),
             Question::Filter => self.enter_filter(text.trim()),
-            Question::File | Question::LargeFile => match Target::new(text.trim(), &self.subject.inputs) {
+            Question::File | Question::LargeFile => match self.target(text.trim()) {
                 Ok(target) if target.exists => self.mode = Mode::Replace(target),
                 Ok(target) => self.save(target),
                 Err(error) => self.fail(error),
@@ -631,6 +634,7 @@ impl<'b, 'p> App<'b, 'p> {
         self.take_seen_values();
         self.take_search_replies();
         self.take_save_replies();
+        self.take_notes();
         self.refresh_exchanges();
         self.take_comparison();
         self.refresh_page();
@@ -691,7 +695,15 @@ impl<'b, 'p> App<'b, 'p> {
     /// Time until something changes by itself.
     pub(super) fn next_update(&self, now: Instant) -> Option<Duration> {
         let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
-        rate.into_iter().chain(self.capture.piped.next_update(now)).min()
+        let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
+        rate.into_iter().chain(self.capture.piped.next_update(now)).chain(notes).min()
+    }
+
+    /// Shows the newest note of a proxy. The help has all of them.
+    fn take_notes(&mut self) {
+        if let Some(text) = self.subject.proxy.as_ref().and_then(|proxy| proxy.notes.take().pop()) {
+            self.notice = Some(Notice { text, is_error: true });
+        }
     }
 
     /// Whether something visible isn't decoded yet.

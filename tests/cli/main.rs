@@ -29,6 +29,8 @@ mod list;
 mod live;
 mod manual;
 mod order;
+#[cfg(unix)]
+mod proxy_recording;
 mod records;
 mod registry;
 mod schema_codes;

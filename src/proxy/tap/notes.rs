@@ -23,6 +23,9 @@ struct State {
     /// The texts of the last interval, oldest first.
     recent: VecDeque<(Instant, String)>,
     waiting: Vec<String>,
+    /// The last different texts that were taken, oldest first.
+    history: VecDeque<String>,
+    has_recording_failed: bool,
 }
 
 impl Notes {
@@ -32,7 +35,7 @@ impl Notes {
 
     pub(super) fn add_at(&self, text: &str, now: Instant) {
         let text = text.get(..text.floor_char_boundary(MAX_LENGTH)).unwrap_or(text);
-        let State { recent, waiting } = &mut *self.lock();
+        let State { recent, waiting, .. } = &mut *self.lock();
         while recent.pop_front_if(|(time, _)| now.duration_since(*time) >= INTERVAL).is_some() {}
         let is_recent = |text: &str| recent.iter().any(|(_, known)| known == text);
         let is_crowded = recent.len().max(waiting.len()) >= MAX_TEXTS;
@@ -43,10 +46,36 @@ impl Notes {
         }
     }
 
+    /// Adds the reason why the recording has ended, regardless of other texts.
+    pub(super) fn fail_recording(&self, text: String) {
+        let mut state = self.lock();
+        state.has_recording_failed = true;
+        state.waiting.push(text);
+    }
+
+    /// Whether the files of `-w` are incomplete.
+    pub(crate) fn has_recording_failed(&self) -> bool {
+        self.lock().has_recording_failed
+    }
+
+    /// Returns the last different texts that were [taken](Notes::take), oldest first.
+    pub(crate) fn history(&self) -> Vec<String> {
+        self.lock().history.iter().cloned().collect()
+    }
+
     /// Returns the texts since the last call, each as one line that is safe to print.
     pub(crate) fn take(&self) -> Vec<String> {
         let waiting = std::mem::take(&mut self.lock().waiting);
-        waiting.iter().map(|text| sanitize(text)).collect()
+        let texts: Vec<String> = waiting.iter().map(|text| sanitize(text)).collect();
+        for text in &texts {
+            let history = &mut self.lock().history;
+            history.retain(|known| known != text);
+            history.push_back(text.clone());
+            if history.len() > MAX_TEXTS {
+                history.pop_front();
+            }
+        }
+        texts
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

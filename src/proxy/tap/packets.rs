@@ -1,8 +1,9 @@
 //! Writes the events of a tap as pcapng.
 
+use std::collections::VecDeque;
 use std::net::IpAddr;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::capture::LinkType;
@@ -13,8 +14,10 @@ use crate::proxy::upstream::Unreachable;
 
 /// Readers take a SYN for unanswered once it was repeated after this time.
 const SYN_TIMEOUT: i64 = 2 * Time::SECOND;
+/// Further SYNs aren't repeated.
+const MAX_UNANSWERED: usize = 4096;
 /// Names of further hosts aren't recorded.
-const MAX_NAMES: usize = 2048;
+const MAX_NAMES: usize = 1024;
 /// The limit of DNS.
 const MAX_NAME_LENGTH: usize = 253;
 
@@ -22,7 +25,9 @@ const MAX_NAME_LENGTH: usize = 253;
 #[derive(Debug)]
 pub(super) struct Packets {
     connections: HashMap<u64, Connection>,
-    names: HashMap<IpAddr, String>,
+    named: HashSet<IpAddr>,
+    /// SYNs to repeat, and when. Times must not go back: readers would hold back all later messages to sort them.
+    unanswered: VecDeque<(Time, GeneratedTcp)>,
 }
 
 #[derive(Debug)]
@@ -39,12 +44,15 @@ impl Packets {
                        those at the proxy, without TLS. Other header fields aren't from the network.";
         pcapng::section_header(out, Some(comment), Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         pcapng::interface(out, LinkType::RAW, Resolution::Nanoseconds);
-        Self { connections: HashMap::default(), names: HashMap::default() }
+        Self { connections: HashMap::default(), named: HashSet::default(), unanswered: VecDeque::new() }
     }
 
     /// Writes the packets of an entry. `bytes` are those of [`Event::Data`].
     pub(super) fn write(&mut self, out: &mut Vec<u8>, entry: &Entry, bytes: &[u8]) {
         let Entry { time, connection: number, ref event } = *entry;
+        while let Some((due, tcp)) = self.unanswered.pop_front_if(|(due, _)| *due <= time) {
+            tcp.attempt(out, due);
+        }
         let new = |ends: &Ends| GeneratedTcp::new(ends.client, ends.broker, number).marked();
         match (event, self.connections.get_mut(&number)) {
             (Event::Open(ends), _) => {
@@ -55,9 +63,13 @@ impl Packets {
             }
             (Event::Unreachable(ends, Unreachable::Refused), _) => new(ends).refused(out, time),
             (Event::Unreachable(ends, Unreachable::Unanswered), _) => {
-                new(ends).unanswered(out, &[time.after(-SYN_TIMEOUT), time]);
+                new(ends).attempt(out, time);
+                if self.unanswered.len() < MAX_UNANSWERED {
+                    self.unanswered.push_back((time.after(SYN_TIMEOUT), new(ends)));
+                }
             }
             (Event::Data { side, .. }, Some(connection)) => connection.tcp.data(out, *side, bytes, time),
+            // Readers wait for packets that are left out, since they may only be late. Truncated ones are final.
             (Event::Gap { side, length }, Some(connection)) => connection.tcp.truncated(out, *side, *length, time),
             (Event::Close { side, is_reset }, Some(connection)) => connection.close(out, *side, *is_reset, time),
             (Event::End, Some(connection)) => {
@@ -70,11 +82,11 @@ impl Packets {
         }
     }
 
-    /// Writes how many packets have been dropped since the start.
-    pub(super) fn drops(out: &mut Vec<u8>, recorded: u64, dropped: u64, time: Time) {
-        let statistics =
-            Statistics { time, received: recorded + dropped, dropped_by_interface: 0, dropped_by_system: dropped };
-        pcapng::statistics(out, &statistics, Resolution::Nanoseconds);
+    /// Writes the packets that were waiting for their time.
+    pub(super) fn finish(&mut self, out: &mut Vec<u8>) {
+        for (due, tcp) in self.unanswered.drain(..) {
+            tcp.attempt(out, due);
+        }
     }
 
     fn name(&mut self, out: &mut Vec<u8>, Ends { client, broker, host }: &Ends) {
@@ -83,8 +95,7 @@ impl Packets {
             address => address,
         };
         let is_name = (1..=MAX_NAME_LENGTH).contains(&host.len()) && host.parse::<IpAddr>().is_err();
-        if is_name && self.names.len() < MAX_NAMES && !self.names.contains_key(&address) {
-            self.names.insert(address, host.clone());
+        if is_name && self.named.len() < MAX_NAMES && self.named.insert(address) {
             pcapng::host_name(out, address, host);
         }
     }
@@ -97,4 +108,22 @@ impl Connection {
             self.tcp.close(out, side, is_reset, time);
         }
     }
+}
+
+/// Writes how many packets have been generated and dropped since the start.
+pub(super) fn write_drops(out: &mut Vec<u8>, generated: u64, dropped: u64, time: Time) {
+    let statistics =
+        Statistics { time, received: generated + dropped, dropped_by_interface: 0, dropped_by_system: dropped };
+    pcapng::statistics(out, &statistics, Resolution::Nanoseconds);
+}
+
+/// Counts the packets in blocks that were written here.
+pub(super) fn count(mut blocks: &[u8]) -> u64 {
+    const ENHANCED_PACKET: u8 = 6;
+    let mut packets = 0;
+    while let Some(&[kind, _, _, _, a, b, c, d]) = blocks.first_chunk() {
+        packets += u64::from(kind == ENHANCED_PACKET);
+        blocks = blocks.get(u32::from_le_bytes([a, b, c, d]) as usize..).unwrap_or_default();
+    }
+    packets
 }

@@ -1,7 +1,7 @@
 //! The queue between the forwarding threads and the one that decodes. When it is full, bytes are only counted.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
@@ -18,6 +18,8 @@ pub(super) const CAPACITY: usize = 32 << 20;
 const RESERVE: usize = 1 << 20;
 /// Bytes that the reader takes at once.
 const BATCH: usize = 256 << 10;
+/// Longer gaps are shortened, since each 64 KiB take a packet. Frames are smaller, so the effect is the same.
+const MAX_GAP: u64 = 256 << 20;
 /// Empty batches that are kept, so that forwarding threads rarely allocate.
 const SPARE_BATCHES: usize = 8;
 /// While there is traffic, the reader looks for more at this interval. Waking it would cost a system call per message.
@@ -103,7 +105,12 @@ impl Ends {
     pub(super) fn new(client: SocketAddr, broker: SocketAddr, host: &str) -> Self {
         // A socket for both IP versions reports IPv4 addresses as IPv6.
         let canonical = |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
-        Self { client: canonical(client), broker: canonical(broker), host: host.to_owned() }
+        let (mut client, broker) = (canonical(client), canonical(broker));
+        if client.is_ipv6() && client.ip().is_loopback() && broker.is_ipv4() {
+            // A packet has only one IP version. This way, the broker's address needn't be mapped to IPv6.
+            client.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        Self { client, broker, host: host.to_owned() }
     }
 }
 
@@ -149,7 +156,7 @@ impl Queue {
         let State { batches, gaps, .. } = &mut *state;
         let entries = batches.back_mut().map(|batch| batch.entries.as_mut_slice()).unwrap_or_default();
         match gaps.get(&(connection, side == Side::Request)).and_then(|index| entries.get_mut(*index)) {
-            Some(Entry { event: Event::Gap { length, .. }, .. }) => *length += bytes.len() as u64,
+            Some(Entry { event: Event::Gap { length, .. }, .. }) => *length = MAX_GAP.min(*length + bytes.len() as u64),
             _ => self.push(state, connection, Event::Gap { side, length: bytes.len() as u64 }, &[]),
         }
     }

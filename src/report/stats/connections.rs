@@ -262,6 +262,11 @@ fn delivery(transport: &Transport) -> [Cell; 10] {
     let if_two_way = |cell| if sides.iter().all(|sent| sent.packets > 0) { cell } else { Cell::Null };
     let stalls = |sent: &Sent| sent.longest_stall.into_iter().chain(sent.last_stall.filter(Stall::is_proven));
     let longest_stall = sides.into_iter().flat_map(stalls).map(|stall| stall.duration).fold(0, i64::max);
+    if transport.is_generated {
+        let mut cells = [const { Cell::Null }; 10];
+        [cells[0], cells[1]] = [&transport.client, &transport.server].map(bytes);
+        return cells;
+    }
     [
         bytes(&transport.client),
         bytes(&transport.server),

@@ -16,7 +16,7 @@ use crate::report::tls_notes::tls_notes;
 use crate::tui::draw::layout::{Areas, Demands, Pane};
 use crate::tui::draw::text::{FOCUS_MARK, Pen, draw_title, keep_end};
 use crate::tui::input::prompt::{Prompt, Question};
-use crate::tui::jobs::save::{formats, help_of, name_of, tables};
+use crate::tui::jobs::save::{help_of, name_of, tables};
 use crate::tui::message::condition::Condition;
 use crate::tui::message::copy::COPY_MENU;
 use crate::tui::panes::columns::Columns;
@@ -116,12 +116,15 @@ impl App<'_, '_> {
         let areas = self.panes.areas;
         let area = [areas.list, areas.tree, areas.hex].into_iter().find(|area| !area.is_empty()).unwrap_or_default();
         let has_focus = self.panes.focus == Pane::List && area == areas.list;
-        for (at, (y, line)) in
-            (area.y..area.bottom()).zip(wrap(&text, usize::from(area.width).saturating_sub(1), 0)).enumerate()
-        {
+        let width = usize::from(area.width).saturating_sub(1);
+        let mut lines: Vec<_> = wrap(&text, width, 0).into_iter().map(|line| (line, self.theme.faint())).collect();
+        if let Some(proxy) = &self.subject.proxy {
+            lines.extend(proxy.lines(width, self.theme));
+        }
+        for (at, (y, (line, style))) in (area.y..area.bottom()).zip(lines).enumerate() {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             pen.put(if has_focus && at == 0 { FOCUS_MARK } else { " " }, self.theme.focused_heading());
-            pen.put(&line, self.theme.faint());
+            pen.put(&line, style);
         }
     }
 
@@ -256,7 +259,7 @@ impl App<'_, '_> {
         let items = |items: &[(char, &str)]| items.iter().map(|(key, text)| (*key, (*text).to_owned())).collect();
         let (title, items, note): (_, Vec<_>, _) = match &mut self.mode {
             Mode::Help(help) => {
-                help.draw(&self.keymap, buffer, theme);
+                help.draw(&self.keymap, self.subject.proxy.as_ref(), buffer, theme);
                 return;
             }
             Mode::CopyMenu => {
@@ -276,8 +279,11 @@ impl App<'_, '_> {
             }
             Mode::SaveMenu => ("Save".to_owned(), items(&SAVE_MENU), "Esc: close"),
             Mode::FormatMenu(_, name) => {
-                let items =
-                    formats().into_iter().map(|(key, format)| (key, format!("{:8} {}", format.name(), format.about())));
+                let name = name.clone();
+                let items = self
+                    .formats()
+                    .into_iter()
+                    .map(|(key, format)| (key, format!("{:8} {}", format.name(), format.about())));
                 (format!("Save {name}"), items.collect(), "Esc: close")
             }
             Mode::TableMenu(_, name, format) => {

@@ -4,8 +4,10 @@ use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
 
 use super::{App, Mode, Request};
+use crate::os::files::Readers;
 use crate::report::ndjson::NdjsonWriter;
 use crate::report::tables::TableFormat;
+use crate::slice::Level;
 use crate::tui::input::prompt::Question;
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
@@ -97,8 +99,24 @@ impl App<'_, '_> {
         self.mode = Mode::FormatMenu(selection, name);
     }
 
+    /// The formats of the menu. Secrets that went through a proxy are only saved with `--show-secrets`.
+    pub(super) fn formats(&self) -> Vec<(char, SaveFormat)> {
+        let has_secrets = |format: &SaveFormat| matches!(format, SaveFormat::Pcapng(Level::None));
+        let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
+        formats().into_iter().filter(|(_, format)| allows_secrets || !has_secrets(format)).collect()
+    }
+
+    /// The file with the name that the user has entered.
+    pub(super) fn target(&self, name: &str) -> Result<Target, String> {
+        let mut target = Target::new(name, &self.subject.inputs)?;
+        if self.subject.proxy.is_some() {
+            target.readers = Readers::Owner;
+        }
+        Ok(target)
+    }
+
     pub(super) fn select_format(&mut self, selection: Selection, name: String, letter: char) {
-        let Some((_, format)) = formats().into_iter().find(|(key, _)| *key == letter) else { return };
+        let Some((_, format)) = self.formats().into_iter().find(|(key, _)| *key == letter) else { return };
         if let SaveFormat::Table(format, _) = format {
             self.mode = Mode::TableMenu(selection, name, format);
         } else {

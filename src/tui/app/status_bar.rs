@@ -192,7 +192,9 @@ impl App<'_, '_> {
         if let Some(rate) = &self.capture.rate {
             add(21, rate.text(), Style::new());
         }
-        if let Some(file) = &self.subject.recording {
+        if self.subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed()) {
+            add(26, "recording failed".to_owned(), theme.error());
+        } else if let Some(file) = &self.subject.recording {
             add(12, format!("recording to {}", sanitize(file)), Style::new());
         }
         for (priority, count, one, many) in [

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use kafkascope_base::text::sanitize;
 
-use crate::os::files::{Output, find_same};
+use crate::os::files::{Output, Readers, find_same};
 
 /// A file to save to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,6 +17,7 @@ pub(crate) struct Target {
     shown: String,
     /// The file exists and will be replaced.
     pub(crate) exists: bool,
+    pub(crate) readers: Readers,
 }
 
 impl Target {
@@ -42,12 +43,12 @@ impl Target {
             }
             outcome => outcome.is_ok(),
         };
-        Ok(Self { path, shown, exists })
+        Ok(Self { path, shown, exists, readers: Readers::Usual })
     }
 
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
     pub(crate) fn create(&self) -> Result<Output, String> {
-        Output::create(&self.path, self.exists).map_err(|error| sentence(&error))
+        Output::create_for(self.readers, &self.path, self.exists).map_err(|error| sentence(&error))
     }
 
     /// Writes the whole file.

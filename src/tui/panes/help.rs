@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::config::action::{Action, Motion, TASKS, TOPICS};
 use crate::config::keys::Keymap;
+use crate::tui::ProxyInfo;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, draw_popup};
 use crate::tui::draw::theme::Theme;
@@ -31,10 +32,15 @@ impl Help {
         self.top = scroll.cursor;
     }
 
-    pub(crate) fn draw(&mut self, keymap: &Keymap, buffer: &mut Buffer, theme: Theme) {
+    pub(crate) fn draw(&mut self, keymap: &Keymap, proxy: Option<&ProxyInfo>, buffer: &mut Buffer, theme: Theme) {
         let width = WIDTH.min(buffer.area.width);
         let room = usize::from(width).saturating_sub(2);
-        let lines = [tasks(keymap, room, theme), keys(keymap, room, theme)].concat();
+        let lines = [
+            proxy.map(|proxy| about(proxy, room, theme)).unwrap_or_default(),
+            tasks(keymap, room, theme),
+            keys(keymap, room, theme),
+        ]
+        .concat();
         let height = (lines.len() as u16 + 2).min(buffer.area.height.saturating_sub(2));
         let inner = draw_popup("Help (any other key closes)", (width, height), buffer, theme);
         (self.height, self.len) = (inner.height.into(), lines.len() as u64);
@@ -55,6 +61,13 @@ impl Help {
 }
 
 type Line = Vec<(String, Style)>;
+
+/// How to connect to the proxy, and what went wrong.
+fn about(proxy: &ProxyInfo, width: usize, theme: Theme) -> Vec<Line> {
+    let lines = proxy.lines(width.saturating_sub(2), theme).into_iter();
+    let lines = lines.map(|(text, style)| vec![(format!("  {text}"), style)]);
+    [vec![("Proxy".to_owned(), theme.focused_heading())]].into_iter().chain(lines).chain([Line::new()]).collect()
+}
 
 /// Each task with its keys. They continue in the next line if `width` isn't enough.
 fn tasks(keymap: &Keymap, width: usize, theme: Theme) -> Vec<Line> {

@@ -99,9 +99,17 @@ impl<'m> Survey<'m> {
         let mut spots: Vec<String> = counts
             .map(|(count, before, one, many, after)| format!("{before}{}{after}", counted(count, one, many)))
             .collect();
+        if self.connections().any(is_generated) {
+            spots.push("the network and TLS behind the proxy".to_owned());
+        }
         spots.push("what happens inside applications and brokers, or at other times".to_owned());
         spots
     }
+}
+
+/// Whether the packets of a connection are those of `kafkascope proxy`.
+pub(crate) fn is_generated(connection: &Connection) -> bool {
+    connection.transport.as_ref().is_some_and(|it| it.is_generated)
 }
 
 /// Without keys, any response in TLS counts as work.

@@ -2,11 +2,12 @@
 
 use etherparse::{TcpOptionElement, TcpOptionsIterator};
 
-use super::Packet;
 use super::layers::{Content, LayerParser};
+use super::{GENERATED_OPTION, Packet};
 
 /// Window, options and identification of a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Signals {
     /// The sender can't take any more data.
     pub(crate) is_window_closed: bool,
@@ -19,6 +20,8 @@ pub(crate) struct Signals {
     pub(crate) reports_gap: bool,
     /// The sender has received data twice (D-SACK, RFC 2883).
     pub(crate) reports_duplicate: bool,
+    /// The segment was never on a network.
+    pub(crate) is_generated: bool,
 }
 
 impl Signals {
@@ -35,6 +38,7 @@ impl Signals {
             // Nearly all segments have just these.
             return Self { timestamp: Some(u32::from_be_bytes([a, b, c, d])), ..signals };
         }
+        signals.is_generated = options == GENERATED_OPTION;
         let is_before = |one: u32, other: u32| one.wrapping_sub(other).cast_signed() < 0;
         for option in TcpOptionsIterator::from_slice(options).map_while(Result::ok) {
             match option {

@@ -76,8 +76,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         }
         for mut transport in std::mem::take(self.reassembler.transports()) {
             let options = &self.shared().options;
-            transport.is_kafka =
-                options.is_kafka(transport.server.address).or(options.is_kafka(transport.client.address));
+            let declared = options.is_kafka(transport.server.address).or(options.is_kafka(transport.client.address));
+            transport.is_kafka = declared.or(transport.is_kafka);
             let alerts = self.tls_stage().alerts();
             if let Some((id, handshake)) = transport.connection.zip(transport.tls.as_mut()) {
                 handshake.alert = alerts.get(&id).copied().or(handshake.alert);

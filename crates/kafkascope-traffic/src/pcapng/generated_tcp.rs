@@ -71,11 +71,9 @@ impl GeneratedTcp {
         self.segment(out, Side::Response, Kind::Reset, Payload::default(), time);
     }
 
-    /// Writes the same SYN at each of the times.
-    pub fn unanswered(self, out: &mut Vec<u8>, times: &[Time]) {
-        for time in times {
-            self.clone().segment(out, Side::Request, Kind::Syn, Payload::default(), *time);
-        }
+    /// Writes a SYN without an answer.
+    pub fn attempt(mut self, out: &mut Vec<u8>, time: Time) {
+        self.segment(out, Side::Request, Kind::Syn, Payload::default(), time);
     }
 
     /// Writes bytes of a stream.

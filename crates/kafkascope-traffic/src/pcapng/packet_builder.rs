@@ -25,6 +25,7 @@ pub struct PacketBuilder {
     connections: HashMap<ConnectionId, GeneratedTcp>,
     /// The last packet of the previous message, and the comments written with it.
     last: (u64, Vec<String>),
+    is_marked: bool,
 }
 
 impl PacketBuilder {
@@ -34,7 +35,12 @@ impl PacketBuilder {
                        from the original capture, other header fields aren't.";
         section_header(out, Some(comment), Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         interface(out, LinkType::RAW, Resolution::Nanoseconds);
-        Self { connections: HashMap::new(), last: (0, Vec::new()) }
+        Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false }
+    }
+
+    /// [Marks](GeneratedTcp::marked) the packets of further connections.
+    pub fn mark(&mut self) {
+        self.is_marked = true;
     }
 
     /// Writes the packets of a message. `frame` replaces the one of the message; if it is shorter, the rest counts as
@@ -54,6 +60,9 @@ impl PacketBuilder {
         let connection = message.connection;
         let tcp = self.connections.entry(connection).or_insert_with(|| {
             let mut tcp = GeneratedTcp::new(message.client, message.broker, connection.0);
+            if self.is_marked {
+                tcp = tcp.marked();
+            }
             tcp.handshake(out, first);
             if !is_request && !is_matched_response {
                 // The request wasn't captured.

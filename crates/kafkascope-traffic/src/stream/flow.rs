@@ -274,7 +274,7 @@ impl Flow {
     #[inline(never)]
     fn watch<S: ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &Output<'_, S>) -> bool {
         if self.packets == 1 {
-            self.notifier.watch = Some(Box::new(Watch::new(segment)));
+            self.notifier.watch = Some(Box::new(Watch::new(segment, out.watcher.signals)));
         }
         let watch = self.notifier.watch.as_mut();
         watch.is_some_and(|watch| watch.segment(side == Endpoint::Low, segment, out.watcher.signals))

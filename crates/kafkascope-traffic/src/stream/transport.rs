@@ -41,8 +41,10 @@ pub struct Transport {
     pub longest_idle: i64,
     /// Set if a ClientHello was captured.
     pub tls: Option<Box<Handshake>>,
-    /// The user has said whether its server is a broker.
+    /// Whether its server is a broker, if the user or a proxy has said so.
     pub is_kafka: Option<bool>,
+    /// Its packets were generated from the streams of a proxy. They show neither the network nor TLS.
+    pub is_generated: bool,
 }
 
 /// How a connection began.

@@ -8,7 +8,7 @@ use kafkascope_protocol::protocol::ApiKey;
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::series::Series;
-use crate::findings::survey::Path;
+use crate::findings::survey::{Path, is_generated};
 use crate::findings::{Cases, Detector, Interest};
 use crate::model::{Progress, address_of};
 use crate::observation::{Client, Field, Observation, Symbol};
@@ -85,33 +85,32 @@ impl<'p> Detector<'p> for AdvertisedAddress {
             let Some((name, port)) = case.addresses.first().filter(|_| is_stuck && !findings.is_filtered) else {
                 continue;
             };
+            let is_proxied = survey.paths.get(&(*host, *broker)).into_iter().flatten().any(|known| is_generated(known));
+            let ip = broker.ip().to_canonical();
             let is_local = |name: &[u8]| {
                 name == b"localhost" || address_of(name).is_some_and(|it| it.is_loopback() || it.is_unspecified())
             };
             let is_reached = |(name, port): &(Symbol, i64)| {
                 let name = findings.bytes(*name);
-                let is_same = address_of(name) == Some(broker.ip()) || is_local(name) && broker.ip().is_loopback();
+                let is_same = address_of(name) == Some(ip) || is_local(name) && ip.is_loopback();
                 is_same && *port == i64::from(broker.port())
             };
             if case.addresses.iter().any(is_reached) {
                 continue;
             }
             let cited = case.responses.longest();
-            let is_local =
-                case.addresses.iter().all(|(name, _)| is_local(findings.bytes(*name))) && !broker.ip().is_loopback();
+            let is_local = case.addresses.iter().all(|(name, _)| is_local(findings.bytes(*name))) && !ip.is_loopback();
             let is_repeated = cited.count >= 3 && cited.duration() >= MIN_TRYING;
             // A name with the same port may well be that of the address.
             let differs = |(name, port): &(Symbol, i64)| {
-                address_of(findings.bytes(*name)).is_some()
-                    || *port != i64::from(broker.port())
-                    || broker.ip().is_loopback()
+                address_of(findings.bytes(*name)).is_some() || *port != i64::from(broker.port()) || ip.is_loopback()
             };
             let has_waited = cited.times.is_some_and(|(_, last)| survey.end.since(last) >= MIN_TRYING);
             let severity = match (is_local, case.has_work) {
                 (true, _) if case.has_work || is_repeated => Severity::Error,
                 (true, _) => Severity::Note,
-                // `unreachable-broker` has the proof.
-                _ if failed.contains(&(*host, *port)) => continue,
+                // `unreachable-broker` has the proof. A proxy resolves the names itself, and says when that fails.
+                _ if is_proxied || failed.contains(&(*host, *port)) => continue,
                 (_, true) if is_repeated => Severity::Warning,
                 // Otherwise it may be working with another broker, which wasn't captured.
                 (_, true) if has_waited && case.addresses.len() == 1 && case.addresses.iter().all(differs) => {

@@ -10,6 +10,7 @@ use crate::bounded::Table;
 use crate::findings::evidence::Cited;
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity, Threshold};
+use crate::findings::survey::is_generated;
 use crate::findings::{Detector, Interest};
 use crate::model::{Connection, Spread};
 use crate::observation::{Field, Observation, Reference};
@@ -154,6 +155,8 @@ impl<'p> Detector<'p> for SlowBroker {
             slow.retain(|(slow, _)| slow.delay >= min.min(worst.delay / 2));
             let is_replication = slow.iter().all(|(slow, _)| slow.is_replicated);
             slow.sort_by_key(|(slow, _)| slow.response.message);
+            let is_proxied = slow.iter().any(|(_, connection)| is_generated(connection));
+            let network = if is_proxied { "including the network's part" } else { "without the network's part" };
             let mut cited = Cited::default();
             for (slow, connection) in slow {
                 cited.add_reference(slow.response, connection);
@@ -177,9 +180,7 @@ impl<'p> Detector<'p> for SlowBroker {
             };
             let (api, delay) = (worst.response.key.map(|key| draft.api_name(key)), units::duration(worst.delay));
             let api = api.unwrap_or_default();
-            draft.finish(format!(
-                "the broker {address} took up to {delay} to answer {api}, without the network's part{rest}"
-            ));
+            draft.finish(format!("the broker {address} took up to {delay} to answer {api}, {network}{rest}"));
         }
     }
 }

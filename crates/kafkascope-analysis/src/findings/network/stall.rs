@@ -81,7 +81,8 @@ impl<'p> Detector<'p> for Stalls {
                 let transport =
                     findings.models.connections.get(transfer.connection).and_then(|it| it.transport.as_ref());
                 let closed = transport.map_or(0, |it| it.total(|sent| sent.zero_window_time.unsigned_abs()));
-                if closed >= transfer.duration.unsigned_abs() / 2 {
+                // A proxy doesn't see who has.
+                if closed >= transfer.duration.unsigned_abs() / 2 || transport.is_some_and(|it| it.is_generated) {
                     continue;
                 }
                 let mut draft = findings.draft(&INFO, &transfer.cited);

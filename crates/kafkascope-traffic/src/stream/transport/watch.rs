@@ -3,7 +3,7 @@
 use kafkascope_base::time::Time;
 
 use super::sender::Sender;
-use super::{Peer, Start, Transport};
+use super::{Peer, Sent, Start, Transport};
 use crate::capture::{Segment, Signals};
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
 use crate::stream::tls::HandshakeReader;
@@ -32,10 +32,11 @@ pub(in crate::stream) struct Watch {
     has_acknowledgment: bool,
     longest_idle: i64,
     tls: HandshakeReader,
+    is_generated: bool,
 }
 
 impl Watch {
-    pub(in crate::stream) fn new(segment: &Segment<'_>) -> Self {
+    pub(in crate::stream) fn new(segment: &Segment<'_>, signals: Signals) -> Self {
         Self {
             opened: Mark { packet: segment.packet, time: segment.time },
             last: segment.time,
@@ -46,6 +47,7 @@ impl Watch {
             has_acknowledgment: false,
             longest_idle: 0,
             tls: HandshakeReader::default(),
+            is_generated: signals.is_generated,
         }
     }
 
@@ -96,6 +98,13 @@ impl Watch {
                 sent.last_stall = None;
             }
         }
+        if self.is_generated {
+            // Bytes are only acknowledged along with the next ones of the other side, which would look like stalls.
+            for sent in [&mut client, &mut server] {
+                let Sent { packets, syns, segments, bytes, closed, .. } = *sent;
+                *sent = Sent { packets, syns, segments, bytes, closed, ..Sent::default() };
+            }
+        }
         let has_only_syns = connection.handshake && connection.id.0 == 0 && client.closed.is_none();
         let start = match server.packets {
             _ if !connection.handshake => Start::Missed,
@@ -123,7 +132,8 @@ impl Watch {
             is_final: false,
             longest_idle: self.longest_idle,
             tls,
-            is_kafka: None,
+            is_kafka: self.is_generated.then_some(true),
+            is_generated: self.is_generated,
         }
     }
 }
