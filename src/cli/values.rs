@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
 
-use super::args::{Command, Common, SchemaCommand};
+use super::args::{Command, Common, LiveArgs, ProxyArgs, SchemaCommand};
 use super::{common, filter};
 use crate::config::ConfigError;
 use crate::config::values::ValueSettings;
@@ -55,9 +55,9 @@ pub(super) fn shows_records(command: &Command) -> bool {
         | Command::Export(_)
         | Command::Check(_)
         | Command::Explain(_) => true,
-        Command::Live(live) => {
-            let is_list = live.list || live.exchanges || !common::is_interactive();
-            live.records || live.check || live.export.is_some() || !is_list
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
+            let is_list = session.list || session.exchanges || !common::is_interactive();
+            session.records || session.check || session.export.is_some() || !is_list
         }
         _ => false,
     }
@@ -134,7 +134,8 @@ pub(super) fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     let mut inputs = Vec::from_iter(options.registry.as_ref().and_then(Location::file).map(Path::to_owned));
     inputs.extend(options.registry_ca.clone());
     inputs.extend(options.decode.iter().filter_map(|rule| schema_file(rule)).map(PathBuf::from));
-    let may_write = options.shows_records || common.output.is_some() || matches!(command, Command::Live(_));
+    let may_write =
+        options.shows_records || common.output.is_some() || matches!(command, Command::Live(_) | Command::Proxy(_));
     // Invalid settings are reported where they are used.
     if may_write && let Ok(settings) = ValueSettings::load(common.config.as_deref(), |name| std::env::var_os(name)) {
         // `schema fetch` is how this file is updated.

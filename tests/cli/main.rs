@@ -31,6 +31,8 @@ mod manual;
 mod order;
 #[cfg(unix)]
 mod proxy;
+#[cfg(unix)]
+mod proxy_recording;
 mod records;
 mod registry;
 mod schema_codes;
