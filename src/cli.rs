@@ -16,8 +16,10 @@ mod manual;
 mod normalize;
 mod open;
 mod parser;
+mod proxy;
 mod requests;
 mod schema;
+mod session;
 mod show;
 mod slice;
 mod stats;
@@ -40,18 +42,19 @@ use common::End;
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
-        Ok((command, common)) => common::exit(run(&command, &common)),
+        Ok((command, mut common)) => common::exit(run(&command, &mut common)),
         Err(error) => usage(error),
     })
 }
 
-fn run(command: &Command, common: &Common) -> anyhow::Result<End> {
+fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);
     }
     match command {
         Command::Open(_) => open::run(common),
         Command::Live(live) => live::run(live, common),
+        Command::Proxy(proxy) => proxy::run(proxy, common),
         Command::List(list) => input::read(&[], list.format(), common),
         Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {

@@ -29,6 +29,10 @@ mod list;
 mod live;
 mod manual;
 mod order;
+#[cfg(unix)]
+mod proxy;
+#[cfg(unix)]
+mod proxy_recording;
 mod records;
 mod registry;
 mod schema_codes;
