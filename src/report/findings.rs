@@ -93,6 +93,8 @@ impl Results<'_, '_> {
             Some("only one direction was captured")
         } else if examined.asked > 0 && examined.answered == 0 && !self.checker.examined().is_filtered {
             Some("no request has a response")
+        } else if self.checker.unexamined().lacks_schemas {
+            Some("the schemas of half of the keys and values or more aren't available")
         } else {
             // A short snap length leaves only the smallest messages.
             (examined.undecoded * 2 >= examined.messages)
@@ -108,6 +110,7 @@ impl Results<'_, '_> {
         if undecoded > 0 && undecoded != self.summary.messages.truncated {
             missing.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
         }
+        missing.extend(self.checker.unexamined().texts);
         if !missing.is_empty() {
             lines.push(format!("Incomplete: {}", missing.join(", ")));
         }
@@ -137,7 +140,8 @@ pub(crate) fn write<'p>(
         Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input, decoding)),
         _ => None,
     };
-    let mut checker = Checker::new(decoding.catalog, check.thresholds.clone(), decoding.show_secrets, is_filtered);
+    let mut checker = Checker::new(decoding.catalog, check.thresholds.clone(), decoding.show_secrets, is_filtered)
+        .with_values(decoding);
     let summary = pipeline::run_relayed(input, &mut checker)?;
     let (all, is_limited) = checker.findings();
     let count = all.len();

@@ -26,7 +26,7 @@ use std::io;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Event, Message, Unanswered};
 use kafkascope_traffic::stream::Transport;
@@ -106,6 +106,20 @@ pub(crate) trait Detector<'p>: Debug + Send {
 
     /// Adds what was found so far. Called again and again during a live capture.
     fn report(&self, findings: &mut Findings<'_>);
+
+    /// Adds what it couldn't examine.
+    fn unexamined(&self, unexamined: &mut Unexamined, thresholds: &Thresholds) {
+        let _ = (unexamined, thresholds);
+    }
+}
+
+/// Keys and values that couldn't be compared with their schemas.
+#[derive(Debug, Default)]
+pub struct Unexamined {
+    /// Counts with their reasons: `3 keys or values not examined (the registry hasn't answered yet)`.
+    pub texts: Vec<String>,
+    /// At least half of those that name a schema had no usable one.
+    pub lacks_schemas: bool,
 }
 
 /// Selects messages for a [`Detector`].
@@ -148,6 +162,8 @@ pub fn infos() -> Vec<&'static Info> {
 pub struct Checker<'p> {
     catalog: &'p Catalog,
     show_secrets: bool,
+    /// How keys and values are decoded.
+    decoding: Option<DecodeOptions<'p>>,
     thresholds: Thresholds,
     follower: Follower<'p>,
     detectors: Detectors<'p>,
@@ -219,7 +235,19 @@ impl<'p> Checker<'p> {
             connections: true,
             findings: true,
         };
-        Self { catalog, show_secrets, thresholds, follower: Follower::new(needs), detectors }
+        Self { catalog, show_secrets, decoding: None, thresholds, follower: Follower::new(needs), detectors }
+    }
+
+    /// Also examines the keys and values for which the options have a registry or a rule.
+    #[must_use]
+    pub fn with_values(self, decoding: DecodeOptions<'p>) -> Self {
+        Self { decoding: Some(decoding), ..self }
+    }
+
+    pub fn unexamined(&self) -> Unexamined {
+        let mut unexamined = Unexamined::default();
+        self.detectors.all.iter().for_each(|detector| detector.unexamined(&mut unexamined, &self.thresholds));
+        unexamined
     }
 
     pub fn examined(&self) -> &Examined {
@@ -334,7 +362,11 @@ impl<'p> Report<'p> for Checker<'p> {
     type Renderer = Observer<'p>;
 
     fn renderer(&self) -> Observer<'p> {
-        self.follower.observer(self.catalog, self.show_secrets)
+        let mut observer = self.follower.observer(self.catalog, self.show_secrets);
+        if let Some(decoding) = self.decoding {
+            observer.verify_values(decoding);
+        }
+        observer
     }
 
     fn needs_transports(&self) -> bool {

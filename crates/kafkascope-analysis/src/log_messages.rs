@@ -16,7 +16,7 @@ const DEFAULT_LIMIT: i64 = 104_857_600;
 type Explain = fn(&Catalog, &Captures<'_>) -> Option<String>;
 
 /// Messages by kind, matched without regard to case. Of each kind, the first one that is found is explained.
-const MESSAGES: [&[(&str, Explain)]; 6] = [
+const MESSAGES: [&[(&str, Explain)]; 7] = [
     &[(r"java\.nio\.\w+\[pos=\d+ lim=\d+ cap=\d+\]|\[object (?:arraybuffer|uint8array)\]", |_, found| {
         let name = found.get(0)?.as_str();
         Some(format!(
@@ -134,7 +134,43 @@ const MESSAGES: [&[(&str, Explain)]; 6] = [
             |_, _| Some(underflow("", "API:VERSION", "")),
         ),
     ],
+    &[
+        // Java's consumer. Its causes are the messages of Confluent's deserializers below.
+        (
+            r"error deserializing (?:key/value|key|value) for partition ([\w.-]{1,249})-(\d+) at offset (\d+)",
+            |_, found| {
+                let (topic, partition, offset) = (found.get(1)?.as_str(), integer(found, 2)?, integer(found, 3)?);
+                Some(format!(
+                    "The consumer can't deserialize a record, and fails there until it seeks past it. In a capture, \
+                 `kafkascope records --registry FILE|URL -f 'topic={topic} partition={partition} offset={offset}'` \
+                 shows the record. {FIND_RECORDS}"
+                ))
+            },
+        ),
+        // Older deserializers report the id -1 when they fail before reading one.
+        (r"unknown magic byte|error deserializing (?:avro|protobuf|json) message for id -1\b", |_, _| {
+            Some(format!(
+                "A key or value doesn't start with a schema id. Its producer didn't use a serializer of the schema \
+                 registry, or the consumer uses such a deserializer for plain data, often for the keys. {FIND_RECORDS}"
+            ))
+        }),
+        (r"error deserializing (avro|protobuf|json) message for id (\d+)", |_, found| {
+            let (language, id) = (found.get(1)?.as_str(), integer(found, 2)?);
+            Some(format!(
+                "A key or value names the {language} schema {id}, but the consumer can't read it: the data doesn't \
+                 fit that schema, or the consumer's own one is incompatible. {FIND_RECORDS}"
+            ))
+        }),
+        (r"recorddeserializationexception", |_, _| {
+            Some(format!(
+                "The consumer can't deserialize a record, and fails there until it seeks past it. {FIND_RECORDS}"
+            ))
+        }),
+    ],
 ];
+
+const FIND_RECORDS: &str = "`kafkascope check --registry FILE|URL` names such records, their producers and the first \
+                            bad byte (undecodable-record).";
 
 /// Explains the errors in a text, or a number on its own. Returns nothing if there are none.
 pub fn explain_messages(catalog: &Catalog, input: &[u8]) -> Vec<String> {

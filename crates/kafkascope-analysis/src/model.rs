@@ -11,6 +11,7 @@ mod spread;
 
 use std::sync::Arc;
 
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
 use kafkascope_traffic::stream::Transport;
@@ -163,6 +164,11 @@ pub struct Observer<'p> {
 }
 
 impl<'p> Observer<'p> {
+    /// Also decodes the keys and values that have a schema or format.
+    pub(crate) fn verify_values(&mut self, options: DecodeOptions<'p>) {
+        self.reader.verify_values(options);
+    }
+
     /// Reads a message. Its names are those of `part`.
     pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
         let mut discarded = part.discarded.take();

@@ -1,11 +1,13 @@
 //! What models and findings need to know about a message: its envelope and selected fields, with their positions.
 //!
-//! Worker threads read [`Observation`]s from messages. Nothing else is decoded.
+//! Worker threads read [`Observation`]s from messages. Nothing else is decoded, unless
+//! keys and values are to be verified.
 
 mod enclosed;
 mod fields;
 mod reader;
 mod symbols;
+pub(crate) mod values;
 
 use std::fmt::Write;
 use std::net::SocketAddr;
@@ -19,6 +21,7 @@ use kafkascope_traffic::conversation::AnsweredRequest;
 pub use self::fields::{Field, Needs};
 pub use self::reader::ObservationReader;
 pub use self::symbols::{Client, Symbol, Symbols};
+use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
 #[derive(Debug)]
@@ -58,6 +61,8 @@ pub struct Observation<'p> {
     pub carried: Vec<Carried>,
     /// In wire order; only with [`Needs::batches`].
     pub batches: Vec<Batch>,
+    /// In wire order; only if keys and values are verified.
+    values: Vec<BatchValues>,
 }
 
 /// What models keep of a message, so that it can be cited.
@@ -199,6 +204,20 @@ impl<'p> Observation<'p> {
         self.rows_with(Field::Partition).filter_map(|(row, _)| Some((row, row.place()?)))
     }
 
+    /// The batches whose keys and values were verified, each with its partition and the field that it is in.
+    pub(crate) fn verified(&self) -> impl Iterator<Item = (Place, &Fact<'p>, &BatchValues)> {
+        let fields = self.rows_with(Field::Records).filter_map(|(row, fact)| Some((row.place()?, fact)));
+        fields.flat_map(|(place, fact)| {
+            let before = |position| self.values.partition_point(|batch| batch.span.start < position);
+            let batches = self.values.get(before(fact.span.start)..before(fact.span.end())).unwrap_or_default();
+            batches.iter().map(move |batch| (place, fact, batch))
+        })
+    }
+
+    pub(crate) fn is_verified(&self) -> bool {
+        !self.values.is_empty()
+    }
+
     /// Decides for each partition whether the filter selects it.
     pub fn select_partitions(&mut self, mut is_selected: impl FnMut(Row<'_, 'p>, Place) -> bool) {
         let rows: Vec<u32> =
@@ -297,6 +316,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.facts)
             + size_of_val(&*self.carried)
             + size_of_val(&*self.batches)
+            + self.values.iter().map(BatchValues::size).sum::<usize>()
     }
 }
 

@@ -8,7 +8,8 @@ use serde_json::Value;
 /// Findings that are not reported again.
 #[derive(Debug, Default)]
 pub(crate) struct Baseline {
-    known: HashSet<(String, String, Severity)>,
+    /// Name, kind, filter and severity.
+    known: HashSet<(String, Option<String>, String, Severity)>,
     /// It is from a release that didn't name causes, so it only has their symptoms.
     has_only_symptoms: bool,
 }
@@ -23,7 +24,8 @@ impl Baseline {
         let text = |finding: &Value, key: &str| finding.get(key).and_then(Value::as_str).map(str::to_owned);
         let known = findings.iter().map(|finding| {
             let severity = text(finding, "severity").and_then(|name| Severity::from_name(&name));
-            Some((text(finding, "name")?, unquoted(&text(finding, "filter")?), severity.unwrap_or(Severity::Error)))
+            let filter = unquoted(&text(finding, "filter")?);
+            Some((text(finding, "name")?, text(finding, "kind"), filter, severity.unwrap_or(Severity::Error)))
         });
         let known = known.collect::<Option<_>>().ok_or("a finding has no name or filter")?;
         Ok(Self { known, has_only_symptoms: findings.iter().all(|finding| finding.get("caused_by").is_none()) })
@@ -46,8 +48,10 @@ impl Baseline {
     /// Figures may differ, so only the kind of finding and its subject are compared. A more serious one is new.
     fn has(&self, finding: &Finding) -> bool {
         let mut severities = Severity::ALL.iter().filter(|severity| **severity >= finding.severity);
-        severities
-            .any(|severity| self.known.contains(&(finding.info.name.to_owned(), unquoted(&finding.filter), *severity)))
+        let key = |severity| {
+            (finding.info.name.to_owned(), finding.kind.map(str::to_owned), unquoted(&finding.filter), severity)
+        };
+        severities.any(|severity| self.known.contains(&key(*severity)))
     }
 }
 

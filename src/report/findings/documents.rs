@@ -27,7 +27,7 @@ fn object(finding: &Finding) -> String {
     format!(
         concat!(
             r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
-            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{}}}"#
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{}{}}}"#
         ),
         text(info.name),
         text(finding.severity.name()),
@@ -37,7 +37,8 @@ fn object(finding: &Finding) -> String {
         text(&finding.filter),
         finding.count,
         evidence.join(","),
-        Value::from(finding.caused_by)
+        Value::from(finding.caused_by),
+        finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default()
     )
 }
 
@@ -93,13 +94,14 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
     let results: Vec<Value> = findings
         .iter()
         .map(|finding| {
+            let kind = finding.kind.map(|kind| format!(" {kind}")).unwrap_or_default();
             json!({
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
                 "message": { "text": escape::sarif_message(&format!("{}. {}", finding.summary, finding.remedy)) },
                 "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
-                "partialFingerprints": { "filter/v1": finding.filter },
+                "partialFingerprints": { "filter/v1": format!("{}{kind}", finding.filter) },
                 "properties": {
                     "caused_by": finding.caused_by,
                     "packets": finding.packets.iter().map(|packet| packet.packet).collect::<Vec<_>>(),
@@ -159,7 +161,7 @@ fn details(finding: &Finding) -> String {
 
 /// `messages 3, 5; packets 17`.
 pub(super) fn cited(finding: &Finding) -> String {
-    let messages: Vec<_> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
+    let messages: Vec<_> = finding.messages().iter().map(u64::to_string).collect();
     let packets: Vec<_> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
     let lists = [("message", messages), ("packet", packets)].into_iter().filter(|(_, numbers)| !numbers.is_empty());
     let text = |(what, numbers): (&str, Vec<String>)| {

@@ -27,7 +27,8 @@ pub(crate) fn watch<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let decoding = options.decoding;
-    let checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, input.is_filtered());
+    let checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, input.is_filtered())
+        .with_values(decoding);
     let mut report = LiveReport { checker, options, replenished: Instant::now(), reported: HashMap::new(), out };
     pipeline::run(input, &mut report)
 }
@@ -38,8 +39,8 @@ struct LiveReport<'o, 'p> {
     out: &'o mut dyn Write,
     /// When the time budget is replenished.
     replenished: Instant,
-    /// Severity and number of messages by name and filter.
-    reported: HashMap<(&'static str, String), (Severity, u64)>,
+    /// Severity and number of messages by name, kind and filter.
+    reported: HashMap<(&'static str, Option<&'static str>, String), (Severity, u64)>,
 }
 
 impl LiveReport<'_, '_> {
@@ -55,7 +56,7 @@ impl LiveReport<'_, '_> {
 
     fn write_changes(&mut self) -> io::Result<()> {
         for finding in self.checker.findings().0 {
-            let key = (finding.info.name, finding.filter.clone());
+            let key = (finding.info.name, finding.kind, finding.filter.clone());
             let known = self.reported.get(&key);
             let is_known =
                 known.is_some_and(|(severity, count)| *severity >= finding.severity && finding.count < count * GROWTH);
@@ -100,6 +101,8 @@ impl<'p> Report<'p> for LiveReport<'_, 'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.write_changes()
+        self.write_changes()?;
+        let unexamined = self.checker.unexamined().texts;
+        if unexamined.is_empty() { Ok(()) } else { writeln!(self.out, "Incomplete: {}", unexamined.join(", ")) }
     }
 }

@@ -172,8 +172,8 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: 
     if let Some(first) = lines.first_mut() {
         *first = first.trim_start().replacen(severity, &colors.with(color, severity), 1);
     }
-    let numbers: Vec<String> = finding.evidence.iter().map(|evidence| evidence.message.to_string()).collect();
-    let more = if finding.count > numbers.len() as u64 && finding.packets.is_empty() { ", …" } else { "" };
+    let numbers: Vec<String> = finding.messages().iter().map(u64::to_string).collect();
+    let more = if finding.count > finding.evidence.len() as u64 && finding.packets.is_empty() { ", …" } else { "" };
     let what = if numbers.len() == 1 { "message" } else { "messages" };
     if !numbers.is_empty() {
         let filter = quoted(&finding.filter);

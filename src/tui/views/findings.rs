@@ -36,7 +36,8 @@ pub(in crate::tui) fn find<'p>(
     context: &JobContext<'_, Reply>,
 ) {
     let is_filtered = subset.is_some();
-    let mut checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered);
+    let mut checker =
+        Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered).with_values(decoding);
     examine(index, subset, &mut checker, context, |checker, examined| {
         Box::new(Findings::new(checker, examined, &index.status().summary()))
     });
@@ -67,9 +68,8 @@ impl Content for Findings {
             for text in wrap(&format!("{result}{}", finding.summary), text_width, 0) {
                 lines.push(vec![(" ".repeat(SEVERITY + 1), Style::new()), (text, Style::new())]);
             }
-            let numbers: Vec<String> =
-                finding.evidence.iter().map(|evidence| format!("#{}", evidence.message)).collect();
-            let more = if finding.count > numbers.len() as u64 && !numbers.is_empty() { " …" } else { "" };
+            let numbers: Vec<String> = finding.messages().iter().map(|number| format!("#{number}")).collect();
+            let more = if finding.count > finding.evidence.len() as u64 && !numbers.is_empty() { " …" } else { "" };
             let packets: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
             let numbers = match &packets[..] {
                 [] => format!("  {}{more}", numbers.join(" ")),

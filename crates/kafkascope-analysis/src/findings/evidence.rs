@@ -63,6 +63,11 @@ impl Cited {
         self.cite(message, || Some(field()));
     }
 
+    /// Adds a message, and any bytes in it.
+    pub(crate) fn add_bytes(&mut self, message: &Observation<'_>, field: CitedField) {
+        self.cite(message, || Some(field));
+    }
+
     fn cite(&mut self, message: &Observation<'_>, field: impl FnOnce() -> Option<CitedField>) {
         self.scope.add(message.client, message.client_id, message.broker);
         self.keep(message.reference(), field);

@@ -34,6 +34,8 @@ pub struct Finding {
     pub client: Option<String>,
     /// Selects the messages that it is about.
     pub filter: String,
+    /// Tells apart findings with the same name and filter.
+    pub kind: Option<&'static str>,
     pub evidence: Vec<Evidence>,
     /// Number of messages or connections concerned. Findings with more come first.
     pub count: u64,
@@ -45,6 +47,13 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// The numbers of the cited messages. Evidence can cite several fields of one.
+    pub fn messages(&self) -> Vec<u64> {
+        let mut numbers: Vec<u64> = self.evidence.iter().map(|evidence| evidence.message).collect();
+        numbers.dedup();
+        numbers
+    }
+
     /// Whether it is a note that may be intended, or else is what the user is looking for.
     pub fn may_be_the_problem(&self) -> bool {
         const NAMES: [&str; 6] = [
@@ -150,6 +159,7 @@ impl<'c> Findings<'c> {
             caused_by: None,
             client: None,
             filter: String::new(),
+            kind: None,
             evidence: cited.evidence.to_vec(),
             count: cited.count,
             packets: cited.packets.clone(),
@@ -243,6 +253,16 @@ impl Draft<'_, '_> {
         self.remedy = remedy;
     }
 
+    /// Puts a sentence with the figures of this case before the remedy.
+    pub(crate) fn first_step(&mut self, sentence: &str) {
+        self.finding.remedy = format!("{sentence} ");
+    }
+
+    /// Tells the finding apart from others with the same name and filter.
+    pub(crate) fn kind(&mut self, kind: &'static str) {
+        self.finding.kind = Some(kind);
+    }
+
     /// The library of the clients in the evidence, if it is known and the same for all.
     pub(crate) fn client_library(&self) -> Option<Library> {
         self.client_library
@@ -265,7 +285,7 @@ impl Draft<'_, '_> {
     /// Adds the finding, with one sentence that has the figures of this case.
     pub(crate) fn finish(mut self, summary: String) {
         self.finding.summary = summary;
-        self.finding.remedy = advice::remedy(self.remedy, self.client_library.unwrap_or(Library::Java));
+        self.finding.remedy += &advice::remedy(self.remedy, self.client_library.unwrap_or(Library::Java));
         self.finding.assumes_java = self.client_library.is_none() && self.remedy.contains('{');
         self.finding.packets.sort_unstable();
         self.finding.filter.truncate(self.finding.filter.trim_end().len());

@@ -14,6 +14,7 @@ mod stale_leader;
 #[cfg(test)]
 mod tests;
 mod uncompressed_text;
+mod undecodable_record;
 mod weaker_acks;
 
 use std::hash::Hash;
@@ -31,6 +32,7 @@ pub(super) fn detectors<'p>() -> Vec<Box<dyn Detector<'p>>> {
         Box::new(fenced_producer::FencedProducer::new()),
         Box::new(out_of_order_sequence::OutOfOrderSequence::new()),
         Box::new(stale_leader::StaleLeader::new()),
+        Box::new(undecodable_record::UndecodableRecord::default()),
         Box::new(resent_batches::ResentBatches::default()),
         Box::new(open_transaction::OpenTransaction::new()),
         Box::new(split_keys::SplitKeys::default()),

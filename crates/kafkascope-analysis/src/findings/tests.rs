@@ -4,13 +4,14 @@ use std::collections::HashMap;
 use std::io::Cursor;
 use std::num::NonZeroUsize;
 
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
 
-use super::{Checker, Finding, Severity, Thresholds};
+use super::{Checker, Finding, Severity, Thresholds, Unexamined};
 use crate::pipeline::{self, CaptureInput, Input, Selection};
 
 /// Findings in a capture in `tests/data/findings`.
@@ -21,6 +22,10 @@ pub(super) fn check_file(name: &str) -> Vec<Finding> {
 
 /// Findings in a capture.
 fn check(capture: Vec<u8>) -> Vec<Finding> {
+    check_with(capture, &Decoders::default()).0
+}
+
+fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
     let catalog = Catalog::builtin();
     let mut captures = Captures::new();
     captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
@@ -35,11 +40,12 @@ fn check(capture: Vec<u8>) -> Vec<Finding> {
         early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
     };
-    let mut checker = Checker::new(&catalog, Thresholds::default(), false, false);
+    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
+    let mut checker = Checker::new(&catalog, Thresholds::default(), false, false).with_values(decoding);
     pipeline::run(Input::Captures(Box::new(input)), &mut checker).unwrap();
     let (findings, is_limited) = checker.findings();
     assert!(!is_limited);
-    findings
+    (findings, checker.unexamined())
 }
 
 /// The summaries of the findings with this name.
@@ -128,6 +134,11 @@ impl Scenario {
 
     pub(super) fn findings(self) -> Vec<Finding> {
         check(self.capture)
+    }
+
+    /// Also examines keys and values.
+    pub(super) fn findings_with(self, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
+        check_with(self.capture, decoders)
     }
 
     fn message(&mut self, link: Link, api: ApiKey, side: Side, version: i16, header: &Header, values: &[Set<'_>]) {

@@ -95,6 +95,22 @@ fn explains_underflows() {
 }
 
 #[test]
+fn explains_failures_of_deserializers() {
+    for part in ["key/value", "VALUE"] {
+        check(
+            &format!(
+                "RecordDeserializationException: Error deserializing {part} for partition order-events-1 at offset 7."
+            ),
+            &["-f 'topic=order-events partition=1 offset=7'", "undecodable-record"],
+        );
+    }
+    check("SerializationException: Unknown magic byte!", &["doesn't start with a schema id"]);
+    check("Error deserializing Avro message for id -1", &["doesn't start with a schema id"]);
+    check("Error deserializing Protobuf message for id 1158", &["the Protobuf schema 1158"]);
+    check("org.apache.kafka.common.errors.RecordDeserializationException", &["undecodable-record"]);
+}
+
+#[test]
 fn ignores_other_text() {
     let catalog = Catalog::builtin();
     for input in ["", "0000000f", "16030100", "12", "00 00 00 0f", "Everything is fine.", "99999999999"] {

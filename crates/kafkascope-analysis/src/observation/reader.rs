@@ -17,6 +17,7 @@ use kafkascope_traffic::conversation::MessageKind;
 use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::FIELDS;
+use super::values;
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
 use crate::bounded::Names;
 
@@ -29,7 +30,8 @@ impl<'p> Observation<'p> {
     /// Whether its buffers are small enough to be kept for another message.
     pub(crate) fn is_reusable(&self) -> bool {
         const MAX_CAPACITY: usize = 32;
-        self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity()) <= MAX_CAPACITY
+        let capacity = self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity());
+        capacity.max(self.values.len()) <= MAX_CAPACITY
     }
 
     fn take_buffers(&mut self) -> (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>) {
@@ -50,13 +52,20 @@ pub struct ObservationReader<'p> {
     selections: PlanMap<'p, (Selection<'p, Field>, Option<ScopeId>)>,
     /// The oldest versions in Kafka 4, by API key.
     oldest: Vec<i16>,
+    /// How keys and values are decoded, if they are verified.
+    verifying: Option<DecodeOptions<'p>>,
 }
 
 impl<'p> ObservationReader<'p> {
     pub fn new(catalog: &'p Catalog, show_secrets: bool, needs: Needs) -> Self {
         let keys = 0..=catalog.apis().iter().map(|api| api.key.0).max().unwrap_or(0);
         let oldest = keys.map(|key| catalog.oldest_in_kafka_4(ApiKey(key)).unwrap_or(0)).collect();
-        Self { catalog, show_secrets, needs, selections: PlanMap::default(), oldest }
+        Self { catalog, show_secrets, needs, selections: PlanMap::default(), oldest, verifying: None }
+    }
+
+    /// Also decodes the keys and values that have a schema or format, and notes those that don't fit.
+    pub(crate) fn verify_values(&mut self, options: DecodeOptions<'p>) {
+        self.verifying = Some(options).filter(|options| options.decoders.is_some_and(|decoders| !decoders.is_empty()));
     }
 
     /// Reads a message. Its names are added to `names`. Takes the buffers of a `spare` observation.
@@ -93,6 +102,7 @@ impl<'p> ObservationReader<'p> {
             facts,
             carried,
             batches,
+            values: Vec::new(),
         };
         let mut collector = Collector {
             catalog: self.catalog,
@@ -130,6 +140,9 @@ impl<'p> ObservationReader<'p> {
                 collector.current = 0;
                 collector.add(field, member, value, span);
             });
+        }
+        if let Some(options) = &self.verifying {
+            collector.verify_values(*options);
         }
         collector.observation
     }
@@ -251,6 +264,16 @@ impl<'p> Collector<'_, '_, 'p> {
             if fact.name().and_then(|name| self.names.get(name.0).0).is_some_and(|name| topic_name(name).is_none()) {
                 fact.value = FactValue::Int(0);
             }
+        }
+    }
+
+    #[inline(never)]
+    fn verify_values(&mut self, options: DecodeOptions<'p>) {
+        let can_verify = |name: &[u8]| options.decoders.is_some_and(|decoders| decoders.can_verify(name));
+        let filled = self.observation.rows_with(Field::RecordBytes).filter(|(_, bytes)| bytes.int() > 0);
+        let has_any = filled.filter_map(|(row, _)| self.names.get(row.name(Field::Topic)?.0).0).any(can_verify);
+        if has_any {
+            self.observation.values = values::read(self.message, options);
         }
     }
 

@@ -130,6 +130,13 @@ impl Decoders {
         self.lookups.is_some()
     }
 
+    /// Whether keys or values of a topic may have a schema or format that they can fail to fit.
+    pub fn can_verify(&self, topic: &[u8]) -> bool {
+        let (formats, schemas) = self.for_topic(topic);
+        let has_json = [formats.key, formats.value].contains(&Some(Format::Json));
+        self.has_registry() || has_json || schemas.iter().any(Option::is_some)
+    }
+
     /// The number of lookups that have ended.
     pub fn answered(&self) -> usize {
         self.lookups.as_ref().map_or(0, |lookups| lookups.answered())

@@ -157,6 +157,11 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         Self { reading, bytes, span, inflated }
     }
 
+    /// A key or value with [`Format::Json`], for finding its first bad byte.
+    pub fn json(bytes: &'b [u8], span: Span) -> Self {
+        Self::new(Reading::new(Framing::Bare, Ok(RecordSchema::shared_json()), None), bytes, span, None)
+    }
+
     /// Bytes that aren't part of a message, and not compressed.
     pub(super) fn alone(reading: Reading<'p>, bytes: &'b [u8]) -> Self {
         Self::new(reading, bytes, Span { buffer: 0, start: 0, len: bytes.len() as u32 }, None)
