@@ -235,3 +235,29 @@ fn one_direction_is_neither_complete_nor_healthy() {
         assert_eq!(stdout(&["list", "-q", "--exchanges", "-f", "unanswered", &file]), "");
     }
 }
+
+/// The values in this capture are text, so a rule for JSON makes all of them undecodable.
+#[test]
+fn undecodable_records_count_once_on_any_number_of_threads() {
+    let file = project_path("captures/tour.pcapng");
+    let options = ["-q", "--decode", "codec-none=json", file.to_str().unwrap()];
+    let run = |arguments: &[&str]| stdout(&[arguments, &options].concat());
+    let report = run(&["check", "--format", "json", "-j", "1"]);
+    assert_eq!(run(&["check", "--format", "json", "-j", "4"]), report);
+    let findings = Json::read(report.as_bytes()).unwrap();
+    let is_ours = |finding: &&Json| finding.at("name").text() == Some("undecodable-record");
+    let [finding] = findings.elements().iter().filter(is_ours).collect::<Vec<_>>()[..] else { panic!("{report}") };
+    // Five of the 60 records are tombstones.
+    assert_eq!(finding.at("count").int(), Some(55));
+    let filter = finding.at("remedy").text().unwrap().split('\'').nth(1).unwrap();
+    assert!(run(&["records", "-f", filter]).contains("codec-none[1]@0 "), "{filter}");
+
+    // A baseline only accepts the same cause in the same topic.
+    let folder = TempDir::new().unwrap();
+    let baseline = folder.path().join("known.json");
+    for (kind, is_reported) in [("invalid-value", false), ("invalid-key", true)] {
+        fs::write(&baseline, report.replace("invalid-value", kind)).unwrap();
+        let text = run(&["check", "--all", "--baseline", baseline.to_str().unwrap()]);
+        assert_eq!(text.contains("[undecodable-record]"), is_reported, "{text}");
+    }
+}

@@ -8,7 +8,7 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_protocol::values::framing::{Framing, RecordPart};
-use kafkascope_protocol::values::registry::SchemaId;
+use kafkascope_protocol::values::registry::{SchemaId, SchemaType};
 use kafkascope_protocol::wire::{self, batch::batch_header};
 use kafkascope_traffic::conversation::Message;
 
@@ -98,8 +98,8 @@ pub(crate) enum Detail {
 pub(crate) struct Misfit {
     /// The id or type of the schema; `None` for plain JSON.
     pub schema: Option<String>,
-    /// The record names its schema.
-    pub is_framed: bool,
+    /// The schema is the user's, whichever one the record names.
+    pub is_of_rule: bool,
     pub byte: u32,
     /// The position is in the decompressed data of the key or value.
     pub is_inflated: bool,
@@ -224,8 +224,7 @@ impl Reader<'_> {
         }
     }
 
-    /// `is_named` is false for plain JSON, which has no schema to name.
-    fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>, is_named: bool) {
+    fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>) {
         let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
         let Some(problem) = value.problem() else {
             batch.counts(part).decoded += 1;
@@ -243,13 +242,19 @@ impl Reader<'_> {
                 }
             },
             ValueProblem::Data { .. } if !problem.breaks_consumers() => self.skip(Obstacle::Limit),
-            ValueProblem::Data { fault, byte, is_inflated, .. } => {
+            ValueProblem::Data { schema, fault, byte, is_inflated } => {
+                let is_of_rule = self.options.decoders.is_some_and(|decoders| decoders.is_of_rule(schema));
+                let name = || match schema.ty {
+                    _ if !is_of_rule => value.schema_name(),
+                    SchemaType::Json => None,
+                    _ => value.root().or(schema.root()).map(|root| escaped(&root.name)),
+                };
                 // Missing bytes have no place that could be shown.
                 let span = if *is_inflated || fault.span.len == 0 { value.span } else { fault.span };
                 self.add(part, Defect::Misfit, span, || {
                     Detail::Misfit(Box::new(Misfit {
-                        schema: value.schema_name().filter(|_| is_named).map(|name| escaped(&name)),
-                        is_framed: value.reading.framing != Framing::Bare,
+                        schema: name(),
+                        is_of_rule,
                         byte: *byte,
                         is_inflated: *is_inflated,
                         field: escaped(&fault.path),
@@ -322,12 +327,12 @@ impl<'m> Visitor<'m> for Reader<'m> {
 
     fn content(&mut self, member: Member<'m>, bytes: &[u8], format: Format, span: Span) {
         if format == Format::Json {
-            self.examine(member, &SchemaValue::json(bytes, span), false);
+            self.examine(member, &SchemaValue::json(bytes, span));
         }
     }
 
     fn schema_value(&mut self, member: Member<'m>, value: &SchemaValue<'_, 'm>) {
-        self.examine(member, value, true);
+        self.examine(member, value);
     }
 
     fn fault(&mut self, fault: &Fault) {

@@ -137,6 +137,13 @@ impl Decoders {
         self.has_registry() || has_json || schemas.iter().any(Option::is_some)
     }
 
+    /// Whether a schema is that of a rule, and not of the registry.
+    pub fn is_of_rule(&self, schema: &RecordSchema) -> bool {
+        let has_it =
+            |rule: &Rule| matches!(&rule.decoder, Decoder::Schema(own, _) if std::ptr::eq(&raw const **own, schema));
+        std::ptr::eq(schema, RecordSchema::shared_json()) || self.rules.iter().any(has_it)
+    }
+
     /// The number of lookups that have ended.
     pub fn answered(&self) -> usize {
         self.lookups.as_ref().map_or(0, |lookups| lookups.answered())

@@ -199,7 +199,7 @@ impl Part {
             _ if defect == Defect::Unframed => self.needs_schemas(percent).then_some(Severity::Error),
             _ if !has_decoded && named <= plain => None,
             // A rule for a topic also applies to its keys, which are often plain text.
-            Detail::Misfit(misfit) if !has_decoded && !misfit.is_framed => {
+            Detail::Misfit(misfit) if !has_decoded && misfit.is_of_rule => {
                 (part == RecordPart::Value).then_some(Severity::Warning)
             }
             Detail::Misfit(_) => Some(Severity::Error),
@@ -252,7 +252,9 @@ impl<'p> Detector<'p> for UndecodableRecord {
 
     fn unexamined(&self, unexamined: &mut Unexamined, thresholds: &Thresholds) {
         let percent = thresholds.get(&PERCENT);
-        let ambiguous = self.parts().filter(|part| part.needs_schemas(percent)).map(|part| part.counts.ambiguous);
+        // Only the registry can say whether a topic with nothing but such values has a schema.
+        let may_need_schemas = |part: &&Part| self.without_schema > 0 || part.needs_schemas(percent);
+        let ambiguous = self.parts().filter(may_need_schemas).map(|part| part.counts.ambiguous);
         let unreported = |part: &&Part| part.severity(RecordPart::Value, Defect::UnknownSchema, percent).is_none();
         let unknown = self.parts().filter(unreported).map(|part| part.counts.with(Defect::UnknownSchema));
         let skipped = self.skipped.rows().map(|(obstacle, count)| match obstacle {
