@@ -233,7 +233,7 @@ impl Reader<'_> {
         match &problem {
             ValueProblem::Schema(id, failure) => match failure.kind {
                 FailureKind::Missing => {
-                    self.add(part, Defect::UnknownSchema, value.span, || Detail::UnknownSchema(*id))
+                    self.add(part, Defect::UnknownSchema, value.span, || Detail::UnknownSchema(*id));
                 }
                 FailureKind::WrongGuess => self.add(part, Defect::Unframed, value.span, || Detail::UnknownGuid),
                 FailureKind::Invalid => self.skip(Obstacle::NoSchema(escaped(&problem.to_string()))),
