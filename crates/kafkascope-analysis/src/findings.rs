@@ -239,9 +239,9 @@ impl<'p> Checker<'p> {
         (causes::arrange(findings.found), is_limited)
     }
 
-    /// Number of connections to brokers and attempts to connect.
+    /// Number of connections to brokers and attempts to connect, as far as their TCP and TLS can be examined.
     pub fn connections(&self) -> u64 {
-        self.survey().connections().count() as u64
+        self.survey().connections().filter(|known| !survey::is_generated(known)).count() as u64
     }
 
     /// What the capture can't show.

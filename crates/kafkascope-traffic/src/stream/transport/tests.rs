@@ -55,7 +55,7 @@ impl Pair {
         let next = &mut self.identifications[usize::from(is_client)];
         *next = next.wrapping_add(1);
         let signals = Signals { identification: signals.identification.or(Some(*next)), ..signals };
-        self.watch.get_or_insert_with(|| Watch::new(&segment)).segment(is_client, &segment, signals);
+        self.watch.get_or_insert_with(|| Watch::new(&segment, signals)).segment(is_client, &segment, signals);
         self
     }
 
@@ -94,6 +94,7 @@ impl Pair {
 }
 
 const GAP: Signals = Signals {
+    is_generated: false,
     is_window_closed: false,
     identification: None,
     timestamp: None,
