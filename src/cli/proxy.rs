@@ -66,9 +66,9 @@ pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<
         session.run(subject, start).inspect_err(|error| {
             if common::is_broken_pipe(error) {
                 common::log("the output was closed, so the proxy ends");
-            } else if is_disk_full(error) {
+            } else if is_disk_full(error) && has_ended.try_recv().is_err() {
                 common::log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
-                // It also fails if nothing can end the session any more.
+                // Until a signal or --duration ends the session.
                 let _ = has_ended.recv();
             }
         })

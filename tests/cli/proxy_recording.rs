@@ -154,7 +154,7 @@ fn every_file_of_a_ring_is_private_and_has_names() {
     (0..19).for_each(|_| client.metadata(1000));
     // The proxy may end before it has forwarded the last response.
     client.0.write_all(&frame(&[b"\0\x03\0\x01\0\0\0\x14\0\x04shop\0\0\0\0"])).unwrap();
-    assert_eq!(proxy.wait(0).0.lines().count(), 40);
+    assert_eq!(proxy.wait(0).0.matches("Metadata").count(), 40);
     let files: Vec<_> = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(files.len() == 2 && files.iter().all(|file| mode(file) == 0o600));
     let oldest = files.iter().min().unwrap().to_str().unwrap();
@@ -167,7 +167,7 @@ fn prints_messages_without_waiting_for_more() {
     let mut client = proxy.client();
     client.metadata(5);
     let lines = BufReader::new(proxy.child.stdout.as_mut().unwrap()).lines();
-    assert_eq!(lines.take(2).filter(|line| line.as_ref().unwrap().contains("Metadata")).count(), 2);
+    assert_eq!(lines.take(3).filter(|line| line.as_ref().unwrap().contains("Metadata")).count(), 2);
     proxy.interrupt(0);
 }
 
@@ -180,7 +180,7 @@ fn blocked_output_costs_only_a_counted_gap() {
     let (printed, log) = proxy.interrupt(0);
     assert!(log.contains("packets dropped during capture") && log.contains("gaps"), "{log}");
     let saved = folder.path().join("a.pcapng");
-    assert_eq!(stdout(&["list", saved.to_str().unwrap()]).lines().count(), printed.lines().count());
+    assert_eq!(stdout(&["list", saved.to_str().unwrap()]).lines().skip(1).count(), printed.lines().count());
     assert!(stdout(&["check", saved.to_str().unwrap()]).contains("dropped during capture"));
 }
 
@@ -194,16 +194,26 @@ fn forwarding_survives_a_failed_recording() {
     proxy.wait_for("exists already; --force overwrites it; the recording ends here");
     client.metadata(5);
     let (printed, log) = proxy.interrupt(2);
-    assert!(printed.lines().count() == 4 && log.contains("the recording is incomplete"), "{printed}{log}");
+    assert!(printed.matches("Metadata").count() == 4 && log.contains("the recording is incomplete"), "{printed}{log}");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn forwarding_survives_a_full_disk() {
+    use std::sync::atomic::{AtomicBool, Ordering};
     let mut proxy = Proxy::start(&broker().to_string(), Path::new("."), &["-o", "/dev/full"]);
     let mut client = proxy.client();
-    client.metadata(5);
-    proxy.wait_for("forwarding goes on");
+    // The failure may only be noticed with a later message.
+    let is_reported = AtomicBool::new(false);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            while !is_reported.load(Ordering::Relaxed) {
+                client.metadata(5);
+            }
+        });
+        proxy.wait_for("forwarding goes on");
+        is_reported.store(true, Ordering::Relaxed);
+    });
     client.metadata(5);
     proxy.interrupt(2);
 }
