@@ -51,8 +51,9 @@ impl App<'_, '_> {
         }
         // The position is known after the page was laid out.
         self.draw_status_bar(areas.status_bar, buffer);
-        let areas = if self.is_covered() { Areas { bottom: areas.bottom, ..Areas::default() } } else { areas };
-        if !self.is_covered() {
+        let is_covered = self.is_covered() || self.shows_proxy();
+        let areas = if is_covered { Areas { bottom: areas.bottom, ..Areas::default() } } else { areas };
+        if !is_covered {
             self.draw_message(buffer);
         }
         for y in areas.divider.top()..areas.divider.bottom() {
@@ -96,6 +97,12 @@ impl App<'_, '_> {
         self.list.draw(self.panes.areas.list, buffer, &options);
     }
 
+    /// Whether the settings and warnings of a proxy take the place of all panes.
+    fn shows_proxy(&self) -> bool {
+        let is_list = matches!(self.views.shown, ViewKind::Messages | ViewKind::Exchanges);
+        self.subject.proxy.is_some() && is_list && self.list.len() == 0
+    }
+
     /// Explains why there are no messages.
     fn draw_empty_list(&self, buffer: &mut Buffer) {
         let status = &self.capture.status;
@@ -114,12 +121,14 @@ impl App<'_, '_> {
         }
         // If only one pane is visible, it's shown there.
         let areas = self.panes.areas;
-        let area = [areas.list, areas.tree, areas.hex].into_iter().find(|area| !area.is_empty()).unwrap_or_default();
+        let mut area =
+            [areas.list, areas.tree, areas.hex].into_iter().find(|area| !area.is_empty()).unwrap_or_default();
         let has_focus = self.panes.focus == Pane::List && area == areas.list;
         let width = usize::from(area.width).saturating_sub(1);
         let mut lines: Vec<_> = wrap(&text, width, 0).into_iter().map(|line| (line, self.theme.faint())).collect();
         if let Some(proxy) = &self.subject.proxy {
             lines.extend(proxy.lines(width, self.theme));
+            area.height = areas.bottom.y.saturating_sub(area.y);
         }
         for (at, (y, (line, style))) in (area.y..area.bottom()).zip(lines).enumerate() {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
