@@ -52,7 +52,9 @@ pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<
     let protocol = if config.has_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" };
     let settings = [format!("bootstrap.servers={address}"), format!("security.protocol={protocol}")];
     let info = ProxyInfo { settings, warnings, notes: tap.notes() };
-    info.warnings.iter().for_each(|warning| common::log(warning));
+    for warning in &info.warnings {
+        common::log(warning);
+    }
     common::log(&format!("{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
 
     let (ended, has_ended) = mpsc::channel();

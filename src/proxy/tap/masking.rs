@@ -110,6 +110,13 @@ impl Masker {
                     stream.gap_end = stream.received;
                 }
                 self.assembler.gap(&connection, direction(side), Gap { offset, missing, extent, cause, packet, time });
+                let Writer { connections, output, .. } = self.assembler.sink();
+                // Otherwise the start of a message has to be written first.
+                if let Some(streams) = connections.get_mut(&number)
+                    && streams.of(side).written >= offset
+                {
+                    output.skip(streams, side, offset + missing, time);
+                }
             }
             (&Event::Close { side, is_reset }, Some(streams)) => {
                 let stream = streams.of(side);

@@ -309,12 +309,16 @@ fn masks_passwords_after_gaps() {
             session.read();
             connection.data(Request, &token[split..]);
             connection.data(Response, &answer);
-            (3..6).for_each(|number| exchange(&connection, number));
+            // The rest of the token may look like the start of a longer frame.
+            for number in 3..30 {
+                exchange(&connection, number);
+                session.read();
+            }
             let [live, saved] = session.finish();
             assert!(!saved.contains(b"open") && !saved.contains(b"same"), "{version} {is_known} {split}");
-            let later = [(Request, 4), (Response, 4), (Request, 5), (Response, 5)];
-            for capture in [live, saved] {
-                assert!(capture.correlations.ends_with(&later), "{version} {is_known} {split}");
+            let later = [(Request, 28), (Response, 28), (Request, 29), (Response, 29)];
+            for Capture { correlations, .. } in [live, saved] {
+                assert!(correlations.ends_with(&later), "{version} {is_known} {split}: {correlations:?}");
             }
         }
     }
