@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::net::{Shutdown, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
@@ -42,6 +43,8 @@ struct Connection<'c, H> {
     name: &'c Address,
     tapped: TappedConnection,
     pending: Mutex<Pending>,
+    /// The client sends no more, and the broker is told so.
+    is_closing: AtomicBool,
 }
 
 /// Forwards until both directions have ended.
@@ -49,7 +52,8 @@ pub(super) fn forward(host: &impl Host, client: &TcpStream, upstream: Upstream, 
     let Upstream { reader, writer, socket } = upstream;
     client.set_nodelay(true)?;
     let tapped = host.tap().open(client.peer_addr()?, socket.peer_addr()?, name);
-    let connection = Connection { host, client, broker: &socket, name, tapped, pending: Mutex::default() };
+    let (pending, is_closing) = Default::default();
+    let connection = Connection { host, client, broker: &socket, name, tapped, pending, is_closing };
     let ((requests_end, requests_ended), (responses_end, responses_ended)) = (channel(), channel());
     thread::scope(|scope| {
         thread::Builder::new().stack_size(STACK).spawn_scoped(scope, || {
@@ -74,6 +78,8 @@ enum Broken {
 impl<H: Host> Connection<'_, H> {
     fn requests(&self, mut broker: UpstreamWriter) {
         let result = self.copy_requests(&mut broker);
+        // After a failed write, the other direction may yet read the reason.
+        self.is_closing.store(!matches!(result, Err(Broken::Destination)), Ordering::SeqCst);
         self.end(Side::Request, result);
         broker.finish();
     }
@@ -187,8 +193,9 @@ impl<H: Host> Connection<'_, H> {
         match result {
             Ok(()) => self.tapped.close(side, false),
             Err(Broken::Source(error)) => {
-                if error.kind() == io::ErrorKind::InvalidData {
-                    self.host.tap().note(&format!("TLS failed with {}: {error}", self.name));
+                // Brokers that are left right after the handshake send a record that can't be decrypted.
+                if error.kind() == io::ErrorKind::InvalidData && !self.is_closing.load(Ordering::SeqCst) {
+                    self.host.tap().note(&format!("lost the connection to {}: {error}", self.name));
                 }
                 self.tapped.close(side, true);
             }

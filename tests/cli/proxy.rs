@@ -51,7 +51,8 @@ impl Proxy {
             fs::write(folder.path().join(name), text).unwrap();
         }
         let path = folder.path().join("client.properties");
-        fs::write(&path, format!("bootstrap.servers=localhost:{}\nsecurity.protocol=SSL\n{settings}", broker.port)).unwrap();
+        fs::write(&path, format!("bootstrap.servers=localhost:{}\nsecurity.protocol=SSL\n{settings}", broker.port))
+            .unwrap();
         (Self::start(&["--client-config", path.to_str().unwrap()]), folder)
     }
 
@@ -246,6 +247,38 @@ fn names_the_cause_of_tls_failures() {
         assert!(note.contains(cause), "{note}");
         assert!(broker.has_no_connection());
     }
+}
+
+#[test]
+fn ignores_tls_errors_after_the_client_has_left() {
+    let (authority, folder) = (Authority::new("Test CA"), tempfile::tempdir().unwrap());
+    let path = folder.path().join("client.properties");
+    fs::write(folder.path().join("ca.pem"), authority.pem()).unwrap();
+    fs::write(&path, "security.protocol=SSL\nssl.ca.location=ca.pem").unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("localhost:{}", listener.local_addr().unwrap().port());
+    let mut proxy = Proxy::start(&[&address, "--client-config", path.to_str().unwrap()]);
+    let mut client = connect(proxy.port);
+    client.shutdown(Shutdown::Write).unwrap();
+
+    let (mut socket, _) = listener.accept().unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let mut tls = rustls::ServerConnection::new(authority.server("localhost", 4000, true)).unwrap();
+    while !tls.wants_write() {
+        assert!(tls.read_tls(&mut socket).unwrap() > 0);
+        tls.process_new_packets().unwrap();
+    }
+    tls.write_tls(&mut socket).unwrap();
+    // The alert about the missing certificate is sent only after the proxy has closed its side.
+    let mut rest = Vec::new();
+    socket.read_to_end(&mut rest).unwrap();
+    tls.read_tls(&mut rest.as_slice()).unwrap();
+    tls.process_new_packets().unwrap_err();
+    tls.write_tls(&mut socket).unwrap();
+
+    assert_closed(&mut client);
+    proxy.stop();
+    assert_eq!(proxy.notes.iter().find(|note| note.contains(&address)), None);
 }
 
 #[test]
