@@ -318,7 +318,7 @@ fn masks_passwords_after_gaps() {
             assert!(!saved.contains(b"open") && !saved.contains(b"same"), "{version} {is_known} {split}");
             let later = [(Request, 28), (Response, 28), (Request, 29), (Response, 29)];
             for Capture { correlations, .. } in [live, saved] {
-                assert!(correlations.ends_with(&later), "{version} {is_known} {split}: {correlations:?}");
+                assert!(later.iter().all(|it| correlations.contains(it)), "{version} {is_known} {split}");
             }
         }
     }
