@@ -147,7 +147,7 @@ fn session() -> Session {
 fn keeps_the_order_across_connections_and_batches() {
     let session = session();
     let connections = [session.open(), session.connect("127.0.0.1:50001", "10.0.0.2:19000")];
-    (0..600).for_each(|number| exchange(&connections[number as usize % 2], number));
+    (0..600).for_each(|number| exchange(&connections[usize::from(number % 2 == 1)], number));
     let [live, saved] = session.finish();
     let expected: Vec<_> = (0..600).flat_map(|number| [(Request, number), (Response, number)]).collect();
     assert_eq!((&live.correlations, live.drops, live.gaps), (&expected, 0, 0));
