@@ -134,8 +134,15 @@ impl<H: Host> Connection<'_, H> {
             match self.request_of(&frame) {
                 // The addresses are at the end, and the size before them depends on them.
                 Some(request) => {
-                    let _reserved = (rest > BUFFER).then(|| self.host.budget().reserve(rest));
-                    if append(broker, &mut frame, rest)? { self.rewrite(request, &frame) } else { self.send(&frame) }?;
+                    let mut reserved = (rest > BUFFER).then(|| self.host.budget().reserve(rest));
+                    let whole = match &mut reserved {
+                        Some(reserved) => {
+                            reserved.buffer.extend_from_slice(&frame);
+                            &mut reserved.buffer
+                        }
+                        None => &mut frame,
+                    };
+                    if append(broker, whole, rest)? { self.rewrite(request, whole) } else { self.send(whole) }?;
                     frame.clear();
                     frame.shrink_to(BUFFER);
                 }
