@@ -19,7 +19,7 @@ pub struct Reading<'p> {
     pub framing: Framing,
     /// The schema, or why there is none.
     pub schema: Result<&'p RecordSchema, &'p Failure>,
-    /// The type that a header selects, if it selects one.
+    /// The type that a header or the framing selects, if it selects one.
     selected: Option<Selection<'p>>,
 }
 
@@ -46,6 +46,11 @@ impl<'p> Reading<'p> {
         Self { framing, schema, selected }
     }
 
+    /// The same reading for data of another type. `None` is a Protobuf message that the schema doesn't have.
+    pub(super) fn with_root(self, root: Option<&'p Struct>) -> Self {
+        Self { selected: Some(Selection { root, marker: None }), ..self }
+    }
+
     /// The compressed data of a key or value, if it has any.
     #[inline]
     pub fn compressed(self, bytes: &[u8]) -> Option<&[u8]> {
@@ -57,11 +62,16 @@ impl<'p> Reading<'p> {
     fn select(self, schema: &'p RecordSchema, data: Bytes<'_>) -> Selection<'p> {
         let default = Selection { root: schema.root(), marker: None };
         if schema.ty != SchemaType::Protobuf {
-            return default;
+            return self.selected.unwrap_or(default);
         }
         let selection = |marker, rest: Bytes<'_>, message| Selection {
             root: schema.root_or(message),
             marker: Some((marker, rest.offset() - data.offset())),
+        };
+        // Indexes and the fields after them can look like a name.
+        let has_indexes = || {
+            matches!(self.framing, Framing::Id(_) | Framing::Guid(_))
+                && message_indexes(data).is_ok_and(|(_, path)| schema.message_at(path).is_some())
         };
         match (self.selected, self.framing, message_name(data)) {
             (Some(selected), ..) => selected,
@@ -69,7 +79,9 @@ impl<'p> Reading<'p> {
             (_, Framing::Glue { .. }, _) => wire::uvarint(data).map_or(default, |(rest, number)| {
                 selection(Marker::MessageNumber, rest, schema.message_numbered(number))
             }),
-            (_, _, Ok((rest, name))) => selection(Marker::MessageName, rest, schema.message_named(name)),
+            (_, _, Ok((rest, name))) if schema.message_named(name).is_some() || !has_indexes() => {
+                selection(Marker::MessageName, rest, schema.message_named(name))
+            }
             (_, Framing::Id(_) | Framing::Guid(_), _) => match message_indexes(data) {
                 Ok((rest, path)) => selection(Marker::MessageIndexes, rest, schema.message_at(path)),
                 Err(_) => Selection { root: None, marker: Some((Marker::MessageIndexes, data.len().min(1) as u32)) },

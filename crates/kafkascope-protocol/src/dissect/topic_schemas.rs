@@ -5,7 +5,7 @@ use arrayvec::ArrayString;
 use super::decoders::{Decoders, Formats};
 use super::format::Format;
 use super::schema_value::{Reading, SchemaValue};
-use crate::values::framing::{Framing, RecordPart, SchemaHeader};
+use crate::values::framing::{Framing, RecordPart, SchemaHeader, message_header, message_name};
 use crate::values::registry::{SchemaId, SchemaType};
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
 use crate::wire::{self, Bytes};
@@ -58,11 +58,7 @@ impl<'p> TopicSchemas<'p> {
         match (self.part(part).given, format) {
             (Some(schema), _) => Some(with_given(schema, header, bytes)),
             (None, None) => self.with_registry(part, header, bytes),
-            // No JSON text starts like a framing.
-            (None, Some(Format::Json)) => match Framing::read(bytes) {
-                Framing::Bare | Framing::SingleObject(_) => None,
-                framing => Some(Reading::new(framing, Ok(RecordSchema::shared_json()), None)),
-            },
+            (None, Some(Format::Json)) => framed_json(bytes),
             (None, Some(_)) => None,
         }
     }
@@ -131,12 +127,31 @@ impl<'p> TopicSchemas<'p> {
     }
 }
 
+/// No JSON text starts like a framing, but a rule for a whole topic also applies to binary keys.
+fn framed_json(bytes: &[u8]) -> Option<Reading<'static>> {
+    let framing = Framing::read(bytes);
+    if matches!(framing, Framing::Bare | Framing::SingleObject(_)) || bytes.len() == size_of::<i64>() {
+        return None;
+    }
+    let reading = Reading::new(framing, Ok(RecordSchema::shared_json()), None);
+    (framing.is_distinctive() || SchemaValue::alone(reading, bytes).problem().is_none()).then_some(reading)
+}
+
 /// Finds the framing for the user's schema. Data without one can start like a prefix, so both readings are tried.
 fn with_given<'p>(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, bytes: &[u8]) -> Reading<'p> {
+    let read = |framing, indexes: Option<&[u8]>| {
+        let reading = Reading::new(framing, Ok(schema), indexes);
+        let is_confluent = indexes.is_some() || matches!(framing, Framing::Id(_) | Framing::Guid(_));
+        schema.standard_root().filter(|_| !is_confluent).map_or(reading, |root| reading.with_root(Some(root)))
+    };
     if let Some(header) = header {
-        return Reading::new(Framing::Header(header.id), Ok(schema), header.indexes);
+        let reading = read(Framing::Header(header.id), header.indexes);
+        // Apicurio 3 also has the name before the data.
+        let is_only_here = |name: &&[u8]| wire::read(bytes, message_name) != Some(name);
+        let name = header.message.filter(|_| schema.ty == SchemaType::Protobuf).filter(is_only_here);
+        return name.map_or(reading, |name| reading.with_root(schema.root_or(schema.message_named(name))));
     }
-    let [framed, bare] = [Framing::read(bytes), Framing::Bare].map(|framing| Reading::new(framing, Ok(schema), None));
+    let [framed, bare] = [Framing::read(bytes), Framing::Bare].map(|framing| read(framing, None));
     match (framed.framing, schema.ty) {
         (Framing::Bare, _) | (Framing::SingleObject(_), SchemaType::Protobuf) => bare,
         // No field has the number 0.
@@ -157,14 +172,17 @@ fn with_given<'p>(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, by
 #[inline(never)]
 pub(super) fn schema_headers(record: Bytes<'_>) -> [Option<SchemaHeader<'_>>; 2] {
     let [mut key, mut value] = [None; 2];
+    let [mut key_message, mut value_message] = [None; 2];
     let mut rest = Bytes::new(wire::read(record.as_slice(), wire::batch::record).map_or(&[], |record| record.headers));
     while !rest.is_empty()
         && let Ok((after, (name, bytes))) = wire::batch::header(rest)
     {
         if let Some(header) = SchemaHeader::read(name, bytes.unwrap_or_default()) {
             *(if header.part == RecordPart::Key { &mut key } else { &mut value }) = Some(header);
+        } else if let Some(part) = message_header(name) {
+            *(if part == RecordPart::Key { &mut key_message } else { &mut value_message }) = bytes;
         }
         rest = after;
     }
-    [key, value]
+    [(key, key_message), (value, value_message)].map(|(header, message)| Some(SchemaHeader { message, ..header? }))
 }

@@ -5,6 +5,7 @@
 
 mod datum;
 mod level;
+mod map_keys;
 mod records;
 mod repeated;
 mod text;

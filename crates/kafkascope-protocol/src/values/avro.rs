@@ -15,6 +15,8 @@ use crate::protocol::{Element, Encoding, Field, Form, Logical, Plan, StructId, T
 pub(super) struct Avro {
     pub(super) plan: Plan,
     pub(super) root: StructId,
+    /// For the schema `bytes`: the type of Confluent's data, which has no length.
+    pub(super) unsized_root: Option<StructId>,
     /// CRC-64-AVRO of the Parsing Canonical Form.
     pub(super) fingerprint: u64,
 }
@@ -29,15 +31,13 @@ pub(super) fn compile(text: &str, references: &[&str]) -> Result<Avro, String> {
         compiler.shape(&parse(reference)?, "").map_err(|error| format!("in a referenced schema: {error}"))?;
     }
     compiler.canonical.clear();
-    let root = match compiler.shape(&parse(text)?, "")? {
-        Shape::One(Type::Struct(id)) => id,
-        // Serializers write the bytes as they are.
-        Shape::One(Type::Value(Encoding::Bytes, logical @ Logical::None, _)) => {
-            compiler.bare(&Shape::One(Type::Value(Encoding::Rest, logical, 0)))?
-        }
-        shape => compiler.bare(&shape)?,
-    };
-    Ok(Avro { fingerprint: fingerprint(compiler.canonical.as_bytes()), plan: compiler.builder.finish(), root })
+    let shape = compiler.shape(&parse(text)?, "")?;
+    let root = if let Shape::One(Type::Struct(id)) = shape { id } else { compiler.bare(&shape)? };
+    let is_bytes = matches!(shape, Shape::One(Type::Value(Encoding::Bytes, Logical::None, _)));
+    let rest = Shape::One(Type::Value(Encoding::Rest, Logical::None, 0));
+    let unsized_root = is_bytes.then(|| compiler.bare(&rest)).transpose()?;
+    let fingerprint = fingerprint(compiler.canonical.as_bytes());
+    Ok(Avro { plan: compiler.builder.finish(), root, unsized_root, fingerprint })
 }
 
 /// Parses JSON. Its nesting is limited by the parser, and with it the recursion of the compiler.

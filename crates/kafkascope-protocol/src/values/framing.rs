@@ -179,6 +179,8 @@ pub struct SchemaHeader<'b> {
     /// In Confluent's headers: the bytes after the id. `None` in Apicurio's, whose ids differ from those that it
     /// serves to Confluent's clients.
     pub indexes: Option<&'b [u8]>,
+    /// The name of a Protobuf message, from another of Apicurio's headers: see [`message_header`].
+    pub message: Option<&'b [u8]>,
 }
 
 impl<'b> SchemaHeader<'b> {
@@ -187,12 +189,14 @@ impl<'b> SchemaHeader<'b> {
     pub fn read(name: &[u8], value: &'b [u8]) -> Option<Self> {
         let confluent = |part| match Framing::read(value) {
             framing @ (Framing::Id(_) | Framing::Guid(_)) => {
-                Some(Self { part, id: framing.id()?, indexes: value.get(framing.size()..) })
+                Some(Self { part, id: framing.id()?, indexes: value.get(framing.size()..), message: None })
             }
             _ => None,
         };
-        let apicurio =
-            |part| Some(Self { part, id: SchemaId::Number(u64::from_be_bytes(value.try_into().ok()?)), indexes: None });
+        let apicurio = |part| {
+            let id = SchemaId::Number(u64::from_be_bytes(value.try_into().ok()?));
+            Some(Self { part, id, indexes: None, message: None })
+        };
         match name {
             b"__key_schema_id" => confluent(RecordPart::Key),
             b"__value_schema_id" => confluent(RecordPart::Value),
@@ -200,6 +204,16 @@ impl<'b> SchemaHeader<'b> {
             b"apicurio.value.globalId" | b"apicurio.value.contentId" => apicurio(RecordPart::Value),
             _ => None,
         }
+    }
+}
+
+/// The part of a record whose Protobuf message Apicurio names in a header with this name.
+#[inline]
+pub fn message_header(name: &[u8]) -> Option<RecordPart> {
+    match name {
+        b"apicurio.protobuf.type.key" => Some(RecordPart::Key),
+        b"apicurio.protobuf.type" => Some(RecordPart::Value),
+        _ => None,
     }
 }
 

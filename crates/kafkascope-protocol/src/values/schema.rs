@@ -1,5 +1,6 @@
 //! A schema that is ready for decoding keys and values.
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -22,6 +23,8 @@ pub struct RecordSchema {
     pub misfits: Tally,
     /// The type of the data, unless that selects another Protobuf message. `None` for a file without messages.
     root: Option<StructId>,
+    /// See [`RecordSchema::standard_root`].
+    standard_root: Option<StructId>,
     /// The user has named the Protobuf message. Positions in the user's file may differ from the producer's.
     is_pinned: bool,
     fingerprint: Option<u64>,
@@ -41,8 +44,9 @@ struct Messages {
 impl RecordSchema {
     /// Compiles an Avro schema. Each of the `references` comes after those that it uses.
     pub fn avro(text: &str, references: &[&str]) -> Result<Self, String> {
-        let avro::Avro { plan, root, fingerprint } = avro::compile(text, references)?;
-        Ok(Self { fingerprint: Some(fingerprint), ..Self::new(SchemaType::Avro, plan, Some(root)) })
+        let avro::Avro { plan, root, unsized_root, fingerprint } = avro::compile(text, references)?;
+        let schema = Self::new(SchemaType::Avro, plan, unsized_root.or(Some(root)));
+        Ok(Self { fingerprint: Some(fingerprint), standard_root: unsized_root.and(Some(root)), ..schema })
     }
 
     /// Compiles Protobuf definitions. Without the name of a `message`, the data selects one, or it is the first.
@@ -93,13 +97,20 @@ impl RecordSchema {
 
     fn new(ty: SchemaType, plan: Plan, root: Option<StructId>) -> Self {
         let (misfits, messages) = (Tally::new(), Messages::default());
-        Self { ty, plan, misfits, root, is_pinned: false, fingerprint: None, messages }
+        Self { ty, plan, misfits, root, standard_root: None, is_pinned: false, fingerprint: None, messages }
     }
 
     /// The type of data that doesn't select one.
     #[inline]
     pub fn root(&self) -> Option<&Struct> {
         self.root.map(|id| self.plan.structure(id))
+    }
+
+    /// The type that Avro's specification prescribes, if Confluent's serializers use another one: they write the
+    /// schema `bytes` without a length.
+    #[inline]
+    pub fn standard_root(&self) -> Option<&Struct> {
+        self.standard_root.map(|id| self.plan.structure(id))
     }
 
     /// The type of data that selects `selected`.
@@ -140,6 +151,8 @@ impl RecordSchema {
 fn own_messages(definitions: &Definitions) -> Vec<usize> {
     use super::proto::FieldType;
     let (mut own, mut next) = (definitions.top.clone(), 0);
+    // A message that is nested in a map entry can have that entry as a field.
+    let mut seen: HashSet<usize> = own.iter().copied().collect();
     while let Some(message) = own.get(next).and_then(|index| definitions.messages.get(*index)) {
         // Glue numbers the messages of a descriptor, which has the entries of maps too.
         let is_entry = |index: &usize| definitions.messages.get(*index).is_some_and(|entry| entry.is_map_entry);
@@ -147,15 +160,11 @@ fn own_messages(definitions: &Definitions) -> Vec<usize> {
             FieldType::Message(index) => Some(index),
             _ => None,
         });
-        let mut inner: Vec<usize> = used.filter(is_entry).filter(|_| !message.is_map_entry).collect();
-        inner.extend(&message.nested);
-        inner.sort_unstable();
-        inner.dedup();
-        own.append(&mut inner);
+        let inner = used.filter(is_entry).chain(message.nested.iter().copied());
+        own.extend(inner.filter(|index| seen.insert(*index)));
         next += 1;
     }
     own.sort_by_key(|index| definitions.messages.get(*index).map(|message| &message.name));
-    own.dedup();
     own
 }
 

@@ -1,8 +1,9 @@
 //! Plans for record keys and values, whose schemas are the user's.
 
 use std::collections::HashMap;
+use std::fmt::Write;
 
-use kafkascope_base::text::{escaped, one_line};
+use kafkascope_base::text::{escaped, is_unsafe, one_line};
 
 use super::{Element, ElementId, Field, Plan, Skip, Struct, StructId, Type};
 use crate::protocol::payload::FieldRole;
@@ -325,10 +326,8 @@ impl ValuePlanBuilder {
         }
         let shown = Self::name(name.unwrap_or("content"))?;
         let about = about.map(|about| one_line(&about.chars().take(MAX_ABOUT).collect::<String>()).into());
-        // Like other JSON output, keys have no characters that terminals act on.
-        let key = kafkascope_base::text::sanitize(name.unwrap_or_default());
         Ok(Field {
-            json_key: format!("{}:", serde_json::Value::from(key)).into(),
+            json_key: json_key(name.unwrap_or_default()),
             path: format!("{VALUE_PATH}{shown}").into(),
             name: shown,
             ty,
@@ -420,4 +419,20 @@ impl ValuePlanBuilder {
         self.members += 1;
         if self.members > MAX_MEMBERS { Err(format!("more than {MAX_MEMBERS} types and fields")) } else { Ok(()) }
     }
+}
+
+/// A name with its quotes and colon. Like other JSON output, it has no characters that terminals act on.
+fn json_key(name: &str) -> Box<str> {
+    let mut key = String::with_capacity(name.len() + "\"\":".len());
+    for character in serde_json::Value::from(name).to_string().chars() {
+        if is_unsafe(character) {
+            for unit in character.encode_utf16(&mut [0; 2]) {
+                // Writing to a string can't fail.
+                let _ = write!(key, "\\u{unit:04x}");
+            }
+        } else {
+            key.push(character);
+        }
+    }
+    (key + ":").into()
 }

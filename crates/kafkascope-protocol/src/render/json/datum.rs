@@ -1,5 +1,6 @@
 //! JSON of keys and values that have a schema.
 
+use super::map_keys::MapKeys;
 use super::text::{base64, close_bracket, float, integer, lossy_string};
 use crate::dissect::{SchemaValue, ValueProblem, minify};
 use crate::render::datum::{self, Container, Name, Scalar, Sink};
@@ -10,7 +11,7 @@ const MAX_LENGTH: usize = 64 << 20;
 /// Writes a key or value as far as it can be decoded, which may be not at all.
 pub fn schema_value<'p>(out: &mut Vec<u8>, value: &SchemaValue<'_, 'p>) -> Option<ValueProblem<'p>> {
     let start = out.len();
-    let problem = datum::emit(value, &mut JsonSink { limit: start + MAX_LENGTH, last_key: start, out });
+    let problem = datum::emit(value, &mut JsonSink { limit: start + MAX_LENGTH, keys: MapKeys::default(), out });
     if out.len() > start {
         // The comma.
         out.pop();
@@ -28,8 +29,7 @@ pub fn schema_text<'p>(value: &SchemaValue<'_, 'p>) -> (Option<String>, Option<V
 struct JsonSink<'o> {
     out: &'o mut Vec<u8>,
     limit: usize,
-    /// Where the latest key of a map starts.
-    last_key: usize,
+    keys: MapKeys,
 }
 
 impl JsonSink<'_> {
@@ -60,9 +60,10 @@ impl Sink for JsonSink<'_> {
         match name {
             Name::Field(field) => self.out.extend_from_slice(field.json_key.as_bytes()),
             Name::Key(key) => {
-                self.last_key = self.out.len();
+                let start = self.out.len();
                 self.text(key);
                 self.out.push(b':');
+                self.keys.add(start..self.out.len());
             }
         }
     }
@@ -92,15 +93,13 @@ impl Sink for JsonSink<'_> {
 
     #[inline(always)]
     fn open(&mut self, container: Container) {
+        self.keys.open();
         self.out.push(if container == Container::Object { b'{' } else { b'[' });
     }
 
     #[inline(always)]
     fn close(&mut self, container: Container) {
-        // The value of a map's key has a fault.
-        if self.out.last() == Some(&b':') {
-            self.out.truncate(self.last_key);
-        }
+        self.keys.close(self.out);
         close_bracket(self.out, if container == Container::Object { b'}' } else { b']' });
         self.out.push(b',');
     }
