@@ -5,3 +5,4 @@
 mod decoder;
 mod payloads;
 mod records;
+mod values;

@@ -128,11 +128,11 @@ fn duplicate_fields() {
     assert_eq!(resource.at("_unknownTaggedFields").elements()[0].at("value").text(), Some("Yg=="));
 }
 
-/// Field 0, groups, unknown wire types, and a number that is too large.
+/// Field 0, the end of no group, unknown wire types, and a number that is too large.
 #[test]
 fn invalid_field_keys() {
     let catalog = Catalog::builtin();
-    for (key, hex) in [(2, "02"), (0x0b, "0b"), (0x0c, "0c"), (0x0e, "0e"), (0x0f, "0f"), (1 << 32, "8080808010")] {
+    for (key, hex) in [(2, "02"), (0x0c, "0c"), (0x0e, "0e"), (0x0f, "0f"), (1 << 32, "8080808010")] {
         let payload = [bytes(hex), vec![0; 3]].concat();
         assert_eq!(faults(&catalog, &payload), [FaultKind::FieldKey { key }], "{hex}");
         let (json, _) = decode_payload(&catalog, "MetricsData", &payload);
