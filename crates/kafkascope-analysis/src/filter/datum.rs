@@ -167,8 +167,16 @@ fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
     if condition.operator.is_ordering() && Decimal::parse(text).is_some() {
         return accepts_digits(condition, text);
     }
-    let order = |literal: &[u8]| Some(without_zeros(text).cmp(without_zeros(literal)));
+    let order = |literal: &[u8]| {
+        let by_time = instant(literal).and_then(|literal| Some(instant(text)?.cmp(&literal)));
+        Some(by_time.unwrap_or_else(|| without_zeros(text).cmp(without_zeros(literal))))
+    };
     condition.accepts_text(text) || literals(condition).any(|literal| accepts_order(condition.operator, order(literal)))
+}
+
+/// A date and time with an offset or `Z`. The texts of different zones aren't in the order of their times.
+fn instant(text: &[u8]) -> Option<jiff::Timestamp> {
+    str::from_utf8(text).ok().filter(|_| text.get("2026-09-21".len()) == Some(&b'T'))?.parse().ok()
 }
 
 /// A time without its `Z`, and without zeros at the end of its fraction. Other texts are unchanged.
