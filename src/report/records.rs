@@ -162,12 +162,12 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                         (Contents::Null, _) => {}
                         (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
                         (_, whole) if self.options.width.is_some() => {
-                            out.extend_from_slice(shown(value, whole).as_bytes())
+                            out.extend_from_slice(shown(value, whole).as_bytes());
                         }
                         (_, Some(DecodedValue::Text(text))) => out.extend_from_slice(text.as_bytes()),
                         (Contents::Text(text), None) => out.extend_from_slice(text.as_bytes()),
                         (Contents::Bytes(bytes), None) => out.extend_from_slice(bytes),
-                    })
+                    });
                 }
                 _ => {}
             }

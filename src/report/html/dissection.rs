@@ -182,8 +182,9 @@ impl RowBuilder<'_, '_, '_> {
         let NodeLine { name, ty, mut value, mut note } = self.formatter.line(index);
         // The notes of keys and values are about their bytes, not their field.
         let is_described =
-            node.kind.member().is_some_and(|member| !member.field().is_some_and(|field| field.is_record_part()))
-                && self.formatter.tree.format_of(index).is_none();
+            node.kind.member().is_some_and(|member| {
+                !member.field().is_some_and(kafkascope_protocol::protocol::Field::is_record_part)
+            }) && self.formatter.tree.format_of(index).is_none();
         if self.privacy.is_content(index) {
             value = format!("<not shown: {}>", byte_count(node.span.len));
             note.clear();

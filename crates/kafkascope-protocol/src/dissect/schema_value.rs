@@ -175,6 +175,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     }
 
     /// The same value as if its bytes were a frame.
+    #[must_use]
     pub fn detached(&self) -> Self {
         let inflated = self.inflated.map(|(_, bytes, result)| (1, bytes, result));
         Self { inflated, ..Self::alone(self.reading, self.bytes) }

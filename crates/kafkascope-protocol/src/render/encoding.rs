@@ -13,7 +13,9 @@ use crate::wire::{self, Bytes};
 /// Explains how the bytes of a value are decoded. Empty if there is nothing to explain.
 pub fn explain(ty: Type, bytes: &[u8]) -> String {
     match ty {
-        Type::Varint | Type::Varlong => zigzag(bytes),
+        Type::Varint
+        | Type::Varlong
+        | Type::Value(Encoding::Int | Encoding::Long | Encoding::Symbol | Encoding::Sint64, ..) => zigzag(bytes),
         Type::CompactString | Type::CompactBytes | Type::CompactRecords => compact(bytes),
         Type::String => length_prefix::<2>(bytes, "int16", |bytes| i16::from_be_bytes(bytes).into()),
         Type::Bytes | Type::Records => length_prefix::<4>(bytes, "int32", |bytes| i32::from_be_bytes(bytes).into()),
@@ -22,7 +24,6 @@ pub fn explain(ty: Type, bytes: &[u8]) -> String {
         }
         Type::Int8 | Type::Bool => "1 byte".to_owned(),
         Type::Uuid => "16 bytes, written in base64url without padding".to_owned(),
-        Type::Value(Encoding::Int | Encoding::Long | Encoding::Symbol | Encoding::Sint64, ..) => zigzag(bytes),
         Type::Value(Encoding::String | Encoding::Bytes, ..) => zigzag(bytes) + ", followed by that many bytes",
         Type::Value(Encoding::Float | Encoding::Double | Encoding::Fixed32 | Encoding::Sfixed32, ..) => {
             format!("{} bytes, little-endian", bytes.len())

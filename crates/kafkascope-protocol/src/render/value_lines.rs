@@ -5,7 +5,7 @@ use kafkascope_base::units::byte_count;
 
 use super::datum::logical_text;
 use super::tree_formatter::NodeLine;
-use crate::dissect::{Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
+use crate::dissect::{Decoders, Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
 use crate::protocol::{Logical, Type};
 use crate::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};
 use crate::values::logical::{self, Text};
@@ -31,7 +31,7 @@ pub(super) fn schema_note(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[
         return value.problem_with(None).as_ref().map(ValueProblem::to_string).as_deref().map(sanitize);
     }
     let field = tree.nodes().get(index)?.kind.member()?.field()?;
-    let has_registry = tree.decode_options().and_then(|options| options.decoders).is_some_and(|all| all.has_registry());
+    let has_registry = tree.decode_options().and_then(|options| options.decoders).is_some_and(Decoders::has_registry);
     let hint = if has_registry { "" } else { "; decode with --registry" };
     if field.is_record_part() {
         return likely_id(bytes).filter(|_| !has_registry).map(|id| format!("probably schema {id}{hint}"));

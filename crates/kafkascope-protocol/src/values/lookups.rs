@@ -44,7 +44,7 @@ const MAX_QUERIES: (usize, usize) = (10_000, 100_000);
 /// After this many wrong guesses, a remote registry isn't asked for more.
 const MAX_WRONG_GUESSES: usize = 200;
 /// A query that the registry didn't answer is repeated after this time.
-const RETRY_AFTER: Duration = Duration::from_secs(60);
+const RETRY_AFTER: Duration = Duration::from_mins(1);
 
 /// The answers of a registry. They are kept for good, so that decoded trees can refer to them.
 #[derive(Debug)]

@@ -118,7 +118,9 @@ impl<'t, 'p> Messages<'t, 'p> {
         if !unknown.is_empty() {
             sink.name(Name::Key(b"_unknownFields"));
             sink.open(Container::Array);
-            unknown.iter().for_each(|number| sink.scalar(Scalar::Int((*number).into())));
+            for number in unknown {
+                sink.scalar(Scalar::Int((*number).into()));
+            }
             sink.close(Container::Array);
         }
     }

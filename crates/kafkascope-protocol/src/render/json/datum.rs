@@ -33,6 +33,7 @@ struct JsonSink<'o> {
 }
 
 impl JsonSink<'_> {
+    #[allow(clippy::needless_bitwise_bool, reason = "without branches, the loop is vectorized")]
     #[inline]
     fn text(&mut self, text: &[u8]) {
         /// Longer strings are faster in blocks.

@@ -106,9 +106,10 @@ impl Fetcher {
             if closure.seen.len() > MAX_REFERENCES || depth >= MAX_CHAIN {
                 return Err(too_large(&format!("{MAX_REFERENCES} references, or a chain of more than {MAX_CHAIN}")));
             }
-            let schema = self.reference(reference).map_err(|error| match error {
-                LookupError::Unavailable(_) => error,
-                _ => {
+            let schema = self.reference(reference).map_err(|error| {
+                if let LookupError::Unavailable(_) = error {
+                    error
+                } else {
                     let (subject, version) = (escaped(&reference.subject), reference.version);
                     LookupError::Unusable(format!("reference to {subject} version {version}: {error}"))
                 }
