@@ -1,8 +1,7 @@
 //! Decodes the input as a request, response or payload. The first bytes select API and version.
 
 use kafkascope::dissect::{
-    DecodeContext, DecodeOptions, DecodeOutcome, MessageLayout, Node, NodeKind, NullVisitor, Part, Tree, Visitor,
-    dissect,
+    DecodeContext, DecodeOptions, DecodeOutcome, MessageLayout, NodeKind, NullVisitor, Part, Tree, Visitor, dissect,
 };
 use kafkascope::dissect::{dissect_payload, dissect_records, fit_request, fit_response, short_name};
 use kafkascope::encode::{self, Collector};
@@ -87,10 +86,15 @@ pub(super) fn check(catalog: &Catalog, way: &Way<'_>, bytes: &[u8]) {
     if outcome.is_exact() {
         check_reencoding(way, bytes);
     }
-    let mut tree = Tree::with_options(super::decoding(catalog));
+    check_decoded(super::decoding(catalog), way, bytes);
+}
+
+/// Checks the tree and all output, with records and their keys and values.
+pub(super) fn check_decoded(decoding: DecodeOptions<'_>, way: &Way<'_>, bytes: &[u8]) {
+    let mut tree = Tree::with_options(decoding);
     let outcome = walk(way, bytes, &mut tree);
     check_tree(&tree, &outcome, bytes);
-    print(catalog, way, &tree, bytes);
+    print(decoding, way, &tree, bytes);
 }
 
 fn check_tree(tree: &Tree<'_>, outcome: &DecodeOutcome, bytes: &[u8]) {
@@ -109,14 +113,16 @@ fn check_tree(tree: &Tree<'_>, outcome: &DecodeOutcome, bytes: &[u8]) {
     }
     let inflated: usize = buffers.iter().skip(1).map(|buffer| buffer.len()).sum();
     assert!(inflated <= 1 << 20, "decompression limit exceeded");
-    assert_eq!(tree.faults().len(), outcome.faults as usize);
-    let undecoded = |node: &&Node<'_>| matches!(node.kind, NodeKind::Part(Part::Undecoded(_)));
-    assert_eq!(tree.nodes().iter().any(|node| undecoded(&node)), outcome.undecoded > 0);
+    // A key or value that doesn't fit its schema leaves the message valid.
+    let nodes = tree.nodes().iter().enumerate().filter(|(index, _)| tree.value_plan(*index).is_none());
+    let mut kinds = nodes.map(|(_, node)| node.kind);
+    assert_eq!(kinds.clone().filter(|kind| matches!(kind, NodeKind::Fault(_))).count(), outcome.faults as usize);
+    assert_eq!(kinds.any(|kind| matches!(kind, NodeKind::Part(Part::Undecoded(_)))), outcome.undecoded > 0);
 }
 
-fn print(catalog: &Catalog, way: &Way<'_>, tree: &Tree<'_>, bytes: &[u8]) {
+fn print(decoding: DecodeOptions<'_>, way: &Way<'_>, tree: &Tree<'_>, bytes: &[u8]) {
     let describer = TreeFormatter {
-        catalog,
+        catalog: decoding.catalog,
         tree,
         frame: bytes,
         title: ("Message", "message"),
@@ -138,7 +144,7 @@ fn print(catalog: &Catalog, way: &Way<'_>, tree: &Tree<'_>, bytes: &[u8]) {
         json.clear();
         let is_array = matches!(way, Way::Records);
         json.extend_from_slice(if is_array { b"{\"records\":[" } else { b"{" });
-        let writer = JsonWriter::new(DecodeOptions { show_secrets, ..super::decoding(catalog) }, &mut json);
+        let writer = JsonWriter::new(DecodeOptions { show_secrets, ..decoding }, &mut json);
         let mut writer = if is_array { writer.in_array() } else { writer };
         let outcome = walk(way, bytes, &mut writer);
         let faults = writer.into_faults();

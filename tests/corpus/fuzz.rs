@@ -9,12 +9,14 @@ type Target = fn(&[u8]);
 
 /// Returns a test for each target.
 pub(crate) fn tests() -> Vec<Trial> {
-    let targets: [(&str, Target); 5] = [
+    let targets: [(&str, Target); 7] = [
         ("frame", targets::frame::run),
         ("capture", targets::capture::run),
         ("paste", targets::paste::run),
         ("schema", targets::schema::run),
         ("stream", targets::stream::run),
+        ("avro", targets::value::avro),
+        ("protobuf", targets::value::protobuf),
     ];
     let test = |(target, run)| {
         Trial::test(format!("fuzz/corpus/{target}"), move || {
