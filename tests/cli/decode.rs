@@ -226,7 +226,34 @@ fn learns_topic_names_from_metadata_log() {
 fn invalid_rules() {
     for command in ["list", "show", "export"] {
         let error = stderr_of_usage_error(&[command, "--decode", "orders=avro", "-"]);
-        let expected = "kafkascope: --decode orders=avro: unknown format \"avro\"; expected one of string, json, hex\n";
+        let expected = "kafkascope: --decode orders=avro: unknown format \"avro\"; expected one of string, json, hex, \
+                        avro:FILE, protobuf:FILE#MESSAGE\n";
         assert_eq!(error, expected, "{command}");
+    }
+}
+
+#[test]
+fn reports_have_decoded_values_only_on_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let schema = r#"{"type": "record", "name": "R", "fields": [{"name": "<hostile>", "type": "string"},
+        {"name": "n", "type": "long"}, {"name": "u", "type": ["null"]}]}"#;
+    std::fs::write(folder.path().join("r.avsc"), schema).unwrap();
+    let rule = format!("avro:{}", folder.path().join("r.avsc").display());
+    // The last number is no index of the union.
+    let value = b"\0\0\0\0\x01\x0eprivate\xe2\xa2\xf3\xad\x07\xaa\xb4\xde\x75".as_slice();
+    let mut records = batch(&[(None, Some(value))]);
+    // A wrong checksum makes the report cite the request.
+    records[17] ^= 1;
+    let records = ("topicData[0].partitionData[0].records", Datum::Records(Some(records)));
+    let request = [("acks", Datum::Int(1)), ("topicData[0].name", Datum::text("t")), records];
+    let mut conversation = Conversation::new();
+    conversation.push(ApiKey::PRODUCE, 9, Side::Request, &request);
+    conversation.push(ApiKey::PRODUCE, 9, Side::Response, &[]);
+    for (command, is_shown) in [(&["show"][..], true), (&["check", "--show-records"], true), (&["check"], false)] {
+        let page = conversation.run(&[command, &["--format", "html", "--decode", &rule]].concat());
+        for content in ["private", "987654321", "123456789"] {
+            assert_eq!(page.contains(content), is_shown, "{command:?}: {content}");
+        }
+        assert!(!page.contains("<hostile>"));
     }
 }

@@ -40,6 +40,7 @@ mod stats;
 mod summary;
 mod tables;
 mod tui;
+mod values;
 
 use assert_cmd::Command;
 use common::{capture, json, support};
