@@ -9,6 +9,7 @@ use std::collections::{HashMap, HashSet};
 use askama::Template;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
+use kafkascope_protocol::protocol::Field;
 use kafkascope_protocol::render::regions::{Region, region_of};
 use kafkascope_protocol::render::tree_formatter::{NodeLine, TreeFormatter};
 use kafkascope_protocol::render::tree_text::write_span;
@@ -181,10 +182,8 @@ impl RowBuilder<'_, '_, '_> {
     fn line(&mut self, index: usize, node: &Node<'_>) -> NodeLine {
         let NodeLine { name, ty, mut value, mut note } = self.formatter.line(index);
         // The notes of keys and values are about their bytes, not their field.
-        let is_described =
-            node.kind.member().is_some_and(|member| {
-                !member.field().is_some_and(kafkascope_protocol::protocol::Field::is_record_part)
-            }) && self.formatter.tree.format_of(index).is_none();
+        let is_described = node.kind.member().is_some_and(|member| !member.field().is_some_and(Field::is_record_part))
+            && self.formatter.tree.format_of(index).is_none();
         if self.privacy.is_content(index) {
             value = format!("<not shown: {}>", byte_count(node.span.len));
             note.clear();

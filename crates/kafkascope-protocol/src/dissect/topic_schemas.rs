@@ -8,7 +8,7 @@ use super::schema_value::{Reading, SchemaValue};
 use crate::values::framing::{Framing, RecordPart, SchemaHeader, message_header, message_name};
 use crate::values::registry::{SchemaId, SchemaType};
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
-use crate::wire::{self, Bytes};
+use crate::wire;
 
 /// What is known about the keys and values of a topic within one message.
 #[derive(Debug)]
@@ -169,20 +169,18 @@ fn with_given<'p>(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, by
 }
 
 /// The headers of a record that name the schemas of its key and value. Like Java's clients, takes the last ones.
-#[inline(never)]
-pub(super) fn schema_headers(record: Bytes<'_>) -> [Option<SchemaHeader<'_>>; 2] {
+#[inline]
+pub(super) fn schema_headers<'b>(
+    headers: impl Iterator<Item = (&'b [u8], Option<&'b [u8]>)>,
+) -> [Option<SchemaHeader<'b>>; 2] {
     let [mut key, mut value] = [None; 2];
     let [mut key_message, mut value_message] = [None; 2];
-    let mut rest = Bytes::new(wire::read(record.as_slice(), wire::batch::record).map_or(&[], |record| record.headers));
-    while !rest.is_empty()
-        && let Ok((after, (name, bytes))) = wire::batch::header(rest)
-    {
+    for (name, bytes) in headers {
         if let Some(header) = SchemaHeader::read(name, bytes.unwrap_or_default()) {
             *(if header.part == RecordPart::Key { &mut key } else { &mut value }) = Some(header);
         } else if let Some(part) = message_header(name) {
             *(if part == RecordPart::Key { &mut key_message } else { &mut value_message }) = bytes;
         }
-        rest = after;
     }
     [(key, key_message), (value, value_message)].map(|(header, message)| Some(SchemaHeader { message, ..header? }))
 }
