@@ -65,7 +65,8 @@ fn depth_is_limited() {
 #[test]
 fn recursive_protobuf_definitions_end() {
     let in_entry = "syntax = 'proto3';
-        message M { message E { option map_entry = true; int32 key = 1; int32 value = 2; message N { repeated E e = 1; } } }";
+        message M { message E { option map_entry = true; int32 key = 1; int32 value = 2;
+        message N { repeated E e = 1; } } }";
     let wrapper = "syntax = 'proto3'; package google.protobuf; message Int32Value { Int32Value value = 1; }";
     for schema in [in_entry, wrapper] {
         assert_eq!(framed(&protobuf(schema), &[]).whole(), json!({}));
