@@ -144,10 +144,8 @@ impl Lookups {
     fn ask_remote<'l>(self: &'l Arc<Self>, query: &Query, patience: Patience) -> Result<&'l Answer, &'l Failure> {
         let mut queue = lock(&self.queue);
         if !queue.open.contains(query) && self.current(query).is_none() {
-            if query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES {
-                return Err(&self.wrong_guess);
-            }
-            if self.answers.count() + queue.open.len() >= MAX_QUERIES.0 {
+            let has_guessed_enough = query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES;
+            if has_guessed_enough || self.answers.count() + queue.open.len() >= MAX_QUERIES.0 {
                 return Err(&self.exhausted);
             }
             if queue.open.is_empty() {

@@ -33,7 +33,6 @@ struct JsonSink<'o> {
 }
 
 impl JsonSink<'_> {
-    #[allow(clippy::needless_bitwise_bool, reason = "without branches, the loop is vectorized")]
     #[inline]
     fn text(&mut self, text: &[u8]) {
         if is_plain(text) {

@@ -120,7 +120,8 @@ fn wrong_guesses_are_limited() {
     let fake = Arc::<Fake>::default();
     let lookups = Lookups::new(fake.clone());
     for id in 100..400 {
-        assert_eq!(lookups.get(&query(id, true), Patience::Full).unwrap_err().kind, FailureKind::WrongGuess);
+        let expected = if id < 300 { FailureKind::WrongGuess } else { FailureKind::Unavailable };
+        assert_eq!(lookups.get(&query(id, true), Patience::Full).unwrap_err().kind, expected);
     }
     assert_eq!(fake.asked(), 200);
     assert!(lookups.get(&query(1, false), Patience::Full).is_ok());
