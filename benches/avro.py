@@ -5,7 +5,6 @@
     avro.py compare PROGRAM REGISTRY CAPTURE  measures both on the Avro values in a capture
 
 Record the capture while `produce` runs, or use any other one. Needs fastavro and, for `produce`, confluent-kafka.
-kafkascope is timed as a whole program, including reading the capture; fastavro only for values that are in memory.
 """
 
 import base64
@@ -95,7 +94,8 @@ def compare(program: str, registry: str, capture: str) -> None:
         rows = [row for row in json.load(file) if row.get("schemaType", "AVRO") == "AVRO" and not row.get("references")]
     schemas = {b"\0" + row["id"].to_bytes(4): fastavro.parse_schema(json.loads(row["schema"])) for row in rows}
     lines = subprocess.check_output([program, "records", "-q", "--format", "ndjson", capture]).splitlines()
-    values = [(row["value"] or "").encode() or base64.b64decode(row["value_bytes"] or "") for row in map(json.loads, lines)]
+    table = map(json.loads, lines)
+    values = [(row["value"] or "").encode() or base64.b64decode(row["value_bytes"] or "") for row in table]
     values = [value for value in values if value[:5] in schemas]
     encode = json.JSONEncoder(default=str, separators=(",", ":")).encode
 
@@ -104,20 +104,26 @@ def compare(program: str, registry: str, capture: str) -> None:
             encode(fastavro.schemaless_reader(io.BytesIO(value[5:]), schemas[value[:5]]))
 
     def ours(*command: str) -> Callable[[], object]:
-        arguments = [program, *command, "-q", "-j1", "--registry", registry, capture]
+        arguments = [program, *command, "-q", "-j1", capture]
         return lambda: subprocess.run(arguments, stdout=subprocess.DEVNULL, check=True)
 
-    tasks = {
-        "fastavro and `json`": theirs,
-        "`records --format value`": ours("records", "--format", "value"),
-        "`export`": ours("export"),
-    }
+    tasks = [
+        theirs,
+        ours("export", "--registry", "none"),
+        ours("export", "--registry", registry),
+        ours("records", "--format", "value", "--registry", registry),
+    ]
     # They take turns, and the fastest run of each counts.
-    runs = [[seconds(task) for task in tasks.values()] for _ in range(RUNS)]
-    best = [min(times) for times in zip(*runs, strict=True)]
+    runs = [[seconds(task) for task in tasks] for _ in range(RUNS)]
+    reference, undecoded, export, records = (min(times) for times in zip(*runs, strict=True))
     print(f"{len(values)} values of {sum(map(len, values)) // len(values)} bytes, fastavro {fastavro.__version__}")
-    for name, taken in zip(tasks, best, strict=True):
-        print(f"| {name} | {taken / len(values) * 1e6:.2f} | {best[0] / taken:.0f} |")
+    for name, taken in [
+        ("fastavro and `json`, on values in memory", reference),
+        ("Avro to JSON: what `--registry` adds to `export`", export - undecoded),
+        ("all of `export`", export),
+        ("all of `records --format value`", records),
+    ]:
+        print(f"| {name} | {taken / len(values) * 1e6:.2f} | {reference / taken:.0f} |")
 
 
 if __name__ == "__main__":
