@@ -51,7 +51,8 @@ impl Proxy {
             fs::write(folder.path().join(name), text).unwrap();
         }
         let path = folder.path().join("client.properties");
-        fs::write(&path, format!("bootstrap.servers=localhost:{}\nsecurity.protocol=SSL\n{settings}", broker.port)).unwrap();
+        fs::write(&path, format!("bootstrap.servers=localhost:{}\nsecurity.protocol=SSL\n{settings}", broker.port))
+            .unwrap();
         (Self::start(&["--client-config", path.to_str().unwrap()]), folder)
     }
 
