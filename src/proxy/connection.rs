@@ -131,21 +131,18 @@ impl<H: Host> Connection<'_, H> {
             };
             append(broker, &mut frame, size.min(4))?;
             let rest = size.saturating_sub(4);
-            match self.request_of(&frame) {
-                // The addresses are at the end, and the size before them depends on them.
-                Some(request) => {
-                    let _reserved = (rest > BUFFER).then(|| self.host.budget().reserve(rest));
-                    if append(broker, &mut frame, rest)? { self.rewrite(request, &frame) } else { self.send(&frame) }?;
-                    frame.clear();
-                    frame.shrink_to(BUFFER);
-                }
-                None => {
-                    // One write for a small frame.
-                    let first = if rest > 0 { next(broker)?.len().min(rest) } else { 0 };
-                    append(broker, &mut frame, first)?;
-                    self.send(&frame)?;
-                    self.pass(broker, rest - first)?;
-                }
+            // The addresses are at the end, and the size before them depends on them.
+            if let Some(request) = self.request_of(&frame) {
+                let _reserved = (rest > BUFFER).then(|| self.host.budget().reserve(rest));
+                if append(broker, &mut frame, rest)? { self.rewrite(request, &frame) } else { self.send(&frame) }?;
+                frame.clear();
+                frame.shrink_to(BUFFER);
+            } else {
+                // One write for a small frame.
+                let first = if rest > 0 { next(broker)?.len().min(rest) } else { 0 };
+                append(broker, &mut frame, first)?;
+                self.send(&frame)?;
+                self.pass(broker, rest - first)?;
             }
         }
     }

@@ -11,7 +11,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Field, Side, Type};
 use super::address::Address;
 
 /// The structs that have the address of a broker, and their field with its id. Host and port are `Host` and `Port`.
-/// Other addresses, such as those of controllers in DescribeQuorum, aren't ones that clients connect to.
+/// Other addresses, such as those of controllers in `DescribeQuorum`, aren't ones that clients connect to.
 const ENDPOINTS: [(&str, &str); 8] = [
     ("MetadataResponse.Brokers", "NodeId"),
     ("FindCoordinatorResponse", "NodeId"),
@@ -276,7 +276,7 @@ impl Visitor<'_> for Finder {
             }
             (Some(Role::EndpointType), Value::Int(ty)) => self.has_controllers = ty == ENDPOINT_TYPE.1,
             (Some(Role::MaxVersion), Value::Int(version)) => {
-                self.versions.push((ApiKey(self.id as i16), version, span))
+                self.versions.push((ApiKey(self.id as i16), version, span));
             }
             _ => {}
         }

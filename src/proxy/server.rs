@@ -94,12 +94,11 @@ fn listen_for(server: &Arc<Server>, listener: TcpListener, node: Option<Node>) -
 
 fn serve(server: &Arc<Server>, client: &TcpStream, from: SocketAddr, node: Option<Node>) {
     let bootstrap = &server.options.bootstrap;
-    let targets: Vec<(usize, Address)> = match node {
-        Some(node) => lock(&server.ports).address(node).cloned().map(|address| (0, address)).into_iter().collect(),
-        None => {
-            let first = server.next_bootstrap.load(Ordering::Relaxed);
-            bootstrap.iter().cloned().enumerate().cycle().skip(first).take(bootstrap.len()).collect()
-        }
+    let targets: Vec<(usize, Address)> = if let Some(node) = node {
+        lock(&server.ports).address(node).cloned().map(|address| (0, address)).into_iter().collect()
+    } else {
+        let first = server.next_bootstrap.load(Ordering::Relaxed);
+        bootstrap.iter().cloned().enumerate().cycle().skip(first).take(bootstrap.len()).collect()
     };
     for (position, address) in targets {
         match server.options.connector.connect(&address) {
