@@ -86,7 +86,9 @@ mod tests {
     fn reuses_a_limited_amount_of_buffers_and_counts_them() {
         let budget = Budget::new(800);
         let mut held = [budget.reserve(70), budget.reserve(70)];
-        held.iter_mut().for_each(|reservation| reservation.buffer = vec![1; 70]);
+        for reservation in &mut held {
+            reservation.buffer = vec![1; 70];
+        }
         drop(held);
         let held = [budget.reserve(10), budget.reserve(10)];
         assert_eq!(held.each_ref().map(|held| (held.buffer.len(), held.buffer.capacity())), [(0, 70), (0, 0)]);

@@ -18,7 +18,7 @@ use self::broker::{Authority, Broker};
 use super::{frame, stderr_of_usage_error};
 
 /// Only keeps a failing test from hanging.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = Duration::from_mins(2);
 
 struct Proxy {
     child: Child,
@@ -63,7 +63,7 @@ impl Proxy {
             match self.notes.recv_timeout(PATIENCE) {
                 Ok(line) if line.contains(part) => return line,
                 Ok(line) => others.push(line),
-                Err(_) => panic!("no {part:?} in {others:?}"),
+                Err(error) => panic!("no {part:?} in {others:?}: {error}"),
             }
         }
     }
@@ -201,7 +201,8 @@ fn loses_nothing_while_its_output_is_blocked() {
         // A large unknown tagged field.
         let mut answer = response("Fetch", 17, correlation, &json!({}));
         answer.pop();
-        let answer = frame(&[&answer[4..], &[1, 9, 0x80, 0x80, 0x40], &vec![correlation as u8; 1 << 20]]);
+        let answer =
+            frame(&[&answer[4..], &[1, 9, 0x80, 0x80, 0x40], &vec![u8::try_from(correlation).unwrap(); 1 << 20]]);
         pass(&mut broker, &mut client, &answer);
     }
     assert!(Command::new("kill").args(["-INT", &proxy.child.id().to_string()]).status().unwrap().success());

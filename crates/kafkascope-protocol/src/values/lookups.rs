@@ -44,7 +44,7 @@ const MAX_QUERIES: (usize, usize) = (10_000, 100_000);
 /// After this many wrong guesses, a remote registry isn't asked for more.
 const MAX_WRONG_GUESSES: usize = 200;
 /// A query that the registry didn't answer is repeated after this time.
-const RETRY_AFTER: Duration = Duration::from_secs(60);
+const RETRY_AFTER: Duration = Duration::from_mins(1);
 
 /// The answers of a registry. They are kept for good, so that decoded trees can refer to them.
 #[derive(Debug)]
@@ -144,10 +144,8 @@ impl Lookups {
     fn ask_remote<'l>(self: &'l Arc<Self>, query: &Query, patience: Patience) -> Result<&'l Answer, &'l Failure> {
         let mut queue = lock(&self.queue);
         if !queue.open.contains(query) && self.current(query).is_none() {
-            if query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES {
-                return Err(&self.wrong_guess);
-            }
-            if self.answers.count() + queue.open.len() >= MAX_QUERIES.0 {
+            let has_guessed_enough = query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES;
+            if has_guessed_enough || self.answers.count() + queue.open.len() >= MAX_QUERIES.0 {
                 return Err(&self.exhausted);
             }
             if queue.open.is_empty() {
