@@ -66,7 +66,11 @@ impl<'p> Detector<'p> for ShortSaslSession {
             draft.filter("api=SaslAuthenticate type=response");
             let times = units::repeatedly(sessions.cited.count, sessions.cited.duration());
             let lifetime = units::duration(lifetime.saturating_mul(Time::MILLISECOND));
-            draft.finish(format!("{client} logged in{times}, because its sessions end after {lifetime}"));
+            draft.finish(if times.is_empty() {
+                format!("{client} has to log in again after {lifetime}")
+            } else {
+                format!("{client} logged in{times}, because its sessions end after {lifetime}")
+            });
         }
     }
 }
