@@ -104,7 +104,7 @@ fn bootstrap(arguments: &ProxyArgs, config: &ClientConfig) -> anyhow::Result<Vec
     }
 }
 
-fn warnings(ProxyArgs { listen, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
+fn warnings(ProxyArgs { listen, client_config, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
     let mut warnings = config.warnings.clone();
     if !listen.ip().to_canonical().is_loopback() {
         warnings.push(format!("traffic and passwords are unencrypted between clients and {}", listen.ip()));
@@ -113,7 +113,9 @@ fn warnings(ProxyArgs { listen, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<
         warnings
             .push("the proxy presents your client certificate: anyone who reaches its ports acts as you".to_owned());
     }
-    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).collect()
+    let hint =
+        client_config.is_none().then(|| "a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
+    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).chain(hint).collect()
 }
 
 /// Prints notes while something runs. They have a thread of their own, because standard output may be blocked.

@@ -160,7 +160,7 @@ fn follows_no_redirects() {
     let other = Server::start(|_| schema());
     let status = format!("307 Moved\r\nlocation: {}/schemas/ids/1?token=x", other.url);
     let server = Server::start(move |_| response(&status, ""));
-    assert!(outage(&connect(&server.url)).ends_with("redirects to http://127.0.0.1; redirects aren't followed"));
+    assert!(outage(&connect(&server.url)).ends_with(&format!("redirects to {}; redirects aren't followed", other.url)));
     assert!(other.requests().is_empty());
 }
 

@@ -142,7 +142,7 @@ fn filters() {
     fn number(text: &Value) -> f64 {
         text.as_str().map_or(0.0, |text| text.parse().unwrap())
     }
-    let cases: [(&str, &str, Accepts); 11] = [
+    let cases: [(&str, &str, Accepts); 12] = [
         ("orders-header", "customer.id = 7", |order| order["customer"]["id"] == 7),
         ("orders-header", "total = 429.380", |order| order["total"] == "429.38"),
         ("orders", "total > 999.5", |order| number(&order["total"]) > 999.5),
@@ -150,6 +150,7 @@ fn filters() {
         ("orders", "placed_at < 2026-09-27T23:00:00+23:00", |order| {
             order["placed_at"].as_str().is_some_and(|time| time < "2026-09-27")
         }),
+        ("orders", "placed_at >= 1790467200000", |order| order["placed_at"].as_str() >= Some("2026-09-27")),
         ("orders-header", "labels.channel = web", |order| order["labels"]["channel"] == "web"),
         ("orders", "items.quantity = 5", |order| find(order, "quantity").iter().any(|item| item["quantity"] == 5)),
         ("orders", "customer.email = null", |order| order["customer"].get("email") == Some(&Value::Null)),
@@ -163,6 +164,12 @@ fn filters() {
         assert!(expected > 0 && expected < of_topic(topic).count(), "{condition} tests nothing");
         let found = run(&["records", "-f", &format!("topic={topic} records.value.{condition}")]);
         assert_eq!(found.lines().count(), expected, "{condition}");
+    }
+    // Kafka's own schemas have fields with these names too.
+    for condition in ["value.id = 17", "value.state = FAILED", "topic=payments not value.state", "value.coupon"] {
+        let [short, long] =
+            [condition, &condition.replace("value.", "records.value.")].map(|text| run(&["records", "-f", text]));
+        assert!(!short.is_empty() && short == long, "{condition}");
     }
 }
 

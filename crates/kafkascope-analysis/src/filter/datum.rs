@@ -13,8 +13,10 @@ use super::{Condition, Field, Operator, Pattern, Value};
 pub(super) fn split(path: &FieldPath) -> Option<(RecordPart, &[Box<str>])> {
     let part =
         |key: &str| [RecordPart::Key, RecordPart::Value].into_iter().find(|part| key.eq_ignore_ascii_case(part.name()));
-    if let [key] = &*path.keys {
-        return Some((part(key)?, &[]));
+    if let [key, inner @ ..] = &*path.keys
+        && let Some(part) = part(key)
+    {
+        return Some((part, inner));
     }
     (1..path.keys.len()).find_map(|at| match path.keys.split_at(at) {
         ([.., records], [key, inner @ ..]) if records.eq_ignore_ascii_case("records") => Some((part(key)?, inner)),
@@ -124,7 +126,12 @@ impl Sink for DatumMatcher<'_, '_, '_> {
             Scalar::Float(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
             Scalar::Double(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
             Scalar::Digits(digits) => self.note(|condition| accepts_digits(condition, digits)),
-            Scalar::Text(text) | Scalar::Formatted(text) => self.note(|condition| accepts_text(condition, text)),
+            Scalar::Text(text) | Scalar::Formatted(text, None) => self.note(|condition| accepts_text(condition, text)),
+            // Trees show the number beside the text, so either may be typed.
+            Scalar::Formatted(text, Some(number)) => self.note(|condition| {
+                let is_number = literals(condition).any(is_number_of_time);
+                if is_number { condition.accepts_number(number) } else { accepts_text(condition, text) }
+            }),
             Scalar::Bytes(bytes) => self.note(|condition| condition.accepts_text(bytes)),
             Scalar::Json(text) => self.json(text.as_bytes()),
         }
@@ -171,7 +178,13 @@ fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
         let by_time = instant(literal).and_then(|literal| Some(instant(text)?.cmp(&literal)));
         Some(by_time.unwrap_or_else(|| without_zeros(text).cmp(without_zeros(literal))))
     };
-    condition.accepts_text(text) || literals(condition).any(|literal| accepts_order(condition.operator, order(literal)))
+    let mut texts = literals(condition).filter(|literal| !is_number_of_time(literal));
+    condition.accepts_text(text) || texts.any(|literal| accepts_order(condition.operator, order(literal)))
+}
+
+/// Whether a literal is an integer, but no year. Its order among the texts of times would mean nothing.
+fn is_number_of_time(literal: &[u8]) -> bool {
+    literal.len() != "2026".len() && str::from_utf8(literal).is_ok_and(|text| text.parse::<i64>().is_ok())
 }
 
 /// A date and time with an offset or `Z`. The texts of different zones aren't in the order of their times.

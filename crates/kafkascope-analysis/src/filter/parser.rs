@@ -445,7 +445,7 @@ impl<'t> Parser<'t> {
         if let Some(info) = field::find(name) {
             return Ok((info.field.clone(), info.ty));
         }
-        if let Some(path) = self.path(name).or_else(|| self.path_in_record(&format!("records.{name}"))) {
+        if let Some(path) = self.path(name) {
             let ty = field::type_of(&path, self.names.catalog);
             return Ok((Field::Path(path), ty));
         }
@@ -470,7 +470,9 @@ impl<'t> Parser<'t> {
         // As in JSON output.
         let name = name.replacen("records._decoded.", "records.", 1);
         let starts = ["records.key.", "records.value.", "records._key.", "records._value."];
-        let end = starts.into_iter().filter_map(|start| Some(name.find(start)? + start.len())).min()?;
+        let short = ["key.", "value."].into_iter().find(|start| name.starts_with(start)).map(str::len);
+        let end =
+            short.or_else(|| starts.into_iter().filter_map(|start| Some(name.find(start)? + start.len())).min())?;
         let (outer, inner) = name.split_at(end);
         let mut path = self.path_in_message(outer.strip_suffix('.')?)?;
         path.keys.extend(inner.split('.').map(|key| key.trim_end_matches("[]").into()));

@@ -17,7 +17,7 @@ use super::BatchIdentity;
 /// Keys or values with the same defect that are described. Further ones are only counted.
 pub(crate) const MAX_DESCRIBED: usize = 5;
 /// Maximum length of a name or reason from a schema or registry, in characters.
-const MAX_TEXT: usize = 160;
+const MAX_TEXT: usize = 300;
 
 /// The keys and values of a complete batch with a valid checksum.
 #[derive(Debug)]

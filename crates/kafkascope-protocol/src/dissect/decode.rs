@@ -47,7 +47,8 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     walker.outcome
 }
 
-/// Decodes the value of a record, or its key, with the decoders of the visitor's options.
+/// Decodes the value of a record, or its key, with the decoders of the visitor's options. Without a topic, eight bytes
+/// that fit a schema aren't taken for a number.
 pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart, bytes: &[u8], visitor: &mut V) {
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
     let at = Span { buffer: 0, start: 0, len: bytes.len() as u32 };
@@ -57,6 +58,7 @@ pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart
         let is_part = |field: &&Field| field.is_record_part() && field.key() == part.name();
         if let Some(field) = fields.iter().find(is_part) {
             walker.enter_topic(Some(topic), options);
+            walker.schemas.iter_mut().for_each(|schemas| schemas.is_pasted = topic.is_empty());
             walker.opaque(field, (part, None), bytes, at, options);
         }
     }

@@ -77,14 +77,15 @@ pub enum DecoderError {
 
 impl Decoders {
     /// Adds a rule: `TOPIC=FORMAT`, `TOPIC:key=FORMAT` or `TOPIC:value=FORMAT`. A topic ending with `*` is a prefix.
-    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema; without a topic, it is that of all values.
+    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema. A format alone applies to all values.
     pub fn add(&mut self, rule: &str) -> Result<(), DecoderError> {
         self.add_in(rule, Path::new(""))
     }
 
     /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
     pub fn add_in(&mut self, rule: &str, folder: &Path) -> Result<(), DecoderError> {
-        let has_no_topic = ["avro:", "protobuf:"].iter().any(|start| rule.starts_with(start));
+        let has_no_topic =
+            ["avro:", "protobuf:"].iter().any(|start| rule.starts_with(start)) || Format::from_name(rule).is_some();
         let split = rule.split_once('=').or(has_no_topic.then_some(("*:value", rule)));
         let (subject, format) = split.ok_or(DecoderError::Syntax)?;
         let (topic, part) = match subject.split_once(':') {

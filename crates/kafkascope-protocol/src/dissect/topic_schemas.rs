@@ -18,6 +18,8 @@ pub(super) struct TopicSchemas<'p> {
     topic: ArrayString<MAX_TOPIC>,
     key: PartSchemas<'p>,
     value: PartSchemas<'p>,
+    /// The user has picked the bytes as a key or value with a schema.
+    pub(super) is_pasted: bool,
 }
 
 /// Kafka's limit on the names of topics.
@@ -43,7 +45,7 @@ impl<'p> TopicSchemas<'p> {
         }
         let topic = super::topics::topic_name(topic).and_then(|name| ArrayString::from(name).ok()).unwrap_or_default();
         let [key, value] = given.map(|given| PartSchemas { given, recent: None });
-        (formats, Some(Self { decoders, topic, key, value }))
+        (formats, Some(Self { decoders, topic, key, value, is_pasted: false }))
     }
 
     /// Returns `None` for bytes without a schema.
@@ -90,7 +92,7 @@ impl<'p> TopicSchemas<'p> {
     fn eight_bytes(&mut self, part: RecordPart, framing: Framing, bytes: &[u8]) -> Option<Reading<'p>> {
         let id = framing.id()?;
         let is_recent = matches!(self.part(part).recent, Some((recent, Ok(_))) if recent == id);
-        if !is_recent {
+        if !is_recent && !self.is_pasted {
             let query = Query { id: None, ..self.query(part, id, false) };
             self.decoders.look_up(Some(&query).filter(|query| !query.subject.is_empty())?)?.ok()?;
         }

@@ -28,8 +28,8 @@ pub enum Scalar<'a> {
     Digits(&'a [u8]),
     /// A string or symbol. Invalid UTF-8 comes with a fault.
     Text(&'a [u8]),
-    /// A date, time or UUID, which needs no escaping.
-    Formatted(&'a [u8]),
+    /// A date, time or UUID, which needs no escaping, and the number that it stands for.
+    Formatted(&'a [u8], Option<i64>),
     /// Bytes.
     Bytes(&'a [u8]),
     /// Valid JSON from the wire.
@@ -217,7 +217,8 @@ fn emit_logical<S: Sink + ?Sized>(logical: Logical, value: Value<'_>, sink: &mut
     let mut text = Text::new();
     match (logical_text(&mut text, logical, value), logical, value) {
         (Some(()), Logical::Decimal(_), _) => sink.scalar(Scalar::Digits(&text)),
-        (Some(()), ..) => sink.scalar(Scalar::Formatted(&text)),
+        (Some(()), _, Value::Int(number)) => sink.scalar(Scalar::Formatted(&text, Some(number))),
+        (Some(()), ..) => sink.scalar(Scalar::Formatted(&text, None)),
         (None, Logical::Duration, Value::Bytes(Some(bytes))) if let Some(parts) = logical::duration(bytes) => {
             sink.open(Container::Object);
             for (name, number) in parts {

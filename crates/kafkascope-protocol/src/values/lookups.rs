@@ -120,7 +120,7 @@ impl Lookups {
     /// All schemas and failures, with the ids that they are for.
     pub fn results(&self) -> impl Iterator<Item = (Option<SchemaId>, Result<&RecordSchema, &Failure>)> {
         let answers = self.answers.iter().map(|(_, answer)| (answer.id, answer.result.as_deref()));
-        answers.chain([(None, Err(&self.pending)), (None, Err(&self.exhausted))])
+        answers.chain([&self.pending, &self.exhausted, &self.wrong_guess].map(|failure| (None, Err(failure))))
     }
 
     fn current(&self, query: &Query) -> Option<&Answer> {

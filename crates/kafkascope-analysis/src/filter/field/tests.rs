@@ -50,7 +50,7 @@ fn finds_paths_in_schemas() {
     for path in ["records.key", "records.headers.key", "records.offset", "baseOffset", "partitionData.records.key"] {
         assert_eq!(find(path), Some(true), "{path}");
     }
-    for path in ["records.keey", "name.topics", "requestApiKey", "records.x", &["key"; 1000].join(".")] {
+    for path in ["records.keey", "name.topics", "requestApiKey", "records.x", &["name"; 1000].join(".")] {
         assert_eq!(find(path), None, "{path}");
     }
 }

@@ -71,7 +71,7 @@ impl ValueFault {
             Self::BlockSize(size, used) => (format!("a block of {}", count(size, "byte")), bytes(used)),
             Self::FieldKey(key) => texts("a field key", &key.to_string()),
             Self::OpenGroup(number) => texts(&format!("the end of group {number}"), "none"),
-            Self::NoMessage => texts("a message of the schema", "another one"),
+            Self::NoMessage => texts("the position of a message in the schema", "one that it doesn't have"),
             Self::Fingerprint(expected) => texts(&format!("{expected:016x}"), "another fingerprint"),
             Self::Zlib => texts("a valid zlib stream", "invalid data"),
             Self::Extra(extra) => texts("the end", &count(extra.into(), "more byte")),

@@ -80,7 +80,7 @@ impl Sink for JsonSink<'_> {
             }
             Scalar::Float(number) => float(out, number.into()),
             Scalar::Double(number) => float(out, number),
-            Scalar::Digits(text) | Scalar::Formatted(text) => self.quoted(text),
+            Scalar::Digits(text) | Scalar::Formatted(text, _) => self.quoted(text),
             Scalar::Text(text) => self.text(text),
             Scalar::Bytes(bytes) => base64(out, bytes),
             Scalar::Json(json) => out.extend_from_slice(minify(json).as_bytes()),

@@ -97,7 +97,11 @@ fn framings_select_protobuf_messages() {
     let entry = decode(&decoders, &hex(&format!("0305{UUID}789c63e660070000230013")));
     assert_eq!(entry.whole(), json!({"_unknownFields": [1]}), "the key of a map entry is a string");
     for prefix in ["0000000009 0206", "0000000009 030a0151", &format!("0300{UUID} 05")] {
-        assert!(decode(&decoders, &hex(&format!("{prefix} 0807"))).note().contains("a message of the schema"));
+        assert!(
+            decode(&decoders, &hex(&format!("{prefix} 0807")))
+                .note()
+                .contains("the position of a message in the schema")
+        );
     }
     let pinned = with_rule("protobuf:FILE#B.C", MESSAGES);
     assert_eq!(decode(&pinned, &hex("0000000009 0206 0807")).whole(), json!({"c": 7}));

@@ -117,7 +117,11 @@ fn a_record_counts_once_when_resent_and_fetched() {
     (0..3).for_each(|_| fetch(&mut scenario, &records(40)));
     let (findings, _) = examine(scenario, None);
     assert_eq!(summaries(&findings, "undecodable-record"), one_misfit("offset 41, from shop at 10.0.0.200"));
-    assert!(findings[0].remedy.starts_with("See the record with records -f 'topic=orders partition=3 offset=41'. "));
+    assert!(
+        findings[0]
+            .remedy
+            .starts_with("See the record with records -f 'topic=orders partition=3 offset=41' and the same schemas. ")
+    );
     let field = findings[0].evidence[0].field.as_ref().unwrap();
     assert_eq!((&*field.path, field.length), ("topicData[0].partitionData[0].records[0].records[1].value", 1));
 
@@ -140,7 +144,7 @@ fn a_fetch_may_come_before_the_response_or_in_its_place() {
     send(&mut scenario, SHOP, &batch(0, &[MISFIT]).encode(), 0);
     let (findings, _) = examine(scenario, None);
     assert_eq!(summaries(&findings, "undecodable-record"), one_misfit("unknown offset, from shop at 10.0.0.200"));
-    assert!(findings[0].remedy.starts_with("See the record with show -m 1. "));
+    assert!(findings[0].remedy.starts_with("See the record with show -m 1 and the same schemas. "));
 }
 
 #[test]

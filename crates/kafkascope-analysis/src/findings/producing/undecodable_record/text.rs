@@ -40,7 +40,10 @@ pub(super) fn write(
     draft.count(count);
     draft.severity(severity);
     draft.kind(kind(name, defect));
-    draft.first_step(&format!("See {} with {command}.", if count == 1 { "the record" } else { "the first one" }));
+    draft.first_step(&format!(
+        "See {} with {command} and the same schemas.",
+        if count == 1 { "the record" } else { "the first one" }
+    ));
     let (one, many) = if name == RecordPart::Key { ("key", "keys") } else { ("value", "values") };
     let subject = format!("{} in {}", counted(count, one, many), draft.name("topic", topic));
     let verb = |one, many| if count == 1 { one } else { many };
