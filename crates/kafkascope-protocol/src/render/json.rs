@@ -535,15 +535,21 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     }
 
     fn plain_record(&mut self, record: &PlainRecord<'_>) {
-        self.schema_record(record, &[None, None]);
+        self.out.push(b'{');
+        self.record(record.offset, record.timestamp);
+        self.record_contents(record);
+        // It may be the start of a schema id.
+        if matches!(record.key, Some([0, ..])) || matches!(record.value, Some([0, ..])) {
+            self.decoded_contents(record, &[None, None]);
+        }
+        self.out.extend_from_slice(b"},");
     }
 
-    #[allow(clippy::inline_always, reason = "plain records have no parts")]
-    #[inline(always)]
     fn schema_record(&mut self, record: &PlainRecord<'_>, parts: &[Option<SchemaValue<'_, 'p>>; 2]) {
         self.out.push(b'{');
         self.record(record.offset, record.timestamp);
-        self.record_contents(record, parts);
+        self.record_contents(record);
+        self.decoded_contents(record, parts);
         self.out.extend_from_slice(b"},");
     }
 

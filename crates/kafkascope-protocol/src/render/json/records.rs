@@ -84,12 +84,7 @@ impl JsonWriter<'_, '_> {
     }
 
     /// Writes the members after a record's offset and timestamp. Must agree with `schemas/layouts/RecordBatch.json`.
-    #[inline]
-    pub(super) fn record_contents(
-        &mut self,
-        record: &PlainRecord<'_>,
-        [key, value]: &[Option<SchemaValue<'_, '_>>; 2],
-    ) {
+    pub(super) fn record_contents(&mut self, record: &PlainRecord<'_>) {
         let out = &mut *self.out;
         key_and_value(out, record.key, record.value);
         out.extend_from_slice(b"\"headers\":[");
@@ -100,6 +95,15 @@ impl JsonWriter<'_, '_> {
             out.push(b',');
         }
         close_bracket(out, b']');
+    }
+
+    /// Writes what follows the [contents](Self::record_contents) of a record whose key or value may have a schema.
+    #[inline(never)]
+    pub(super) fn decoded_contents(
+        &mut self,
+        record: &PlainRecord<'_>,
+        [key, value]: &[Option<SchemaValue<'_, '_>>; 2],
+    ) {
         for (json_key, bytes, part) in [("\"key\":", record.key, key), ("\"value\":", record.value, value)] {
             match part {
                 Some(part) => self.decode_with_schema(json_key.as_bytes(), part),
