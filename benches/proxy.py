@@ -198,7 +198,7 @@ def measure_memory(proxy: Proxy) -> bool:
     with contextlib.ExitStack() as connections:
         for _ in range(CONNECTIONS):
             connections.enter_context(contextlib.closing(Connection(proxy.settings))).round_trip_ms()
-        # Decoding runs behind forwarding.
+        # Decoding may take longer than forwarding.
         time.sleep(1)
         peak = proxy.peak_memory_mb()
     return report(f"peak memory with {CONNECTIONS} connections: {peak:.0f} MB", peak < MAX_MEMORY_MB)

@@ -43,7 +43,7 @@ struct Connection<'c, H> {
     name: &'c Address,
     tapped: TappedConnection,
     pending: Mutex<Pending>,
-    /// The client sends no more, and the broker is told so.
+    /// The client has closed its stream, and the proxy passes that on.
     is_closing: AtomicBool,
 }
 

@@ -66,7 +66,7 @@ impl Tap {
         self.notes.add(text);
     }
 
-    /// What the user has to be told.
+    /// The notes for the user.
     pub(crate) fn notes(&self) -> Arc<Notes> {
         Arc::clone(&self.notes)
     }

@@ -39,7 +39,7 @@ impl fmt::Display for Location {
         match self {
             Self::Off => f.write_str("none"),
             Self::Url(text) => Url::parse(text).map_or(Ok(()), |(url, _)| url.fmt(f)),
-            // It may be a URL that lacks its scheme.
+            // It may be a URL without its scheme.
             Self::File(path) => {
                 let name = path.to_string_lossy();
                 match user_info(&name).filter(|_| !path.exists()) {

@@ -228,7 +228,7 @@ fn check_does_not_judge_the_network() {
     stdout(&["slice", saved.to_str().unwrap(), "-o", slice.to_str().unwrap()]);
     for file in [saved.to_str().unwrap(), slice.to_str().unwrap()] {
         let report = stdout(&["check", file]).replace('\n', " ");
-        assert!(report.contains("behind the proxy") && !report.contains("advertised-address"), "{report}");
+        assert!(report.contains("between the proxy") && !report.contains("advertised-address"), "{report}");
         let table = stdout(&["stats", "--by", "connection", "--format", "json", file]).replace(' ', "");
         assert!(table.contains("\"retransmissions\":null") && table.contains("\"rtt_ms\":null"), "{table}");
     }

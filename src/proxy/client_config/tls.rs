@@ -35,7 +35,7 @@ const MAX_FOLDER_ENTRIES: usize = 2000;
 
 pub(super) fn configure(config: &mut ClientConfig, properties: &Properties, folder: &Path) -> Result<(), String> {
     if let Some((key, _)) = properties.first_of(&UNSUPPORTED)? {
-        return Err(format!("{key} isn't supported; to connect without it, use a copy of the file that lacks it"));
+        return Err(format!("{key} isn't supported; to connect anyway, use a copy of the file without it"));
     }
     let mut loader = Loader { properties, folder, config, budget: Budget::new() };
     let (trust, identities) = (Arc::new(loader.trust()?), loader.identities()?);

@@ -82,7 +82,7 @@ impl<'a> Certificate<'a> {
         }
         self.x509.extensions().iter().try_for_each(|extension| match extension.parsed_extension() {
             ParsedExtension::ExtendedKeyUsage(usage) if !usage.server_auth && !usage.any => {
-                Err("isn't for servers: its extended key usage lacks serverAuth")
+                Err("isn't for servers: its extended key usage has no serverAuth")
             }
             ParsedExtension::NameConstraints(_) => {
                 Err("has name constraints, which need a version 3 broker certificate with subjectAltName and CA:FALSE")

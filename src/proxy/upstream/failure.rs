@@ -67,7 +67,9 @@ fn of_client_certificate(choice: &Choice, sign: &str) -> String {
             format!("it requires a client certificate with another type of key ({sign})")
         }
         Choice::Sent { subject, has_known_issuer: false } => {
-            format!("it rejects the client certificate {subject} ({sign}); its trust store lacks that certificate's CA")
+            format!(
+                "it rejects the client certificate {subject} ({sign}); its trust store doesn't have that certificate's CA"
+            )
         }
         Choice::Sent { subject, has_known_issuer: true } => {
             format!("it rejects the client certificate {subject} ({sign}); the broker's log has the reason")

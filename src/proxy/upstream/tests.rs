@@ -193,13 +193,13 @@ fn verifies_chains_and_dates() {
         check(&middle, &plain(&ca), "unknown CA, 'CN=root'; add it to ssl.ca.location");
         check(&Party::new("root", None, authority), &plain(&ca), "has another key");
         check(&ca, &plain(&old), "its CA 'CN=old' expired on 2020-02-03");
-        check(&ca, &plain(&below_short), "so many intermediate CAs");
+        check(&ca, &plain(&below_short), "this many intermediate CAs");
         check(&ca, &plain(&ordinary), "may not sign certificates");
         check(&ordinary, &plain(&ordinary), "may not sign certificates");
         check(&ca, &broker(Some(&ca), expired), "its certificate expired on 2020-02-03 00:00 UTC");
         check(&ca, &broker(Some(&ca), |params| params.not_before = date_time_ymd(3000, 1, 2)), "before 3000-01-02");
         let client = broker(Some(&ca), |params| params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth]);
-        check(&ca, &client, "lacks serverAuth");
+        check(&ca, &client, "has no serverAuth");
         let (pinned, outdated) = (broker(None, |_| {}), broker(None, expired));
         check(&pinned, &pinned, "ok");
         check(&outdated, &outdated, "expired");

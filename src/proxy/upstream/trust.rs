@@ -115,7 +115,7 @@ impl Roots {
             }
             let constraints = issuer.x509.basic_constraints().ok().flatten();
             if constraints.and_then(|found| found.value.path_len_constraint).is_some_and(|limit| depth > limit) {
-                return Err(about("doesn't allow so many intermediate CAs"));
+                return Err(about("doesn't allow this many intermediate CAs"));
             }
             issuer.check_extensions().map_err(about)?;
             // As in Java and rustls, the dates of a trusted CA don't matter.

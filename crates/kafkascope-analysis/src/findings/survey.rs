@@ -100,7 +100,7 @@ impl<'m> Survey<'m> {
             .map(|(count, before, one, many, after)| format!("{before}{}{after}", counted(count, one, many)))
             .collect();
         if self.connections().any(is_generated) {
-            spots.push("the network and TLS behind the proxy".to_owned());
+            spots.push("the network and TLS between the proxy and the brokers".to_owned());
         }
         spots.push("what happens inside applications and brokers, or at other times".to_owned());
         spots

@@ -43,7 +43,7 @@ pub(super) fn compile(text: &str, references: &[&str]) -> Result<Avro, String> {
 /// Parses JSON. Its nesting is limited by the parser, and with it the recursion of the compiler.
 fn parse(text: &str) -> Result<Value, String> {
     serde_json::from_str(text).or_else(|error| {
-        // Java's parser allows comments, so many schema files have some.
+        // Java's parser allows comments, and schema files often have them.
         let without = without_comments(text);
         if without == text { Err(error) } else { serde_json::from_str(&without) }
             .map_err(|error| format!("invalid JSON: {error}"))

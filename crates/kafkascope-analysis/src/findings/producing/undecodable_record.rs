@@ -181,7 +181,7 @@ impl Part {
         self.cases.get(defect as usize)?.as_deref().filter(|case| !case.records.is_empty())
     }
 
-    /// Whether so many have a schema of the registry that consumers expect one.
+    /// Whether enough have a schema of the registry that consumers expect one.
     fn needs_schemas(&self, percent: i64) -> bool {
         let known = self.counts.decoded + self.counts.with(Defect::Misfit);
         let all = known + self.counts.with(Defect::Unframed) + self.counts.ambiguous;

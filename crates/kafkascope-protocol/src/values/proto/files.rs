@@ -39,7 +39,7 @@ pub(super) fn read_text(name: &str, text: &str) -> Result<Input, String> {
     if text.len() > MAX_BYTES {
         return Err(format!("{name}: larger than {} MiB", MAX_BYTES >> 20));
     }
-    // Every statement has a character that base64 lacks, but a comment may not.
+    // Every statement has a character that isn't base64, but a comment may not.
     let is_base64 = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/= \t\r\n".contains(&byte));
     if is_base64 && !text.trim_start().starts_with("//") {
         let digits: String = text.trim_end().trim_end_matches('=').split_ascii_whitespace().collect();

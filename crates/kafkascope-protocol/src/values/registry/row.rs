@@ -122,7 +122,7 @@ fn schema(json: &Value, text: &Value) -> Result<Registered, String> {
         None | Some(Value::Null) => Some(Vec::new()),
         Some(list) => list.as_array().and_then(|list| list.iter().map(reference).collect()),
     };
-    let references = references.ok_or("a reference in the registry's entry lacks its name, subject or version")?;
+    let references = references.ok_or("a reference in the registry's entry has no name, subject or version")?;
     Ok(Registered { ty, text, references })
 }
 
