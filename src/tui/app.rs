@@ -11,6 +11,7 @@ use kafkascope_analysis::index::{MessageIndex, Status, Step};
 use kafkascope_analysis::row::{Row, RowBuilder};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::values::FailureKind;
 
 use self::rate::Rate;
 use super::draw::layout::{Layout, Pane, Panes};
@@ -721,7 +722,12 @@ impl<'b, 'p> App<'b, 'p> {
         }
         for message in self.decoders.message.replies() {
             match message {
-                Ok(message) => self.message.show(*message, self.panes.areas.tree.height),
+                Ok(message) => {
+                    if let Some(failure) = message.tree.failure(FailureKind::Unavailable) {
+                        self.fail(failure.reason.to_string());
+                    }
+                    self.message.show(*message, self.panes.areas.tree.height);
+                }
                 Err(error) => {
                     self.message.view = None;
                     self.message.is_unreadable = true;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::values::FailureKind;
 
 use super::worker::JobContext;
 use crate::tui::message::decoded::DecodedMessage;
@@ -28,7 +29,7 @@ pub(crate) fn decode<'p>(
     while !context.is_cancelled() {
         let before = answered();
         let decoded = DecodedMessage::new(&message, decoding.impatient(), index, &context.cancelled);
-        let is_pending = decoded.tree.is_pending();
+        let is_pending = decoded.tree.failure(FailureKind::Pending).is_some();
         context.reply(Ok(Box::new(decoded)));
         if !is_pending {
             return;

@@ -9,8 +9,8 @@ use super::{
     Visitor, value_of,
 };
 use crate::protocol::{Plan, Type};
-use crate::values::FailureKind;
 use crate::values::framing::likely_id;
+use crate::values::{Failure, FailureKind};
 
 /// A decoded message.
 #[derive(Debug)]
@@ -168,9 +168,9 @@ impl<'p> Tree<'p> {
         Some(SchemaValue::new(node.reading, bytes, span, inflated))
     }
 
-    /// Whether a key or value isn't decoded because the registry hasn't answered yet.
-    pub fn is_pending(&self) -> bool {
-        self.readings.iter().any(|node| node.reading.schema.is_err_and(|failure| failure.kind == FailureKind::Pending))
+    /// The first reason of this kind why a key or value has no schema.
+    pub fn failure(&self, kind: FailureKind) -> Option<&'p Failure> {
+        self.readings.iter().find_map(|node| node.reading.schema.err().filter(|failure| failure.kind == kind))
     }
 
     /// Counts the keys and values that aren't decoded, for [`Decoders::problems`](super::Decoders::problems).
