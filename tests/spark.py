@@ -238,7 +238,7 @@ def check_with_spark(capture: Path, parts: int) -> None:
 def main(program: str, capture: str, parts: str = "4") -> None:
     source = Path(capture).resolve()
     os.environ["PATH"] = f"{Path(program).resolve().parent}:{Path(sys.executable).parent}:{os.environ['PATH']}"
-    os.environ["PYSPARK_PYTHON"] = sys.executable
+    os.environ.update(PYSPARK_PYTHON=sys.executable, SPARK_LOCAL_IP="127.0.0.1", SPARK_LOCAL_HOSTNAME="localhost")
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         for name in ("parts", "values", "stub/pyspark"):
