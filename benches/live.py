@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Finds the highest rates at which `kafkascope live --check` and tcpdump, writing a file, lose no packets.
+
+tcpreplay sends the capture in a loop through a veth pair, in a network namespace that ends with this script. The first
+trial runs at top speed, and the others bisect. The sender competes with the receiver for cores. tcpdump writes some
+gigabytes to TMPDIR. Needs Linux, root, and a pcap file of TCP over IPv4 and Ethernet or loopback, as from record.sh.
+"""
+
+import argparse
+import ctypes
+import json
+import math
+import os
+import re
+import shutil
+import signal
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+CLONE_NEWNET = 0x40000000
+# The system holds packets back from tcpdump for up to a second.
+DRAIN_SECONDS = 1.2
+
+
+@dataclass
+class Trial:
+    packets: int
+    size: int
+    seconds: float
+    seen: int
+    clean: bool
+    sender_limited: bool
+
+    @property
+    def rate(self) -> float:
+        return self.packets / self.seconds
+
+
+def run(*command: str) -> str:
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{' '.join(command)} failed:\n{done.stdout}")
+    return done.stdout
+
+
+def find(pattern: str, text: str) -> re.Match[str]:
+    return re.search(pattern, text) or sys.exit(f"expected {pattern} in:\n{text}")
+
+
+def separate_hosts(capture: Path) -> bytearray:
+    """Gives the ends of loopback connections different addresses. Otherwise --unique-ip tears the directions apart."""
+    data = bytearray(capture.read_bytes())
+    if bytes(data[:4]) not in (b"\xd4\xc3\xb2\xa1", b"\x4d\x3c\xb2\xa1") or data[20:24] != b"\1\0\0\0":
+        sys.exit(f"{capture} is not a little-endian pcap file with Ethernet headers")
+    low, high, at = bytes([10, 64, 0, 0]), bytes([10, 192, 0, 0]), 24
+    while at < len(data):
+        ip = at + 16 + 14
+        if data[ip - 2 : ip] != b"\x08\0" or data[ip + 9] != 6:
+            sys.exit(f"{capture} has packets other than TCP over IPv4")
+        if data[ip + 12 : ip + 16] == data[ip + 16 : ip + 20]:
+            source, destination = struct.unpack_from(">HH", data, ip + 4 * (data[ip] & 15))
+            data[ip + 12 : ip + 20] = low + high if source < destination else high + low
+        at += 16 + struct.unpack_from("<I", data, at + 8)[0]
+    return data
+
+
+def enter_namespace() -> None:
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
+        sys.exit(f"can't create a network namespace, which needs root: {os.strerror(ctypes.get_errno())}")
+    run("ip", "link", "add", "name", "send0", "type", "veth", "peer", "name", "receive0")
+    for device in ("send0", "receive0"):
+        run("ip", "link", "set", "dev", device, "mtu", "65535", "up")
+
+
+class Bench:
+    def __init__(self, options: argparse.Namespace, capture: str) -> None:
+        self.options, self.capture = options, capture
+        self.loop = json.loads(find(r"(?m)^\{.*", run(options.program, "check", "--summary", "json", capture))[0])
+        if not self.loop["messages"]:
+            sys.exit(f"{options.capture} has no Kafka messages")
+
+    def send(self, rate: float | None) -> tuple[int, int, float]:
+        # Sleeping between bursts of a millisecond leaves the core to the receiver; the default timer spins.
+        pace = [f"--pps={rate:.0f}", f"--pps-multi={rate // 1000 + 1:.0f}", "--timer=nano"] if rate else ["--topspeed"]
+        loop = ["--preload-pcap", "--loop=0", "--unique-ip", f"--duration={self.options.seconds}"]
+        report = run("tcpreplay", "--intf1=send0", "--no-flow-stats", *loop, *pace, self.capture)
+        find(r"Failed packets:\s+0\n", report)
+        sent = find(r"Actual: (\d+) packets \((\d+) bytes\) sent in ([\d.]+) seconds", report)
+        return int(sent[1]), int(sent[2]), float(sent[3])
+
+    def trial(self, name: str, rate: float | None) -> Trial:
+        buffer = self.options.buffer
+        command = [self.options.program, "live", "receive0", "tcp", "--check", "--summary", "json", "-B", str(buffer)]
+        if name == "tcpdump":
+            # It gets an open file because it may change to a user who can't create one.
+            command = ["tcpdump", "-i", "receive0", "-p", "-B", str(buffer * 1024), "-w", "-", "tcp"]
+        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile("w+") as log:
+            receiver = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
+            try:
+                # libpcap binds its socket to all protocols (0003) once the buffer is ready.
+                while receiver.poll() is None and " 0003 " not in Path("/proc/self/net/packet").read_text():
+                    time.sleep(0.02)
+                time.sleep(0.2)
+                packets, size, seconds = self.send(rate)
+                time.sleep(DRAIN_SECONDS)
+                receiver.send_signal(signal.SIGINT)
+                receiver.wait(30)
+            finally:
+                receiver.kill()
+            log.seek(0)
+            report = log.read()
+        if receiver.returncode:
+            sys.exit(f"{' '.join(command)} failed:\n{report}")
+        if name == "tcpdump":
+            seen = int(find(r"(\d+) packets? captured", report)[1])
+            dropped = int(find(r"(\d+) packets? dropped by kernel", report)[1])
+        else:
+            summary = json.loads(find(r"(?m)^\{.*", report)[0])
+            seen, dropped = summary["packets"], summary["dropped_packets"]
+            # Loops that were taken for retransmissions or single directions would be too cheap.
+            too_few = summary["messages"] < packets // self.loop["packets"] * self.loop["messages"]
+            if seen == packets and (too_few or summary["one_direction"] and not self.loop["one_direction"]):
+                sys.exit(f"the loops weren't decoded like the capture:\n{report}")
+        sender_limited = not rate or packets < 0.95 * rate * seconds
+        trial = Trial(packets, size, seconds, seen, seen == packets and not dropped, sender_limited)
+        asked = f"{rate:.0f}" if rate else "top speed"
+        print(
+            f"{name}: asked for {asked}, sent {trial.rate:.0f} packets/s; saw {seen} of {packets}, dropped {dropped}",
+            file=sys.stderr,
+        )
+        return trial
+
+    def search(self, name: str) -> Trial:
+        trials = [self.trial(name, None)]
+        # The limit can be orders of magnitude below top speed, so the ratio is halved and not the difference.
+        low, high = max(1, trials[0].seen / trials[0].seconds / 4), trials[0].rate
+        for _ in range(0 if trials[0].clean else self.options.steps):
+            rate = math.sqrt(low * high)
+            trials.append(self.trial(name, rate))
+            low, high = (rate, high) if trials[-1].clean else (low, rate)
+        clean = [trial for trial in trials if trial.clean] or sys.exit(f"{name} lost packets in every trial")
+        best = max(clean, key=lambda trial: trial.rate)
+        if best.sender_limited:
+            print(f"{name}: the sender was the limit, so the rate is a lower bound", file=sys.stderr)
+        if best.size < 10 * (self.options.buffer << 20):
+            share = (self.options.buffer << 20) / best.size
+            print(f"{name}: the buffer can hide {share:.0%} of the best trial; raise --seconds", file=sys.stderr)
+        return best
+
+
+def cells(trial: Trial) -> str:
+    bound = "≥ " if trial.sender_limited else ""
+    return f"{bound}{trial.rate:,.0f} | {bound}{trial.size / trial.seconds / 1e6:,.0f}"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("capture", type=Path)
+    parser.add_argument("--program", default="target/release/kafkascope", help="default: %(default)s")
+    parser.add_argument("--buffer", type=int, default=32, help="MiB of kernel buffer for both (default: %(default)s)")
+    parser.add_argument("--seconds", type=int, default=3, help="length of a trial (default: %(default)s)")
+    parser.add_argument("--steps", type=int, default=6, help="steps of the bisection (default: %(default)s)")
+    options = parser.parse_args()
+    if min(options.buffer, options.seconds) < 1:
+        parser.error("--buffer and --seconds must be at least 1")
+    for program in (options.program, "tcpreplay", "tcpdump", "ip"):
+        if not shutil.which(program):
+            sys.exit(f"can't find {program}")
+    enter_namespace()
+    with tempfile.NamedTemporaryFile(suffix=".pcap") as capture:
+        capture.write(separate_hosts(options.capture))
+        capture.flush()
+        bench = Bench(options, capture.name)
+        ours, theirs = bench.search("kafkascope"), bench.search("tcpdump")
+    bound = "≥ " if ours.sender_limited else "≤ " if theirs.sender_limited else ""
+    share = "unknown" if ours.sender_limited and theirs.sender_limited else f"{bound}{ours.rate / theirs.rate:.0%}"
+    print("| capture | `live --check`, packets/s | MB/s | `tcpdump -w`, packets/s | MB/s | share of tcpdump's rate |")
+    print("| --- | ---: | ---: | ---: | ---: | ---: |")
+    print(f"| {options.capture.stem} | {cells(ours)} | {cells(theirs)} | {share} |")
+
+
+if __name__ == "__main__":
+    main()
