@@ -193,6 +193,8 @@ impl Live {
         let Some(mut stdout) = stdout else {
             return Err(LiveError::cannot_run(tool, &io::ErrorKind::BrokenPipe.into()));
         };
+        #[cfg(target_os = "linux")]
+        kafkascope_traffic::capture::enlarge_pipe(&stdout);
         // The header is written when the interface is open.
         let mut first = vec![0; 1 << 16];
         let count = loop {

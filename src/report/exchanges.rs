@@ -9,7 +9,6 @@ use kafkascope_analysis::exchange::{Exchange, ExchangeFilter, Half, InOrder, Lin
 use kafkascope_analysis::filter::Matcher;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
 use kafkascope_analysis::row::{Cell, Pace, Row, RowBuilder};
-use kafkascope_analysis::sheet;
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
@@ -19,7 +18,7 @@ use self::table::ExchangeTable;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
 use super::list::{Line, ListOptions, Table};
-use super::tables::{RowReader, TableLayout};
+use super::tables::{RowReader, StoredRow, TableLayout};
 
 /// One line per request and response.
 pub(crate) static FORMAT: Format = Format {
@@ -40,7 +39,7 @@ pub(crate) fn write_table<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let table = ExchangeTable::new(layout.for_input(&input))?;
+    let table = ExchangeTable::new(layout.for_input(&input), input.jobs())?;
     write(input, Destination::Table(table), options, out)
 }
 
@@ -62,11 +61,11 @@ fn write<'p>(
 }
 
 /// A request or response, summarized.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Summarized {
+    /// Only one of these is filled, depending on the [`Destination`].
     row: Row,
-    /// Its values in the table of exchanges, if that is written.
-    cells: Vec<sheet::Cell>,
+    cells: StoredRow,
 }
 
 /// What exchanges are written as.
@@ -209,19 +208,20 @@ impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
         part: &mut Events,
         _: &mut dyn FnMut(&mut Events),
     ) -> FaultSummary {
-        let row = self.rows.row(message);
-        let tally = FaultSummary { faulty: row.is_faulty && self.counts_faults, limited: false };
+        let mut data = Summarized::default();
+        let tally = if let Some(reader) = &mut self.cells {
+            reader.read(message, pipeline::Rows::default(), &mut |row| data.cells = row.stored())
+        } else {
+            data.row = self.rows.row(message);
+            FaultSummary { faulty: data.row.is_faulty, limited: false }
+        };
         let mut link = self.links.read(message);
         link.conditions = self.filter.as_mut().map(|filter| filter.all(message)).unwrap_or_default();
-        let mut cells = Vec::new();
-        if let Some(reader) = &mut self.cells {
-            reader.read(message, pipeline::Rows::default(), &mut |row| cells = row);
-        }
-        let size = row.size() + cells.iter().map(sheet::Cell::size).sum::<usize>();
+        let size = data.row.size() + data.cells.size();
         part.size += size_of::<Item<Half<Summarized>>>() + size;
-        let half = Half { link, data: Summarized { row, cells }, size };
+        let half = Half { link, data, size };
         part.events.push(Item::Message(half));
-        tally
+        if self.counts_faults { tally } else { FaultSummary::default() }
     }
 
     fn event(&mut self, event: &Event, part: &mut Events) {

@@ -65,6 +65,11 @@ impl<'p> NdjsonWriter<'p> {
     pub fn message(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
         out.push(b'{');
         write_envelope(out, self.decoding, message);
+        self.rest(out, message)
+    }
+
+    /// Appends the members after the envelope, and ends the line.
+    pub(crate) fn rest(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
         let faults = self.contents(out, message);
         write_faults(out, &faults);
         close_bracket(out, b'}');

@@ -145,8 +145,8 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
             flush(part);
         };
         if self.format == RecordsFormat::Ndjson {
-            return self.table.read(message, rows, &mut |cells| {
-                add(&|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(&cells)));
+            return self.table.read(message, rows, &mut |row| {
+                add(&|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
             });
         }
         let start = self.line_start(message, rows);

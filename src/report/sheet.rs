@@ -31,7 +31,7 @@ pub(crate) fn text(cell: &Cell, room: usize) -> String {
         Cell::Int(number @ 0..) => units::grouped(&mut text, number.cast_unsigned()),
         Cell::Size(bytes) => units::bytes(&mut text, *bytes),
         Cell::Duration(nanoseconds) => units::latency(&mut text, *nanoseconds),
-        _ => return rows::plain(cell, escaped),
+        _ => return rows::plain(&cell.into(), escaped),
     }
     text
 }
@@ -130,7 +130,10 @@ pub(crate) fn json(sheet: &Sheet, out: &mut Vec<u8>) {
     let others = sheet.others.iter().map(|row| (row, Some(("others", &Cell::Flag(true)))));
     for (row, mark) in sheet.rows.iter().map(|row| (row, None)).chain(others) {
         out.push(b'\n');
-        rows::json(out, sheet.columns.iter().map(|column| column.key).zip(row).chain(mark));
+        rows::json(
+            out,
+            sheet.columns.iter().map(|column| column.key).zip(row).chain(mark).map(|(key, cell)| (key, cell.into())),
+        );
         out.push(b',');
     }
     close_bracket(out, b']');
@@ -141,7 +144,7 @@ pub(crate) fn csv(sheet: &Sheet) -> Vec<u8> {
     let mut out = Vec::new();
     rows::csv_header(&mut out, sheet.columns.iter().map(|column| column.key));
     for row in sheet.rows.iter().chain(&sheet.others) {
-        rows::csv(&mut out, row.iter().take(sheet.columns.len()));
+        rows::csv(&mut out, row.iter().take(sheet.columns.len()).map(Into::into));
     }
     out
 }
@@ -155,7 +158,7 @@ pub(crate) fn markdown(sheet: &Sheet) -> String {
     markdown_line(&mut out, &titles);
     markdown_line(&mut out, &(0..titles.len()).map(rule).collect::<Vec<_>>());
     for row in sheet.rows.iter().chain(&sheet.others) {
-        let cells = row.iter().take(titles.len()).map(|cell| rows::plain(cell, escape::markdown));
+        let cells = row.iter().take(titles.len()).map(|cell| rows::plain(&cell.into(), escape::markdown));
         markdown_line(&mut out, &cells.collect::<Vec<_>>());
     }
     out

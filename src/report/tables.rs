@@ -9,8 +9,10 @@ mod message;
 mod parquet;
 mod reader;
 mod schema;
+mod stored;
 
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -21,10 +23,12 @@ use kafkascope_traffic::conversation::Message;
 
 pub(crate) use self::field::FieldColumn;
 pub(crate) use self::reader::RowReader;
+use self::schema::Row;
 pub(crate) use self::schema::Table;
+pub(crate) use self::stored::StoredRow;
 use super::format::FormatOptions;
 use super::rows;
-pub(crate) use kafkascope_analysis::sheet::{Cell, ColumnType};
+pub(crate) use kafkascope_analysis::sheet::{CellRef, ColumnType};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -94,7 +98,7 @@ pub(crate) fn write_only<'p>(
 ) -> io::Result<Summary> {
     let only = numbers.map(|numbers| Only { numbers, is_done: AtomicBool::new(false) });
     let layout = layout.for_input(&input);
-    let writer = TableWriter::new(Arc::clone(&layout))?;
+    let writer = TableWriter::new(Arc::clone(&layout), input.jobs())?;
     let explains = input.is_filtered() && layout.table.has_records();
     let mut report =
         TableReport { layout, decoding: options.decoding, only: only.as_ref(), writer, has_rows: false, out };
@@ -129,7 +133,8 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
     }
 
     fn renderer(&self) -> TableRenderer<'o, 'p> {
-        TableRenderer { reader: RowReader::new(Arc::clone(&self.layout), self.decoding), only: self.only }
+        let reader = RowReader::new(Arc::clone(&self.layout), self.decoding);
+        TableRenderer { layout: Arc::clone(&self.layout), reader, only: self.only }
     }
 
     fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
@@ -152,6 +157,7 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
 
 struct TableRenderer<'o, 'p> {
     only: Option<&'o Only<'o>>,
+    layout: Arc<TableLayout>,
     reader: RowReader<'p>,
 }
 
@@ -180,9 +186,8 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
                 return FaultSummary::default();
             }
         }
-        let layout = Arc::clone(&self.reader.layout);
-        self.reader.read(message, rows, &mut |cells| {
-            part.add(&layout, cells);
+        self.reader.read(message, rows, &mut |row| {
+            part.add_row(&self.layout, row);
             flush(part);
         })
     }
@@ -192,30 +197,39 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
 #[derive(Debug, Default)]
 pub(crate) struct Rows {
     text: Vec<u8>,
-    cells: Vec<Vec<Cell>>,
-    size: usize,
+    #[cfg(feature = "parquet")]
+    columns: parquet::Columns,
 }
 
 impl Rows {
-    pub(crate) fn add(&mut self, layout: &TableLayout, cells: Vec<Cell>) {
+    fn add_row(&mut self, layout: &TableLayout, row: &Row<'_, '_>) {
+        #[cfg(feature = "parquet")]
+        if row.continues_batch && self.columns.size() > 0 {
+            self.columns.add(row.cells_of_record());
+            return;
+        }
+        self.add(layout, row.cells());
+    }
+
+    pub(crate) fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>) {
         match layout.format {
-            TableFormat::Csv => rows::csv(&mut self.text, cells.iter()),
+            TableFormat::Csv => rows::csv(&mut self.text, cells),
             TableFormat::Ndjson => {
-                rows::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(&cells));
+                rows::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(cells));
                 self.text.push(b'\n');
             }
             #[cfg(feature = "parquet")]
-            TableFormat::Parquet => {
-                self.size += parquet::row_size(&cells);
-                self.cells.push(cells);
-            }
+            TableFormat::Parquet => self.columns.add(cells.enumerate()),
         }
     }
 }
 
 impl Part for Rows {
     fn size(&self) -> usize {
-        self.text.len() + self.size
+        let size = self.text.len();
+        #[cfg(feature = "parquet")]
+        let size = size + self.columns.size();
+        size
     }
 }
 
@@ -228,11 +242,12 @@ pub(crate) struct TableWriter {
 }
 
 impl TableWriter {
-    pub(crate) fn new(layout: Arc<TableLayout>) -> io::Result<Self> {
+    #[cfg_attr(not(feature = "parquet"), allow(unused_variables, reason = "only Parquet needs threads"))]
+    pub(crate) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize) -> io::Result<Self> {
         Ok(Self {
             #[cfg(feature = "parquet")]
             parquet: match layout.format {
-                TableFormat::Parquet => Some(parquet::ParquetWriter::new(layout.columns())?),
+                TableFormat::Parquet => Some(parquet::ParquetWriter::new(layout.columns(), jobs)?),
                 _ => None,
             },
             has_header: layout.format != TableFormat::Csv,
@@ -248,12 +263,10 @@ impl TableWriter {
         }
         #[cfg(feature = "parquet")]
         if let Some(parquet) = &mut self.parquet {
-            parquet.add(&mut rows.cells, out)?;
+            parquet.add(&mut rows.columns, out)?;
         }
         out.write_all(&rows.text)?;
         rows.text.clear();
-        rows.cells.clear();
-        rows.size = 0;
         Ok(())
     }
 

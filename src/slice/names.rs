@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 
 /// Replacements for names: equal names get equal ones, different names different ones.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Names {
     numbers: HashMap<Box<[u8]>, u64>,
     /// Number of different names by their length.

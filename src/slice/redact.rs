@@ -1,7 +1,8 @@
 //! Overwrites what must not be shared in a message. Everything keeps its length and position.
 
+use std::borrow::Cow;
 use std::fmt;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -86,14 +87,19 @@ impl Withheld {
 }
 
 /// Redacts messages.
+#[derive(Clone)]
 pub(crate) struct Redactor<'p> {
     decoding: DecodeOptions<'p>,
     pub(super) level: Level,
-    pub(super) secrets: Secrets,
-    names: Names,
+    pub(super) secrets: Arc<Secrets>,
+    pub(super) names: Arc<Names>,
+    /// A redacted message may have had a secret in its own field that wasn't [learned](Redactor::learn).
+    pub(super) has_seen_secret: bool,
     pub(crate) withheld: Withheld,
     /// The messages were redacted before.
     pub(super) is_checking: bool,
+    /// Only whether a message changes matters, so names that are left get no replacement.
+    pub(super) is_verifying: bool,
 }
 
 const MASK: u8 = b'*';
@@ -101,8 +107,17 @@ const MASK: u8 = b'*';
 impl<'p> Redactor<'p> {
     pub(crate) fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {
         let decoding = DecodeOptions { show_secrets: false, decoders: None, ..decoding };
-        let (secrets, names) = (Secrets::default(), Names::default());
-        Self { decoding, level, secrets, names, withheld: Withheld::default(), is_checking: false }
+        let (secrets, names) = (Arc::default(), Arc::default());
+        Self {
+            decoding,
+            level,
+            secrets,
+            names,
+            has_seen_secret: false,
+            withheld: Withheld::default(),
+            is_checking: false,
+            is_verifying: false,
+        }
     }
 
     /// Collects the secrets of a message, which are then withheld wherever they occur.
@@ -110,7 +125,7 @@ impl<'p> Redactor<'p> {
         let may_have = |body: &Plan| body.has_secrets() || body.has_records();
         if message.layout.context.may_hold_secrets || message.layout.body.is_some_and(may_have) {
             let options = DecodeOptions { internal_only: true, ..self.decoding.with_topics(message.topics) };
-            Editor::new(self, options, message.frame, true).run(&message.layout);
+            Editor::new(self, options, true).run(&message.layout, message.frame);
         }
     }
 
@@ -119,9 +134,9 @@ impl<'p> Redactor<'p> {
     pub(crate) fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
         /// Number of times that a message is truncated before only its start is kept.
         const ATTEMPTS: usize = 4;
-        let mut frame = message.frame.to_vec();
+        let mut frame = Cow::Borrowed(message.frame);
         if self.level == Level::None {
-            return frame;
+            return frame.into_owned();
         }
         let internal_only = self.level == Level::Secrets && self.secrets.is_empty();
         let options = DecodeOptions { internal_only, ..self.decoding.with_topics(message.topics) };
@@ -130,15 +145,17 @@ impl<'p> Redactor<'p> {
         let is_checking = self.is_checking;
         for attempt in 1..=ATTEMPTS {
             let (redacted, end) = self.edit(options, &layout, &frame);
-            let is_changed = redacted != frame;
-            frame = redacted;
+            let is_changed = redacted != *frame;
+            frame = Cow::Owned(redacted);
             if let Some(end) = end {
                 let end = if attempt < ATTEMPTS { end as usize } else { 0 };
                 // What is left is another message: one that was truncated by the capture.
                 layout.truncated = layout.truncated.saturating_add(frame.len().saturating_sub(end) as u32);
-                frame.truncate(end);
+                frame.to_mut().truncate(end);
                 after_gap.clear();
                 self.withheld.add_truncated(message.index);
+                // Decoding may have ended before one.
+                self.has_seen_secret = true;
             } else if !(is_changed && may_hold_secrets && self.level == Level::All) {
                 break;
             }
@@ -148,7 +165,7 @@ impl<'p> Redactor<'p> {
         self.is_checking = is_checking;
         // These bytes can't be decoded.
         after_gap.fill(MASK);
-        frame
+        frame.into_owned()
     }
 
     /// Returns the redacted frame, and where it has to end.
@@ -158,14 +175,14 @@ impl<'p> Redactor<'p> {
         layout: &MessageLayout<'m>,
         frame: &[u8],
     ) -> (Vec<u8>, Option<u32>) {
-        let edited = Editor::new(self, options, frame, false).run(layout);
+        let edited = Editor::new(self, options, false).run(layout, frame);
         if edited.1.is_none() || self.level != Level::Secrets {
             return edited;
         }
         // The producer may have compressed a batch better than we can. Without its records, it fits.
         let Withheld { secrets, repeated, contents, .. } = self.withheld;
         self.level = Level::Records;
-        let without_records = Editor::new(self, options, frame, false).run(layout);
+        let without_records = Editor::new(self, options, false).run(layout, frame);
         (self.level, self.withheld.secrets, self.withheld.repeated) = (Level::Secrets, secrets, repeated);
         if without_records.1.is_none() {
             return without_records;
@@ -218,14 +235,13 @@ struct Buffer {
 }
 
 impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
-    fn new(redactor: &'e mut Redactor<'r>, options: DecodeOptions<'m>, frame: &[u8], is_learning: bool) -> Self {
-        let source = Span { buffer: 0, start: 0, len: 0 };
+    fn new(redactor: &'e mut Redactor<'r>, options: DecodeOptions<'m>, is_learning: bool) -> Self {
         Self {
             redactor,
             options,
             is_learning,
-            buffers: vec![Buffer { bytes: frame.to_vec(), source, is_changed: false }],
-            compressed: source,
+            buffers: Vec::new(),
+            compressed: Span { buffer: 0, start: 0, len: 0 },
             batches: Vec::new(),
             payloads: 0,
             record_payload: None,
@@ -236,12 +252,12 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
     }
 
     /// Returns the redacted frame, and where it has to end because the rest can't be redacted.
-    fn run(mut self, layout: &MessageLayout<'m>) -> (Vec<u8>, Option<u32>) {
+    fn run(mut self, layout: &MessageLayout<'m>, frame: &[u8]) -> (Vec<u8>, Option<u32>) {
         /// Further faults aren't reported.
         const MAX_FAULTS: u32 = 1000;
         self.may_have_records = layout.body.is_none_or(|body| body.has_records() || &*body.name == "EnvelopeRequest");
-        let frame = self.buffers.first().map(|buffer| buffer.bytes.clone()).unwrap_or_default();
-        let outcome = dissect::<dyn Visitor<'m>>(layout, &frame, &mut self);
+        self.buffers.push(Buffer { bytes: frame.to_vec(), source: self.compressed, is_changed: false });
+        let outcome = dissect::<dyn Visitor<'m>>(layout, frame, &mut self);
         if outcome.faults >= MAX_FAULTS {
             self.end_at(self.body);
         }
@@ -405,20 +421,22 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             let Some(buffer) = self.buffers.last() else { return };
             let range = span.end().saturating_sub(length) as usize..span.end() as usize;
             let secret = buffer.bytes.get(range).unwrap_or_default();
-            self.redactor.secrets.add(secret);
+            let secrets = Arc::make_mut(&mut self.redactor.secrets);
+            secrets.add(secret);
             // A PLAIN token whose handshake wasn't captured.
             if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
-                self.redactor.secrets.add(password);
+                secrets.add(password);
             }
             for password in jaas_passwords(secret, self.options.catalog) {
                 let mut bytes = password.iter().copied();
                 let unescaped =
                     std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
-                self.redactor.secrets.add(&unescaped.collect::<Vec<_>>());
-                self.redactor.secrets.add(password);
+                secrets.add(&unescaped.collect::<Vec<_>>());
+                secrets.add(password);
             }
             return;
         }
+        self.redactor.has_seen_secret |= is_claims || matches!(value, Value::Withheld(_));
         if self.record_payload.is_some() {
             return;
         }
@@ -440,7 +458,11 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             Value::String(Some(name)) if level == Level::All && !is_public(member, name) => {
                 let names = &mut self.redactor.names;
                 if !(self.redactor.is_checking && names.is_replacement(name)) {
-                    let new = names.replace(name);
+                    let new = if self.redactor.is_verifying {
+                        vec![MASK; name.len()]
+                    } else {
+                        Arc::make_mut(names).replace(name)
+                    };
                     self.write(span.end().saturating_sub(name.len() as u32), new);
                     self.redactor.withheld.names += 1;
                 }

@@ -16,7 +16,7 @@ const MAX_ENCODED: usize = 4096;
 const MAX_PARTS: usize = 1 << 20;
 
 /// A set of secrets that can be searched for all at once.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Secrets {
     parts: HashSet<Box<[u8]>>,
     /// The lengths of the parts as bits.
@@ -31,6 +31,11 @@ impl Secrets {
 
     pub(super) fn is_empty(&self) -> bool {
         self.parts.is_empty()
+    }
+
+    /// Grows with each new secret.
+    pub(super) fn len(&self) -> usize {
+        self.parts.len()
     }
 
     /// Whether some secrets are missing because there are too many.

@@ -10,6 +10,9 @@ use super::unreadable;
 
 /// Adds the other halves of exchanges.
 pub(crate) fn add_exchanges(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) {
+    if numbers.len() as u64 == index.len() {
+        return;
+    }
     let selected: HashSet<u64> = numbers.iter().copied().collect();
     for entry in index.entries(0, Step::Forward) {
         let Some(request) = entry.request else { continue };
@@ -33,10 +36,13 @@ pub(crate) fn whole_connections(index: &MessageIndex<'_>, numbers: &[u64]) -> Ve
 /// Adds messages without which others can't be decoded: the request of a response, the SASL handshake of a token, the
 /// `JoinGroup` of a `SyncGroup`, the metadata that names a topic id.
 pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> Result<(), String> {
+    if numbers.len() as u64 == index.len() {
+        return Ok(());
+    }
     let selected: HashSet<u64> = numbers.iter().copied().collect();
     let last = numbers.iter().copied().max().unwrap_or(0);
     let entries = || index.entries(0, Step::Forward).take_while(|entry| entry.index <= last);
-    let mut buffer = MessageBuffer::default();
+    let mut buffer = MessageBuffer::sequential();
     // Each connection's last handshake with the bare tokens after it, and its last JoinGroup, unless they were added.
     let mut earlier: HashMap<_, Vec<u64>> = HashMap::default();
     // Topic ids, and the first selected message with each.

@@ -11,7 +11,7 @@ use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::capture::Names;
-use kafkascope_traffic::conversation::{Event, Item, Message, OwnedMessage};
+use kafkascope_traffic::conversation::{Event, Item, Message, OwnedMessage, SharedBuffer};
 
 use crate::exchange::Exchange;
 use crate::model::{Follower, Listener, Models, Observations, Observer, Partitions, Role};
@@ -104,6 +104,10 @@ impl<'p, N> Kept<'p, N> {
     pub fn message(&self) -> Message<'_, 'p> {
         self.message.borrow(&self.topics, &self.names)
     }
+
+    pub fn buffer(&self) -> Option<&SharedBuffer> {
+        self.message.buffer()
+    }
 }
 
 /// How long messages wait.
@@ -129,12 +133,12 @@ impl<'p, N> Historian<'p, N> {
     }
 
     /// Learns from the next message, and keeps it if it has a note.
-    pub fn message(&mut self, message: &Message<'_, 'p>, note: Option<N>) {
+    pub fn message(&mut self, message: &Message<'_, 'p>, buffer: Option<&SharedBuffer>, note: Option<N>) {
         self.last = (message.index, 0);
         if let Some(note) = note {
             let is_produce = message.key() == Some(ApiKey::PRODUCE);
             let kept = Kept {
-                message: message.into(),
+                message: OwnedMessage::new(message, buffer),
                 topics: message.topics.clone(),
                 names: message.names.snapshot(),
                 note,

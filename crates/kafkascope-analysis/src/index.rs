@@ -26,6 +26,7 @@ pub mod scan;
 mod tests;
 mod transports;
 mod unanswered;
+mod window;
 
 pub use entry::Entry;
 pub use find::Wanted;

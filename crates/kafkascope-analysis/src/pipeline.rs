@@ -176,7 +176,7 @@ impl<'p> Input<'_, 'p> {
     }
 
     /// Threads that render.
-    fn jobs(&self) -> NonZeroUsize {
+    pub fn jobs(&self) -> NonZeroUsize {
         match self {
             Self::Captures(input) => input.jobs,
             Self::Messages(input) => input.jobs,
@@ -344,7 +344,7 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
     }
 
     fn run(mut self) -> io::Result<Summary> {
-        let is_live = self.captures.length().is_none();
+        let is_live = self.captures.may_wait();
         while self.sink().wants_more() {
             if is_live && !self.captures.is_ready() {
                 let is_waiting = self.sink().is_waiting();

@@ -8,6 +8,8 @@ use std::thread;
 
 /// Batches in flight for each job.
 const BATCHES_PER_JOB: usize = 4;
+/// Size of the large results, for each job, that may be ready before it is their turn.
+const RESULTS_PER_JOB: usize = 8 << 20;
 
 /// What the thread that adds batches does in between.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,6 +49,8 @@ struct State<B, P> {
     /// Merged results whose buffers can be used again.
     spare_parts: Vec<P>,
     is_closed: bool,
+    /// The feeder waits for results, so its core is free.
+    is_waiting: bool,
 }
 
 #[derive(Debug)]
@@ -55,13 +59,23 @@ struct Slot<B, P> {
     batch: Option<B>,
     /// Results that were not merged yet.
     parts: Vec<P>,
+    /// The size that was [reserved](Pool::reserve) for them.
+    reserved: usize,
+    /// For how many batches it counts.
+    weight: usize,
     is_done: bool,
 }
 
 impl<B: Default, P: Default> Pool<B, P> {
     pub(crate) fn new(jobs: NonZeroUsize, feeder: Feeder) -> Self {
-        let state =
-            State { slots: VecDeque::new(), first: 0, spare: Vec::new(), spare_parts: Vec::new(), is_closed: false };
+        let state = State {
+            slots: VecDeque::new(),
+            first: 0,
+            spare: Vec::new(),
+            spare_parts: Vec::new(),
+            is_closed: false,
+            is_waiting: false,
+        };
         Self {
             state: Mutex::new(state),
             work: Condvar::new(),
@@ -106,8 +120,13 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     /// Adds a batch and returns an empty one. The pool must not be [full](Pool::is_full).
     pub(crate) fn push(&self, batch: B) -> B {
+        self.push_weighted(batch, 1)
+    }
+
+    /// Like [`Pool::push`], for a batch that is as large as several.
+    pub(crate) fn push_weighted(&self, batch: B, weight: usize) -> B {
         let mut state = self.lock();
-        state.slots.push_back(Slot { batch: Some(batch), parts: Vec::new(), is_done: false });
+        state.slots.push_back(Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, is_done: false });
         let next = state.spare.pop().unwrap_or_default();
         drop(state);
         self.work.notify_all();
@@ -120,7 +139,8 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.lock().slots.len() >= self.limit()
+        let slots = &self.lock().slots;
+        slots.len() > self.jobs && slots.iter().map(|slot| slot.weight).sum::<usize>() >= self.limit()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -133,6 +153,9 @@ impl<B: Default, P: Default> Pool<B, P> {
         loop {
             let Some(slot) = state.slots.front_mut() else { return Vec::new() };
             let parts = std::mem::take(&mut slot.parts);
+            if !parts.is_empty() {
+                slot.reserved = 0;
+            }
             let is_done = slot.is_done;
             if is_done {
                 state.slots.pop_front();
@@ -146,7 +169,12 @@ impl<B: Default, P: Default> Pool<B, P> {
             if !may_wait || self.has_failed() {
                 return parts;
             }
+            state.is_waiting = true;
+            if state.slots.iter().any(|slot| slot.batch.is_some()) {
+                self.work.notify_all();
+            }
             state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state.is_waiting = false;
         }
     }
 
@@ -156,15 +184,15 @@ impl<B: Default, P: Default> Pool<B, P> {
         self.work.notify_all();
     }
 
-    /// Waits until at least `backlog` batches have no worker, and returns the first of them with its turn. None when
-    /// the pool is closed.
+    /// Waits until at least `backlog` batches have no worker, or any while the feeder waits. Returns the first of them
+    /// with its turn, or None when the pool is closed.
     fn take(&self, backlog: usize) -> Option<(Turn, B)> {
         let mut state = self.lock();
         loop {
-            let first = state.first;
+            let (first, backlog) = (state.first, if state.is_waiting { 1 } else { backlog });
             let mut waiting = state.slots.iter_mut().enumerate().filter(|(_, slot)| slot.batch.is_some());
             if let Some((at, slot)) = waiting.next()
-                && waiting.count() + 1 >= backlog
+                && waiting.map(|(_, slot)| slot.weight).sum::<usize>() + slot.weight >= backlog
                 && let Some(batch) = slot.batch.take()
             {
                 return Some((Turn(first + at as u64), batch));
@@ -176,15 +204,27 @@ impl<B: Default, P: Default> Pool<B, P> {
         }
     }
 
-    /// Hands over a part of a batch's result, once it is that batch's turn to be merged: so the memory that large
-    /// results take doesn't grow with the number of workers.
-    pub(crate) fn submit_result(&self, Turn(number): Turn, part: P) {
+    /// Waits until there is room for a large result of a batch, or it is next to be merged. This limits the memory of
+    /// results that are much larger than their batches.
+    pub(crate) fn reserve(&self, Turn(number): Turn, size: usize) {
         let mut state = self.lock();
-        while !self.has_failed()
-            && (state.first != number || state.slots.front().is_some_and(|slot| !slot.parts.is_empty()))
-        {
+        loop {
+            let reserved: usize = state.slots.iter().map(|slot| slot.reserved).sum();
+            let is_next = state.first == number && state.slots.front().is_some_and(|slot| slot.parts.is_empty());
+            if is_next || reserved + size <= self.jobs.saturating_mul(RESULTS_PER_JOB) || self.has_failed() {
+                break;
+            }
             state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
+        let position = (number - state.first) as usize;
+        if let Some(slot) = state.slots.get_mut(position) {
+            slot.reserved += size;
+        }
+    }
+
+    /// Hands over a part of a batch's result.
+    pub(crate) fn submit_result(&self, Turn(number): Turn, part: P) {
+        let mut state = self.lock();
         state.add(number, part, false);
         drop(state);
         self.results.notify_all();
@@ -288,7 +328,7 @@ mod tests {
             let pool = pool();
             let work = |turn, _: &mut u32| {
                 // The first batch is never merged, so the second one never has its turn.
-                pool.submit_result(turn, 0);
+                pool.reserve(turn, usize::MAX / 2);
                 0
             };
             pool.run(vec![work; 2], || {

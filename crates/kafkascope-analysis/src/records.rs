@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{
-    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, SchemaValue,
-    Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, PlainRecord,
+    SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
 use kafkascope_protocol::render::json;
 use kafkascope_protocol::values::Tally;
-use kafkascope_protocol::values::framing::likely_id;
+use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 use kafkascope_traffic::conversation::Message;
 
 use crate::filter::{self, RowFilter, RowValues};
@@ -114,7 +114,7 @@ pub fn read<'m, 'p>(
         found,
         batch: Batch::default(),
         in_batch: false,
-        record: None,
+        record: Record::default(),
         depth: 0,
         in_headers: false,
         faults: FaultSummary::default(),
@@ -134,8 +134,9 @@ struct Reader<'r, 'm, 'p> {
     /// The current batch; between batches, topic and partition of the next one.
     batch: Batch,
     in_batch: bool,
-    record: Option<Record>,
-    /// Number of open scopes in the record, including itself.
+    /// The current record. The next one reuses its memory.
+    record: Record,
+    /// Number of open scopes in the record, including itself. 0 between records.
     depth: u32,
     in_headers: bool,
     faults: FaultSummary,
@@ -180,7 +181,7 @@ impl<'p> Reader<'_, '_, 'p> {
     /// Passes on the value of a field.
     fn field(&mut self, member: Member<'p>, value: Value<'_>) {
         let Member::Field(field) = member else { return };
-        if self.record.is_some() {
+        if self.depth > 0 {
             self.contents(field, value, self.depth);
         } else if self.in_batch {
             self.batch_field(field, value);
@@ -189,19 +190,79 @@ impl<'p> Reader<'_, '_, 'p> {
         }
     }
 
-    /// Where the decoded form of a member goes, if it is a key or value and that is wanted.
-    fn decoded(&mut self, member: Member<'_>) -> Option<&mut Decoded> {
-        let field = member.field().filter(|field| self.decoding == Decoding::Wanted && field.is_record_part())?;
-        let record = self.record.as_mut()?;
-        Some(if field.key() == "key" { &mut record.key_decoded } else { &mut record.value_decoded })
+    /// Which part of the current record a member is, if any.
+    fn record_part(&self, member: Member<'_>) -> Option<RecordPart> {
+        let field = member.field().filter(|field| self.depth > 0 && field.is_record_part())?;
+        Some(if field.key() == "key" { RecordPart::Key } else { RecordPart::Value })
+    }
+
+    /// Where the decoded form of a key or value goes, if it is wanted.
+    fn decoded(&mut self, part: Option<RecordPart>) -> Option<&mut Decoded> {
+        let Record { key_decoded, value_decoded, .. } = &mut self.record;
+        let part = part.filter(|_| self.decoding == Decoding::Wanted)?;
+        Some(if part == RecordPart::Key { key_decoded } else { value_decoded })
+    }
+
+    /// Notes the schema id that a key or value without a format seems to start with.
+    #[inline]
+    fn guess_schema(&mut self, part: impl FnOnce(&Self) -> Option<RecordPart>, bytes: Option<&[u8]>) {
+        if let Some(bytes @ [0, ..]) = bytes
+            && let Some(decoders) = self.options.decoders.filter(|decoders| !decoders.has_registry())
+            && let Some((id, decoded)) = likely_id(bytes).zip(self.decoded(part(self)))
+        {
+            decoded.schema = Some(format!("{id}?"));
+            self.tallies.push(decoders.likely_ids());
+        }
+    }
+
+    fn decode_with_schema(&mut self, part: Option<RecordPart>, value: &SchemaValue<'_, 'p>) {
+        let Some(decoded) = self.decoded(part) else { return };
+        let (json, problem) = json::schema_text(value);
+        *decoded = Decoded {
+            value: json.map(DecodedValue::Json),
+            is_partial: problem.is_some(),
+            schema: value.schema_name(),
+            note: problem.as_ref().map(ToString::to_string),
+        };
+        self.tallies.extend(problem.map(|problem| problem.tally()));
+    }
+
+    /// Starts a record. Its key and value are still those of the last one.
+    #[inline]
+    fn start_record(&mut self, offset: i64, timestamp: i64) {
+        let Batch { info, base_offset, records, .. } = self.batch;
+        let record = &mut self.record;
+        record.offset = match (self.message.side(), info) {
+            (Side::Response, _) => Some(offset),
+            (_, Some(info @ BatchInfo { magic: 2, .. })) => {
+                base_offset.map(|base| base.wrapping_add(offset.wrapping_sub(info.base_offset)))
+            }
+            // Producers of legacy messages may send any offsets.
+            _ => base_offset.map(|base| base.saturating_add_unsigned(records)),
+        };
+        record.control = info.filter(|info| info.is_control()).map(|_| -1);
+        (record.timestamp, record.faults) = (timestamp, 0);
+        (record.key_decoded, record.value_decoded) = Default::default();
+        record.headers.clear();
+        self.tallies.clear();
+    }
+
+    #[inline]
+    fn end_record(&mut self) {
+        self.batch.records += 1;
+        if self.selection.accepts(&self.batch, self.record.offset, self.selection.outside_of_record) {
+            self.selection.has_selected = true;
+            self.tallies.iter().for_each(|tally| tally.add());
+            (self.found)(Found::Record(&self.batch, &self.record));
+        }
     }
 
     /// Key or value of a record or header.
     fn contents(&mut self, field: &Field, value: Value<'_>, depth: u32) {
-        let Some(record) = &mut self.record else { return };
+        let record = &mut self.record;
         let contents = match value {
-            Value::Bytes(Some(bytes)) => Contents::new(bytes),
-            Value::Withheld(length) => Contents::Text(Withheld(length as usize).to_string().into()),
+            Value::Bytes(bytes) => Contents::new(bytes),
+            Value::Withheld(length) => Contents::Text(Withheld(length as usize).to_string()),
             _ => Contents::Null,
         };
         if let (Value::Bytes(Some([_, _, high, low, ..])), "Key", 1) = (value, &*field.name, depth)
@@ -213,10 +274,10 @@ impl<'p> Reader<'_, '_, 'p> {
             ("Key", 1) => record.key = contents,
             ("Value", 1) => record.value = contents,
             ("Key", 3) if self.in_headers => {
-                let key = match (contents, value) {
-                    (Contents::Text(text), _) => text,
-                    (_, Value::Bytes(Some(bytes))) => String::from_utf8_lossy(bytes).into(),
-                    _ => Arc::default(),
+                let key = match contents {
+                    Contents::Text(text) => text,
+                    Contents::Bytes(bytes) => String::from_utf8_lossy(&bytes).into(),
+                    Contents::Null => String::new(),
                 };
                 record.headers.push(Header { key, value: Contents::Null });
             }
@@ -266,7 +327,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             self.batch = Batch { topic, partition, start, base_offset: history.offset, history, ..Batch::default() };
             (self.selection.outside_of_batch, self.selection.has_selected) = (self.selection.met(), false);
         }
-        if self.record.is_some() {
+        if self.depth > 0 {
             self.depth += 1;
             if self.depth == 2 {
                 self.in_headers = matches!(scope, Scope::Array(..));
@@ -275,22 +336,15 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     }
 
     fn leave(&mut self, scope: Scope<'p>, end: u32) {
-        let selection = &mut self.selection;
-        selection.contents.iter_mut().for_each(|contents| contents.leave(scope, end));
-        if self.record.is_some() {
+        self.selection.contents.iter_mut().for_each(|contents| contents.leave(scope, end));
+        if self.depth > 0 {
             self.depth -= 1;
-            if self.depth == 0
-                && let Some(record) = self.record.take()
-            {
-                self.batch.records += 1;
-                if selection.accepts(&self.batch, record.offset, selection.outside_of_record) {
-                    selection.has_selected = true;
-                    self.tallies.iter().for_each(|tally| tally.add());
-                    (self.found)(Found::Record(&self.batch, &record));
-                }
+            if self.depth == 0 {
+                self.end_record();
             }
         }
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
+            let selection = &mut self.selection;
             let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, selection.outside_of_batch);
             if selection.has_selected || is_accepted && self.batch.records == 0 {
                 (self.found)(Found::Batch(&self.batch));
@@ -310,37 +364,49 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn record(&mut self, offset: i64, timestamp: i64) {
         self.selection.outside_of_record = self.selection.met();
         self.selection.contents.iter_mut().for_each(|contents| contents.record(offset, timestamp));
-        let Batch { info, base_offset, records, .. } = self.batch;
-        let offset = match (self.message.side(), info) {
-            (Side::Response, _) => Some(offset),
-            (_, Some(info @ BatchInfo { magic: 2, .. })) => {
-                base_offset.map(|base| base.wrapping_add(offset.wrapping_sub(info.base_offset)))
-            }
-            // Producers of legacy messages may send any offsets.
-            _ => base_offset.map(|base| base.saturating_add_unsigned(records)),
-        };
-        let control = info.filter(|info| info.is_control()).map(|_| -1);
-        self.record = Some(Record { offset, control, timestamp, ..Record::default() });
+        self.start_record(offset, timestamp);
+        (self.record.key, self.record.value) = Default::default();
         self.depth = 1;
-        self.tallies.clear();
+    }
+
+    fn takes_plain_records(&self) -> bool {
+        // Filters on contents need each field.
+        self.selection.contents.is_none()
+    }
+
+    fn plain_record(&mut self, record: &PlainRecord<'_>) {
+        self.schema_record(record, &[None, None]);
+    }
+
+    #[inline]
+    fn schema_record(&mut self, record: &PlainRecord<'_>, [key, value]: &[Option<SchemaValue<'_, 'p>>; 2]) {
+        self.start_record(record.offset, record.timestamp);
+        self.record.key.set(record.key);
+        self.record.value.set(record.value);
+        let header = |(key, value)| Header { key: String::from_utf8_lossy(key).into(), value: Contents::new(value) };
+        self.record.headers.extend(record.headers().map(header));
+        for (part, bytes, with_schema) in [(RecordPart::Key, record.key, key), (RecordPart::Value, record.value, value)]
+        {
+            match with_schema {
+                Some(value) => self.decode_with_schema(Some(part), value),
+                None => self.guess_schema(|_| Some(part), bytes),
+            }
+        }
+        self.end_record();
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         self.selection.contents.iter_mut().for_each(|contents| contents.value(member, value, span));
         self.field(member, value);
-        if let Value::Bytes(Some(bytes @ [0, ..])) = value
-            && let Some(decoders) = self.options.decoders.filter(|decoders| !decoders.has_registry())
-            && let Some((id, decoded)) = likely_id(bytes).zip(self.decoded(member))
-        {
-            decoded.schema = Some(format!("{id}?"));
-            self.tallies.push(decoders.likely_ids());
+        if let Value::Bytes(bytes) = value {
+            self.guess_schema(|reader| reader.record_part(member), bytes);
         }
     }
 
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         self.selection.contents.iter_mut().for_each(|contents| contents.content(member, bytes, format, span));
         self.field(member, Value::Bytes(Some(bytes)));
-        if let Some(decoded) = self.decoded(member) {
+        if let Some(decoded) = self.decoded(self.record_part(member)) {
             let dissect::Decoded { value, note } = format.decode(bytes);
             *decoded = Decoded { value, note, ..Decoded::default() };
         }
@@ -349,15 +415,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
         self.selection.contents.iter_mut().for_each(|contents| contents.schema_value(member, value));
         self.field(member, Value::Bytes(Some(value.bytes)));
-        let Some(decoded) = self.decoded(member) else { return };
-        let (json, problem) = json::schema_text(value);
-        *decoded = Decoded {
-            value: json.map(DecodedValue::Json),
-            is_partial: problem.is_some(),
-            schema: value.schema_name(),
-            note: problem.as_ref().map(ToString::to_string),
-        };
-        self.tallies.extend(problem.map(|problem| problem.tally()));
+        self.decode_with_schema(self.record_part(member), value);
     }
 
     fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {
@@ -379,8 +437,6 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             return;
         }
         self.batch.faults += u64::from(self.in_batch);
-        if let Some(record) = &mut self.record {
-            record.faults += 1;
-        }
+        self.record.faults += u64::from(self.depth > 0);
     }
 }

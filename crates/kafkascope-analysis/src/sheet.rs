@@ -1,5 +1,6 @@
 //! Tables as plain data, for all output formats.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
@@ -54,17 +55,31 @@ pub enum Cell {
     /// Microseconds since 1970.
     Time(i64),
     Text(Arc<str>),
-    Bytes(Arc<[u8]>),
-    Texts(Vec<Arc<str>>),
     /// Some names, and whether there are more.
     Names(Vec<Arc<str>>, bool),
-    Headers(Vec<Header>),
+}
+
+/// A value that is only needed until it is written. See [`Cell`].
+#[derive(Debug, Clone, PartialEq)]
+pub enum CellRef<'c> {
+    Null,
+    Flag(bool),
+    Int(i64),
+    Float(f64),
+    Size(u64),
+    Duration(i64),
+    Time(i64),
+    Text(Cow<'c, str>),
+    Bytes(&'c [u8]),
+    Texts(&'c [Arc<str>]),
+    Names(&'c [Arc<str>]),
+    Headers(&'c [Header]),
 }
 
 /// A header of a record.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Header {
-    pub key: Arc<str>,
+    pub key: String,
     pub value: Contents,
 }
 
@@ -73,30 +88,39 @@ pub struct Header {
 pub enum Contents {
     #[default]
     Null,
-    Text(Arc<str>),
+    Text(String),
     /// Not UTF-8.
-    Bytes(Arc<[u8]>),
+    Bytes(Vec<u8>),
 }
 
 impl Contents {
-    pub fn new(bytes: &[u8]) -> Self {
-        std::str::from_utf8(bytes).map_or_else(|_| Self::Bytes(bytes.into()), |text| Self::Text(text.into()))
+    pub fn new(bytes: Option<&[u8]>) -> Self {
+        let mut contents = Self::Null;
+        contents.set(bytes);
+        contents
     }
 
-    pub fn text(&self) -> Cell {
-        if let Self::Text(text) = self { Cell::Text(Arc::clone(text)) } else { Cell::Null }
-    }
-
-    pub fn bytes(&self) -> Cell {
-        if let Self::Bytes(bytes) = self { Cell::Bytes(Arc::clone(bytes)) } else { Cell::Null }
-    }
-
-    fn len(&self) -> usize {
-        match self {
-            Self::Null => 0,
-            Self::Text(text) => text.len(),
-            Self::Bytes(bytes) => bytes.len(),
+    /// Replaces the contents, in the same memory if they are of the same kind.
+    #[inline]
+    pub fn set(&mut self, bytes: Option<&[u8]>) {
+        match (&mut *self, bytes.map(|bytes| simdutf8::basic::from_utf8(bytes).map_err(|_| bytes))) {
+            (_, None) => *self = Self::Null,
+            (Self::Text(old), Some(Ok(text))) => text.clone_into(old),
+            (Self::Bytes(old), Some(Err(bytes))) => bytes.clone_into(old),
+            (_, Some(Ok(text))) => *self = Self::Text(text.to_owned()),
+            (_, Some(Err(bytes))) => *self = Self::Bytes(bytes.to_owned()),
         }
+    }
+
+    #[inline]
+    pub fn as_text(&self) -> Option<&str> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
+    /// The bytes, unless they are text.
+    #[inline]
+    pub fn as_binary(&self) -> Option<&[u8]> {
+        if let Self::Bytes(bytes) = self { Some(bytes) } else { None }
     }
 }
 
@@ -113,38 +137,74 @@ impl Cell {
         Self::Int(i64::try_from(number).unwrap_or(i64::MAX))
     }
 
-    pub fn time(time: Time) -> Self {
-        Self::Time(time.nanoseconds().div_euclid(1000))
-    }
-
-    /// A time in milliseconds. Null if it is -1 or outside of the years 1677 to 2262, which other programs can't read.
-    pub fn timestamp(milliseconds: i64) -> Self {
-        let is_valid = milliseconds != -1 && milliseconds.checked_mul(Time::MILLISECOND).is_some();
-        if is_valid { Self::Time(milliseconds * 1000) } else { Self::Null }
-    }
-
     pub fn names(names: impl IntoIterator<Item = impl Into<Arc<str>>>, has_more: bool) -> Self {
         Self::Names(names.into_iter().map(Into::into).collect(), has_more)
     }
 
     /// Whether it is null, or has no names.
     pub fn is_empty(&self) -> bool {
-        matches!(self, Self::Null) || matches!(self, Self::Names(names, _) if names.is_empty())
+        CellRef::from(self).is_empty()
+    }
+}
+
+impl<'c> CellRef<'c> {
+    #[inline]
+    pub fn text(text: Option<impl Into<Cow<'c, str>>>) -> Self {
+        text.map_or(Self::Null, |text| Self::Text(text.into()))
     }
 
-    /// Approximate size in memory.
-    pub fn size(&self) -> usize {
-        size_of::<Self>()
-            + match self {
-                Self::Text(text) => text.len(),
-                Self::Bytes(bytes) => bytes.len(),
-                Self::Texts(texts) | Self::Names(texts, _) => {
-                    texts.iter().map(|text| size_of::<Arc<str>>() + text.len()).sum()
-                }
-                Self::Headers(headers) => {
-                    headers.iter().map(|header| size_of::<Header>() + header.key.len() + header.value.len()).sum()
-                }
-                _ => 0,
-            }
+    #[inline]
+    pub fn bytes(bytes: Option<&'c [u8]>) -> Self {
+        bytes.map_or(Self::Null, Self::Bytes)
+    }
+
+    #[inline]
+    pub fn flag(flag: Option<bool>) -> Self {
+        flag.map_or(Self::Null, Self::Flag)
+    }
+
+    #[inline]
+    pub fn int(number: Option<impl Into<i64>>) -> Self {
+        number.map_or(Self::Null, |number| Self::Int(number.into()))
+    }
+
+    #[inline]
+    pub fn count(number: u64) -> Self {
+        Self::Int(i64::try_from(number).unwrap_or(i64::MAX))
+    }
+
+    #[inline]
+    pub fn time(time: Time) -> Self {
+        Self::Time(time.nanoseconds().div_euclid(1000))
+    }
+
+    /// A time in milliseconds. Null if it is -1 or outside of the years 1677 to 2262, which other programs can't read.
+    #[inline]
+    pub fn timestamp(milliseconds: i64) -> Self {
+        let is_valid = milliseconds != -1 && milliseconds.checked_mul(Time::MILLISECOND).is_some();
+        if is_valid { Self::Time(milliseconds * 1000) } else { Self::Null }
+    }
+
+    /// Whether it is null, or has no names.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        matches!(self, Self::Null | Self::Names([]))
+    }
+}
+
+impl<'c> From<&'c Cell> for CellRef<'c> {
+    #[inline]
+    fn from(cell: &'c Cell) -> Self {
+        match *cell {
+            Cell::Null => Self::Null,
+            Cell::Flag(flag) => Self::Flag(flag),
+            Cell::Int(number) => Self::Int(number),
+            Cell::Float(number) => Self::Float(number),
+            Cell::Size(bytes) => Self::Size(bytes),
+            Cell::Duration(nanoseconds) => Self::Duration(nanoseconds),
+            Cell::Time(microseconds) => Self::Time(microseconds),
+            Cell::Text(ref text) => Self::Text(Cow::Borrowed(text)),
+            Cell::Names(ref names, _) => Self::Names(names),
+        }
     }
 }

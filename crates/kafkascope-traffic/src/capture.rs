@@ -33,6 +33,8 @@ mod signals;
 mod source;
 mod window;
 
+#[cfg(target_os = "linux")]
+pub use arrival::enlarge_pipe;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
 pub use clocks::Overlap;

@@ -26,6 +26,7 @@
 //! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request.
 
 mod assembler;
+mod buffers;
 mod client_id;
 mod connection;
 mod connection_event;
@@ -45,6 +46,7 @@ mod topics;
 mod undecided;
 
 pub use assembler::MessageAssembler;
+pub use buffers::SharedBuffer;
 pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS};
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};

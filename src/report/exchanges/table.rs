@@ -1,13 +1,14 @@
 //! The table of exchanges: a row combines the values of the request with those of the response.
 
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_analysis::exchange::{Exchange, Listed};
 use kafkascope_analysis::pipeline::{LARGE, Part};
 
 use super::Summarized;
-use crate::report::tables::{Cell, Rows, Table, TableLayout, TableWriter};
+use crate::report::tables::{CellRef, Rows, TableLayout, TableWriter};
 
 pub(super) struct ExchangeTable {
     pub(super) layout: Arc<TableLayout>,
@@ -17,13 +18,13 @@ pub(super) struct ExchangeTable {
 }
 
 impl ExchangeTable {
-    pub(super) fn new(layout: Arc<TableLayout>) -> io::Result<Self> {
-        Ok(Self { writer: TableWriter::new(Arc::clone(&layout))?, layout, rows: Rows::default() })
+    pub(super) fn new(layout: Arc<TableLayout>, jobs: NonZeroUsize) -> io::Result<Self> {
+        Ok(Self { writer: TableWriter::new(Arc::clone(&layout), jobs)?, layout, rows: Rows::default() })
     }
 
     pub(super) fn item(&mut self, item: &Listed<Summarized>, out: &mut dyn Write) -> io::Result<()> {
         let Listed::Exchange(exchange) = item else { return Ok(()) };
-        self.rows.add(&self.layout, cells(exchange, self.layout.table));
+        self.rows.add(&self.layout, cells(exchange, &self.layout));
         if self.rows.size() >= LARGE { self.writer.write(&mut self.rows, out) } else { Ok(()) }
     }
 
@@ -35,27 +36,20 @@ impl ExchangeTable {
 
 /// The values of an exchange: those of its messages, its outcome, and further fields. Where both messages have a
 /// value, it is that of the request.
-fn cells(exchange: &Exchange<Summarized>, table: Table) -> Vec<Cell> {
-    let [request, response] =
-        [exchange.request(), exchange.response()].map(|half| half.map_or(&[][..], |half| &half.cells));
-    let is_empty = |cell: &Cell| match cell {
-        Cell::Null => true,
-        Cell::Texts(texts) => texts.is_empty(),
-        _ => false,
-    };
-    let count = request.len().max(response.len());
-    let cell = |column: usize| {
-        let own = request.get(column).filter(|cell| !is_empty(cell));
-        own.or_else(|| response.get(column)).or_else(|| request.get(column)).cloned().unwrap_or(Cell::Null)
-    };
-    let mut cells: Vec<Cell> = (0..count).map(cell).collect();
-    for (cell, column) in cells.iter_mut().zip(table.columns()) {
-        match column.name {
-            "outcome" if exchange.request.is_none() => *cell = Cell::text("request not captured"),
-            "outcome" => *cell = Cell::text(exchange.outcome.name()),
-            "resends" => *cell = exchange.resends.map_or(Cell::Null, |resend| Cell::count(resend.request)),
-            _ => {}
+fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> impl Iterator<Item = CellRef<'e>> {
+    let [request, response] = [exchange.request(), exchange.response()].map(|half| half.map(|half| &half.cells));
+    let columns = layout.table.columns();
+    let cell = move |column: usize| {
+        let own = request.map_or(CellRef::Null, |request| request.get(column));
+        if !matches!(own, CellRef::Null | CellRef::Texts([])) {
+            return own;
         }
-    }
-    cells
+        match columns.get(column).map(|column| column.name) {
+            Some("outcome") if exchange.request.is_none() => CellRef::Text("request not captured".into()),
+            Some("outcome") => CellRef::Text(exchange.outcome.name().into()),
+            Some("resends") => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
+            _ => response.map_or(own, |response| response.get(column)),
+        }
+    };
+    (0..columns.len() + layout.fields.len()).map(cell)
 }

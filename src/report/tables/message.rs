@@ -13,15 +13,9 @@ use kafkascope_traffic::conversation::Message;
 #[derive(Debug, Default)]
 pub(crate) struct References {
     /// Without duplicates, in message order. Ids of unknown topics are in Kafka's notation.
-    topics: IndexSet<Arc<str>, foldhash::fast::RandomState>,
+    pub(super) topics: Vec<Arc<str>>,
     /// The first error code other than 0, by name.
     pub(super) error: Option<Arc<str>>,
-}
-
-impl References {
-    pub(super) fn topics(&self) -> Vec<Arc<str>> {
-        self.topics.iter().cloned().collect()
-    }
 }
 
 /// Reads [`References`].
@@ -29,16 +23,32 @@ impl References {
 pub(super) struct ReferenceReader<'p> {
     catalog: &'p Catalog,
     selections: PlanMap<'p, Selection<'p, Meaning>>,
+    found: Found,
+    references: References,
+}
+
+#[derive(Debug, Default)]
+struct Found {
+    topics: IndexSet<Arc<str>, foldhash::fast::RandomState>,
+    error: Option<Arc<str>>,
 }
 
 impl<'p> ReferenceReader<'p> {
     pub(super) fn new(catalog: &'p Catalog) -> Self {
-        Self { catalog, selections: PlanMap::default() }
+        Self { catalog, selections: PlanMap::default(), found: Found::default(), references: References::default() }
     }
 
-    pub(super) fn read(&mut self, message: &Message<'_, 'p>) -> References {
-        let consumer = Consumer { catalog: self.catalog, topics: message.topics, found: References::default() };
-        let Some(plan) = message.layout.body else { return consumer.found };
+    pub(super) fn read(&mut self, message: &Message<'_, 'p>) -> &References {
+        self.find(message);
+        self.references.topics.clear();
+        self.references.topics.extend(self.found.topics.drain(..));
+        self.references.error = self.found.error.take();
+        &self.references
+    }
+
+    fn find(&mut self, message: &Message<'_, 'p>) {
+        let Some(plan) = message.layout.body else { return };
+        let consumer = Consumer { catalog: self.catalog, topics: message.topics, found: &mut self.found };
         let selection = self.selections.get_or_insert_with(plan, || {
             let mut selection = Selection::new(plan);
             FieldPath::for_each(plan, |path, field, _| {
@@ -50,14 +60,13 @@ impl<'p> ReferenceReader<'p> {
         });
         let mut selector = Selector::new(selection, message.frame, consumer);
         dissect::<dyn kafkascope_protocol::dissect::Visitor>(&message.layout, message.frame, &mut selector);
-        selector.consumer.found
     }
 }
 
 struct Consumer<'m, 'p> {
     catalog: &'p Catalog,
     topics: &'m TopicNames,
-    found: References,
+    found: &'m mut Found,
 }
 
 impl<'p> FieldConsumer<'p, Meaning> for Consumer<'_, 'p> {

@@ -1,69 +1,177 @@
-//! Rows as Parquet.
+//! Rows as Parquet. Workers fill columns, and each row group is encoded on a thread of its own.
 
+mod chunk;
+mod columns;
+
+use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::{mem, panic};
 
-use kafkascope_analysis::sheet::{Cell, ColumnType, Header};
-use parquet::basic::Compression;
-use parquet::data_type::{BoolType, ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
+use bytes::Bytes;
+use kafkascope_analysis::sheet::ColumnType;
+use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::ParquetError;
 use parquet::file::properties::WriterProperties;
-use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter, SerializedRowGroupWriter};
+use parquet::file::writer::{SerializedFileWriter, TrackedWrite};
 use parquet::schema::parser::parse_message_type;
+use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 
-/// Size in memory from which rows are written as a row group.
-const MAX_ROW_GROUP: usize = 32 << 20;
+use self::chunk::ChunkEncoder;
+pub(super) use self::columns::Columns;
+
+/// [Size](Columns::size) from which rows are written as a row group.
+const ROW_GROUP: usize = 16 << 20;
+/// Row groups that are encoded at the same time, at most.
+const MAX_ENCODERS: usize = 8;
 
 /// Collects rows and writes them in row groups.
 pub(super) struct ParquetWriter {
     /// Writes to a buffer, which is emptied after each row group.
     file: SerializedFileWriter<Vec<u8>>,
-    types: Vec<ColumnType>,
-    rows: Vec<Vec<Cell>>,
+    schema: SchemaDescPtr,
+    /// The rows of the next row group, and their size.
+    segments: Vec<Segment>,
     size: usize,
+    row_group_size: usize,
+    /// In the order of their row groups.
+    encoders: VecDeque<JoinHandle<Encoded>>,
+    jobs: usize,
+    /// What was written, to use its memory again.
+    spare_columns: Vec<Columns>,
+    spare_groups: Vec<RowGroup>,
+}
+
+/// Rows that were rendered together, and those of them that belong to a row group.
+type Segment = (Arc<Columns>, Range<usize>);
+
+#[derive(Default)]
+struct RowGroup {
+    segments: Vec<Segment>,
+    encoder: ChunkEncoder,
+    /// The encoded chunks.
+    bytes: Vec<u8>,
+}
+
+/// A row group, and what the footer says about its chunks.
+type Encoded = (Result<Vec<ColumnCloseResult>, ParquetError>, RowGroup);
+
+impl RowGroup {
+    fn encode(&mut self, schema: &SchemaDescriptor) -> Result<Vec<ColumnCloseResult>, ParquetError> {
+        let (mut out, mut runs) = (TrackedWrite::new(&mut self.bytes), Vec::new());
+        let encode = |(leaf, column)| {
+            runs.clear();
+            for (columns, rows) in &self.segments {
+                columns.runs(leaf, rows, &mut runs);
+            }
+            self.encoder.encode(column, &runs, &mut out)
+        };
+        let chunks = schema.columns().iter().enumerate().map(encode).collect();
+        out.flush()?;
+        chunks
+    }
 }
 
 impl ParquetWriter {
-    pub(super) fn new<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)> + Clone) -> io::Result<Self> {
-        let schema = parse_message_type(&schema(columns.clone())).map_err(failed)?;
-        let properties = WriterProperties::builder()
-            .set_compression(Compression::SNAPPY)
-            .set_created_by(concat!("kafkascope ", env!("CARGO_PKG_VERSION")).to_owned());
-        let file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties.build()));
-        let types = columns.map(|(_, ty)| ty).collect();
-        Ok(Self { file: file.map_err(failed)?, types, rows: Vec::new(), size: 0 })
+    pub(super) fn new<'c>(
+        columns: impl Iterator<Item = (&'c str, ColumnType)>,
+        jobs: NonZeroUsize,
+    ) -> io::Result<Self> {
+        let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
+        let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
+        let properties =
+            WriterProperties::builder().set_created_by(concat!("kafkascope ", env!("CARGO_PKG_VERSION")).to_owned());
+        Ok(Self {
+            file: SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.build())).map_err(failed)?,
+            schema,
+            segments: Vec::new(),
+            size: 0,
+            row_group_size: ROW_GROUP,
+            encoders: VecDeque::new(),
+            jobs: jobs.get().min(MAX_ENCODERS),
+            spare_columns: Vec::new(),
+            spare_groups: Vec::new(),
+        })
     }
 
-    pub(super) fn add(&mut self, rows: &mut Vec<Vec<Cell>>, out: &mut dyn Write) -> io::Result<()> {
-        // Row by row, so that row groups don't depend on the number of threads.
-        for row in rows.drain(..) {
-            self.size += row_size(&row);
-            self.rows.push(row);
-            if self.size >= MAX_ROW_GROUP {
-                self.write_rows(out)?;
+    /// Takes all rows.
+    pub(super) fn add(&mut self, columns: &mut Columns, out: &mut dyn Write) -> io::Result<()> {
+        if columns.ends.is_empty() {
+            return Ok(());
+        }
+        while self.encoders.front().is_some_and(JoinHandle::is_finished) {
+            self.write_next(out)?;
+        }
+        let columns = Arc::new(mem::replace(columns, self.spare_columns.pop().unwrap_or_default()));
+        // Row groups end after the same rows, however these arrive.
+        let (mut first, mut start) = (0, 0);
+        while first < columns.ends.len() {
+            let full = start + self.row_group_size - self.size;
+            let last = columns.ends.partition_point(|end| *end < full).min(columns.ends.len() - 1);
+            let end = columns.ends.get(last).copied().unwrap_or(start);
+            self.segments.push((Arc::clone(&columns), first..last + 1));
+            self.size += end - start;
+            (first, start) = (last + 1, end);
+            if self.size >= self.row_group_size {
+                self.end_row_group(out)?;
             }
         }
         Ok(())
     }
 
     pub(super) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        if !self.rows.is_empty() {
-            self.write_rows(out)?;
+        if !self.segments.is_empty() {
+            self.end_row_group(out)?;
+        }
+        while !self.encoders.is_empty() {
+            self.write_next(out)?;
         }
         self.file.finish().map_err(failed)?;
         self.flush(out)
     }
 
-    fn write_rows(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        let mut group = self.file.next_row_group().map_err(failed)?;
-        for (column, ty) in self.types.iter().enumerate() {
-            let cells = self.rows.iter().map(|row| row.get(column).unwrap_or(&Cell::Null));
-            write_column(&mut group, *ty, cells).map_err(failed)?;
+    fn end_row_group(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        if self.encoders.len() >= self.jobs {
+            self.write_next(out)?;
         }
-        group.close().map_err(failed)?;
-        self.rows.clear();
         self.size = 0;
+        let mut group = self.spare_groups.pop().unwrap_or_default();
+        mem::swap(&mut group.segments, &mut self.segments);
+        let schema = Arc::clone(&self.schema);
+        let encode = move || (group.encode(&schema), group);
+        if self.jobs == 1 {
+            return self.write(encode(), out);
+        }
+        self.encoders.push_back(thread::Builder::new().spawn(encode)?);
+        Ok(())
+    }
+
+    /// Waits for the oldest encoder.
+    fn write_next(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        let Some(encoder) = self.encoders.pop_front() else { return Ok(()) };
+        self.write(encoder.join().unwrap_or_else(|cause| panic::resume_unwind(cause)), out)
+    }
+
+    fn write(&mut self, (chunks, mut group): Encoded, out: &mut dyn Write) -> io::Result<()> {
+        let bytes = Bytes::from(group.bytes);
+        let mut writer = self.file.next_row_group().map_err(failed)?;
+        for chunk in chunks.map_err(failed)? {
+            writer.append_column(&bytes, chunk).map_err(failed)?;
+        }
+        writer.close().map_err(failed)?;
+        group.bytes = bytes.into();
+        group.bytes.clear();
+        // Each has the capacity of its largest rows, so they aren't kept forever.
+        self.spare_columns.clear();
+        for mut columns in group.segments.drain(..).filter_map(|(columns, _)| Arc::into_inner(columns)) {
+            columns.clear();
+            self.spare_columns.push(columns);
+        }
+        self.spare_groups.push(group);
         self.flush(out)
     }
 
@@ -73,11 +181,6 @@ impl ParquetWriter {
         self.file.inner_mut().clear();
         Ok(())
     }
-}
-
-/// Approximate size in memory.
-pub(super) fn row_size(row: &[Cell]) -> usize {
-    size_of::<Vec<Cell>>() + row.iter().map(Cell::size).sum::<usize>()
 }
 
 fn failed(error: ParquetError) -> io::Error {
@@ -109,122 +212,4 @@ fn schema<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>) -> String {
     }
     schema.push('}');
     schema
-}
-
-type Group<'g> = SerializedRowGroupWriter<'g, Vec<u8>>;
-type HeaderMember = fn(&Header) -> Option<ByteArray>;
-
-fn write_column<'c>(
-    group: &mut Group<'_>,
-    ty: ColumnType,
-    cells: impl Iterator<Item = &'c Cell> + Clone,
-) -> Result<(), ParquetError> {
-    match ty {
-        ColumnType::Flag => write::<BoolType>(group, cells, |cell| match cell {
-            Cell::Flag(flag) => Some(*flag),
-            _ => None,
-        }),
-        ColumnType::Int | ColumnType::Time => write::<Int64Type>(group, cells, |cell| match cell {
-            Cell::Int(number) | Cell::Time(number) => Some(*number),
-            _ => None,
-        }),
-        ColumnType::Float => write::<DoubleType>(group, cells, |cell| match cell {
-            Cell::Float(number) => Some(*number),
-            _ => None,
-        }),
-        ColumnType::Text | ColumnType::Bytes => write::<ByteArrayType>(group, cells, bytes),
-        ColumnType::Texts => write_list(group, cells, 2, |cell, add| {
-            if let Cell::Texts(texts) = cell {
-                for text in texts {
-                    add(Some(text.as_bytes().into()));
-                }
-            }
-        }),
-        ColumnType::Headers => {
-            // A column for each member.
-            let members: [(i16, HeaderMember); 3] = [
-                (2, |header| Some(header.key.as_bytes().into())),
-                (3, |header| bytes(&header.value.text())),
-                (3, |header| bytes(&header.value.bytes())),
-            ];
-            members.into_iter().try_for_each(|(level, get)| {
-                write_list(group, cells.clone(), level, |cell, add| {
-                    if let Cell::Headers(headers) = cell {
-                        for header in headers {
-                            add(get(header));
-                        }
-                    }
-                })
-            })
-        }
-    }
-}
-
-fn bytes(cell: &Cell) -> Option<ByteArray> {
-    match cell {
-        Cell::Text(text) => Some(text.as_bytes().into()),
-        Cell::Bytes(bytes) => Some((&**bytes).into()),
-        _ => None,
-    }
-}
-
-fn next_column<'g>(group: &'g mut Group<'_>) -> Result<SerializedColumnWriter<'g>, ParquetError> {
-    group.next_column()?.ok_or_else(|| ParquetError::General("missing column".to_owned()))
-}
-
-/// Rows passed to the Parquet writer at once; it doesn't split them into smaller pages.
-const CHUNK: usize = 1024;
-
-fn write<'c, T: DataType>(
-    group: &mut Group<'_>,
-    cells: impl Iterator<Item = &'c Cell>,
-    get: impl Fn(&Cell) -> Option<T::T>,
-) -> Result<(), ParquetError> {
-    let mut column = next_column(group)?;
-    let (mut values, mut levels) = (Vec::new(), Vec::new());
-    let mut cells = cells.peekable();
-    while cells.peek().is_some() {
-        for cell in cells.by_ref().take(CHUNK) {
-            let value = get(cell);
-            levels.push(i16::from(value.is_some()));
-            values.extend(value);
-        }
-        column.typed::<T>().write_batch(&values, Some(&levels), None)?;
-        values.clear();
-        levels.clear();
-    }
-    column.close()
-}
-
-/// Writes a list, or one member of a list of structs. `level` is the definition level of values.
-fn write_list<'c>(
-    group: &mut Group<'_>,
-    cells: impl Iterator<Item = &'c Cell>,
-    level: i16,
-    elements: impl Fn(&Cell, &mut dyn FnMut(Option<ByteArray>)),
-) -> Result<(), ParquetError> {
-    let mut column = next_column(group)?;
-    let (mut values, mut definitions, mut repetitions) = (Vec::new(), Vec::new(), Vec::new());
-    let mut cells = cells.peekable();
-    while cells.peek().is_some() {
-        for cell in cells.by_ref().take(CHUNK) {
-            let first = definitions.len();
-            elements(cell, &mut |value| {
-                // An element without a value has the level of the element itself.
-                definitions.push(if value.is_some() { level } else { 2 });
-                repetitions.push(i16::from(definitions.len() > first + 1));
-                values.extend(value);
-            });
-            if definitions.len() == first {
-                // Null or an empty list.
-                definitions.push(i16::from(*cell != Cell::Null));
-                repetitions.push(0);
-            }
-        }
-        column.typed::<ByteArrayType>().write_batch(&values, Some(&definitions), Some(&repetitions))?;
-        values.clear();
-        definitions.clear();
-        repetitions.clear();
-    }
-    column.close()
 }

@@ -1,18 +1,17 @@
 //! The columns of each table.
 
-use std::sync::Arc;
-
 use clap::ValueEnum;
 use kafkascope_analysis::history::History;
 use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::records::{Batch, Decoded, Record};
-use kafkascope_analysis::sheet::{Cell, ColumnType};
+use kafkascope_analysis::sheet::{Cell, CellRef, ColumnType};
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::json;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;
+use super::stored::StoredRow;
 
 /// The tables for `export --table`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -33,18 +32,21 @@ pub(crate) struct Column {
     pub(crate) ty: ColumnType,
     /// In the table of exchanges: which message has the value. By default the request, or the response without one.
     pub(crate) side: Option<Side>,
-    pub(super) get: fn(&Row<'_, '_>) -> Cell,
+    /// Its value can differ between the records of a batch.
+    is_of_record: bool,
+    get: Getter,
 }
+
+type Getter = for<'r> fn(&Row<'r, '_>) -> CellRef<'r>;
 
 /// What a row is made of.
 pub(crate) struct Row<'r, 'p> {
     pub(super) message: &'r Message<'r, 'p>,
     pub(super) catalog: &'p Catalog,
-    pub(super) show_secrets: bool,
+    pub(super) client_id: Option<&'r str>,
     /// Name of the capture.
-    pub(super) source: Option<&'r Arc<str>>,
-    /// Client and broker.
-    pub(super) connection: &'r Arc<str>,
+    pub(super) source: Option<&'r str>,
+    pub(super) connection: &'r Addresses,
     pub(super) references: &'r References,
     /// The body as JSON.
     pub(super) body: Option<&'r str>,
@@ -53,47 +55,99 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) history: Option<&'r History>,
     pub(super) batch: &'r Batch,
     pub(super) record: &'r Record,
+    /// The last row was another record of the same batch.
+    #[cfg_attr(not(feature = "parquet"), allow(dead_code))]
+    pub(super) continues_batch: bool,
+    pub(super) table: Table,
+    /// The values of the columns that the user has added.
+    pub(super) fields: &'r [Cell],
 }
 
-const fn column(name: &'static str, ty: ColumnType, get: fn(&Row<'_, '_>) -> Cell) -> Column {
-    Column { name, ty, side: None, get }
+impl<'r> Row<'r, '_> {
+    /// The values of all columns. In the table of exchanges, those that come from the other message are null.
+    #[inline]
+    pub(crate) fn cells(&self) -> impl Iterator<Item = CellRef<'r>> {
+        let get = |column: &Column| {
+            if self.table.takes(column.side, self.message) { (column.get)(self) } else { CellRef::Null }
+        };
+        self.table.columns().iter().map(get).chain(self.fields.iter().map(Into::into))
+    }
+
+    /// The values of a record, without those of its batch, each with the number of its column.
+    #[cfg(feature = "parquet")]
+    #[inline]
+    pub(super) fn cells_of_record(&self) -> impl Iterator<Item = (usize, CellRef<'r>)> {
+        let columns = self.table.columns().iter().enumerate();
+        columns.filter(|(_, column)| column.is_of_record).map(|(number, column)| (number, (column.get)(self)))
+    }
+
+    pub(crate) fn stored(&self) -> StoredRow {
+        StoredRow::new(self.cells(), self.body.map_or(0, str::len))
+    }
 }
 
-const fn of(side: Side, name: &'static str, ty: ColumnType, get: fn(&Row<'_, '_>) -> Cell) -> Column {
-    Column { name, ty, side: Some(side), get }
+/// The addresses of a connection as text.
+pub(super) struct Addresses {
+    client_ip: String,
+    broker_ip: String,
+    /// Unlike the number of the connection, this is the same in other captures.
+    both: String,
 }
 
-const SOURCE: Column = column("source", ColumnType::Text, |row| row.source.cloned().map_or(Cell::Null, Cell::Text));
-const MESSAGE: Column = column("message", ColumnType::Int, |row| Cell::count(row.message.index));
-const CONNECTION: Column = column("connection", ColumnType::Text, |row| Cell::Text(Arc::clone(row.connection)));
-const TIME: Column = column("time", ColumnType::Time, |row| Cell::time(row.message.time));
+impl Addresses {
+    pub(super) fn of(message: &Message<'_, '_>) -> Self {
+        let (client, broker) = (message.client, message.broker);
+        Self {
+            client_ip: client.ip().to_string(),
+            broker_ip: broker.ip().to_string(),
+            both: format!("{client}-{broker}"),
+        }
+    }
+}
+
+const fn column(name: &'static str, ty: ColumnType, get: Getter) -> Column {
+    Column { name, ty, side: None, is_of_record: false, get }
+}
+
+const fn of(side: Side, name: &'static str, ty: ColumnType, get: Getter) -> Column {
+    Column { side: Some(side), ..column(name, ty, get) }
+}
+
+const fn of_record(name: &'static str, ty: ColumnType, get: Getter) -> Column {
+    Column { is_of_record: true, ..column(name, ty, get) }
+}
+
+const SOURCE: Column = column("source", ColumnType::Text, |row| CellRef::text(row.source));
+const MESSAGE: Column = column("message", ColumnType::Int, |row| CellRef::count(row.message.index));
+const CONNECTION: Column = column("connection", ColumnType::Text, |row| text(&row.connection.both));
+const TIME: Column = column("time", ColumnType::Time, |row| CellRef::time(row.message.time));
 const API: Column = column("api", ColumnType::Text, |row| match (row.message.kind, row.message.key()) {
-    (MessageKind::SaslToken, _) => Cell::text("SaslToken"),
-    (_, key) => key.and_then(|key| row.catalog.api(key)).map_or(Cell::Null, |api| Cell::text(&api.name)),
+    (MessageKind::SaslToken, _) => text("SaslToken"),
+    (_, key) => key.and_then(|key| row.catalog.api(key)).map_or(CellRef::Null, |api| text(&api.name)),
 });
-const API_KEY: Column = column("api_key", ColumnType::Int, |row| Cell::int(row.message.key().map(|key| key.0)));
-const API_VERSION: Column = column("api_version", ColumnType::Int, |row| Cell::int(row.message.version()));
-const CORRELATION_ID: Column = column("correlation_id", ColumnType::Int, |row| Cell::int(row.message.correlation()));
-const CLIENT_ID: Column = column("client_id", ColumnType::Text, |row| {
-    row.message.client_id().map_or(Cell::Null, |id| Cell::text(&id.text(row.show_secrets)))
-});
-const CLIENT_IP: Column = column("client_ip", ColumnType::Text, |row| Cell::text(&row.message.client.ip().to_string()));
-const CLIENT_PORT: Column = column("client_port", ColumnType::Int, |row| Cell::Int(row.message.client.port().into()));
-const BROKER_IP: Column = column("broker_ip", ColumnType::Text, |row| Cell::text(&row.message.broker.ip().to_string()));
-const BROKER_PORT: Column = column("broker_port", ColumnType::Int, |row| Cell::Int(row.message.broker.port().into()));
-const TOPICS: Column = column("topics", ColumnType::Texts, |row| Cell::Texts(row.references.topics()));
-const TOPIC: Column = column("topic", ColumnType::Text, |row| row.batch.topic.clone().map_or(Cell::Null, Cell::Text));
-const PARTITION: Column = column("partition", ColumnType::Int, |row| Cell::int(row.batch.partition));
+const API_KEY: Column = column("api_key", ColumnType::Int, |row| CellRef::int(row.message.key().map(|key| key.0)));
+const API_VERSION: Column = column("api_version", ColumnType::Int, |row| CellRef::int(row.message.version()));
+const CORRELATION_ID: Column = column("correlation_id", ColumnType::Int, |row| CellRef::int(row.message.correlation()));
+const CLIENT_ID: Column = column("client_id", ColumnType::Text, |row| CellRef::text(row.client_id));
+const CLIENT_IP: Column = column("client_ip", ColumnType::Text, |row| text(&row.connection.client_ip));
+const CLIENT_PORT: Column =
+    column("client_port", ColumnType::Int, |row| CellRef::Int(row.message.client.port().into()));
+const BROKER_IP: Column = column("broker_ip", ColumnType::Text, |row| text(&row.connection.broker_ip));
+const BROKER_PORT: Column =
+    column("broker_port", ColumnType::Int, |row| CellRef::Int(row.message.broker.port().into()));
+const TOPICS: Column = column("topics", ColumnType::Texts, |row| CellRef::Texts(&row.references.topics));
+const TOPIC: Column = column("topic", ColumnType::Text, |row| CellRef::text(row.batch.topic.as_deref()));
+const PARTITION: Column = column("partition", ColumnType::Int, |row| CellRef::int(row.batch.partition));
 const CODEC: Column =
-    column("codec", ColumnType::Text, |row| row.batch.info.map_or(Cell::Null, |info| Cell::text(info.codec().name())));
-const PRODUCER_ID: Column = column("producer_id", ColumnType::Int, |row| Cell::int(row.batch.producer_id));
+    column("codec", ColumnType::Text, |row| CellRef::text(row.batch.info.map(|info| info.codec().name())));
+const PRODUCER_ID: Column = column("producer_id", ColumnType::Int, |row| CellRef::int(row.batch.producer_id));
 
-fn size(row: &Row<'_, '_>) -> Cell {
-    Cell::count(row.message.size())
+fn size<'r>(row: &Row<'r, '_>) -> CellRef<'r> {
+    CellRef::count(row.message.size())
 }
 
-fn time(row: &Row<'_, '_>, get: fn(&AnsweredRequest) -> Option<i64>) -> Cell {
-    row.message.request.as_ref().and_then(get).map_or(Cell::Null, milliseconds)
+fn time<'r>(row: &Row<'r, '_>, get: fn(&AnsweredRequest) -> Option<i64>) -> CellRef<'r> {
+    row.message.request.as_ref().and_then(get).map_or(CellRef::Null, milliseconds)
 }
 
 const LATENCY: Column = of(Side::Response, "latency_ms", ColumnType::Float, |row| time(row, AnsweredRequest::latency));
@@ -103,44 +157,43 @@ const DELAY: Column = of(Side::Response, "delay_ms", ColumnType::Float, |row| ti
 const TRANSFER: Column =
     of(Side::Response, "transfer_ms", ColumnType::Float, |row| time(row, AnsweredRequest::transfer));
 const RTT: Column = of(Side::Response, "rtt_ms", ColumnType::Float, |row| time(row, AnsweredRequest::round_trip));
-const ABORTED: Column =
-    column("aborted", ColumnType::Flag, |row| row.batch.history.is_aborted.map_or(Cell::Null, Cell::Flag));
+const ABORTED: Column = column("aborted", ColumnType::Flag, |row| CellRef::flag(row.batch.history.is_aborted));
 
-fn code(row: &Row<'_, '_>, enumeration: &str, code: Option<i64>) -> Cell {
-    code.map_or(Cell::Null, |code| Cell::text(&code_name(row.catalog, enumeration, code)))
+fn code<'r>(row: &Row<'r, '_>, enumeration: &str, code: Option<i64>) -> CellRef<'r> {
+    CellRef::text(code.map(|code| code_name(row.catalog, enumeration, code)))
 }
 
-fn milliseconds(nanoseconds: i64) -> Cell {
+fn milliseconds(nanoseconds: i64) -> CellRef<'static> {
     // Exact for up to 104 days.
     #[allow(clippy::cast_precision_loss)]
-    Cell::Float(nanoseconds as f64 / 1e6)
+    CellRef::Float(nanoseconds as f64 / 1e6)
 }
 
-fn error(row: &Row<'_, '_>) -> Cell {
-    row.references.error.clone().map_or(Cell::Null, Cell::Text)
+fn error<'r>(row: &Row<'r, '_>) -> CellRef<'r> {
+    CellRef::text(row.references.error.as_deref())
 }
 
-fn body(row: &Row<'_, '_>) -> Cell {
-    row.body.map_or(Cell::Null, Cell::text)
+fn body<'r>(row: &Row<'r, '_>) -> CellRef<'r> {
+    CellRef::text(row.body)
 }
 
-fn faults(row: &Row<'_, '_>) -> Cell {
-    Cell::count(row.faults)
+fn faults<'r>(row: &Row<'r, '_>) -> CellRef<'r> {
+    CellRef::count(row.faults)
 }
 
-fn text(text: Option<&String>) -> Cell {
-    text.map_or(Cell::Null, |text| Cell::text(text))
+fn text(text: &str) -> CellRef<'_> {
+    CellRef::Text(text.into())
 }
 
 /// A key or value as JSON. A part of one is left out, because queries would take it for the whole.
-fn decoded(decoded: &Decoded) -> Cell {
+fn decoded(decoded: &Decoded) -> CellRef<'_> {
     match decoded.whole() {
-        None => Cell::Null,
-        Some(DecodedValue::Json(text)) => Cell::text(text),
+        None => CellRef::Null,
+        Some(DecodedValue::Json(json)) => text(json),
         Some(DecodedValue::Text(text)) => {
             let mut quoted = Vec::new();
             json::string(&mut quoted, text);
-            Cell::text(&String::from_utf8_lossy(&quoted))
+            CellRef::text(String::from_utf8(quoted).ok())
         }
     }
 }
@@ -150,8 +203,8 @@ static MESSAGES: &[Column] = &[
     MESSAGE,
     CONNECTION,
     TIME,
-    column("time_ns", ColumnType::Int, |row| Cell::Int(row.message.time.nanoseconds())),
-    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    column("time_ns", ColumnType::Int, |row| CellRef::Int(row.message.time.nanoseconds())),
+    column("type", ColumnType::Text, |row| text(row.message.side().as_str())),
     API,
     API_KEY,
     API_VERSION,
@@ -164,12 +217,12 @@ static MESSAGES: &[Column] = &[
     column("size", ColumnType::Int, size),
     LATENCY,
     column("request", ColumnType::Int, |row| {
-        row.message.request.map_or(Cell::Null, |request| Cell::count(request.request))
+        row.message.request.map_or(CellRef::Null, |request| CellRef::count(request.request))
     }),
     column("error", ColumnType::Text, error),
     TOPICS,
-    column("gap", ColumnType::Int, |row| Cell::count(row.message.missing)),
-    column("guessed", ColumnType::Flag, |row| Cell::Flag(row.message.inferred)),
+    column("gap", ColumnType::Int, |row| CellRef::count(row.message.missing)),
+    column("guessed", ColumnType::Flag, |row| CellRef::Flag(row.message.inferred)),
     column("faults", ColumnType::Int, faults),
     column("body", ColumnType::Text, body),
     QUEUED,
@@ -181,11 +234,11 @@ static MESSAGES: &[Column] = &[
 
 static EXCHANGES: &[Column] = &[
     SOURCE,
-    of(Side::Request, "request", ColumnType::Int, |row| Cell::count(row.message.index)),
-    of(Side::Response, "response", ColumnType::Int, |row| Cell::count(row.message.index)),
+    of(Side::Request, "request", ColumnType::Int, |row| CellRef::count(row.message.index)),
+    of(Side::Response, "response", ColumnType::Int, |row| CellRef::count(row.message.index)),
     CONNECTION,
     TIME,
-    of(Side::Response, "response_time", ColumnType::Time, |row| Cell::time(row.message.time)),
+    of(Side::Response, "response_time", ColumnType::Time, |row| CellRef::time(row.message.time)),
     API,
     API_KEY,
     API_VERSION,
@@ -206,8 +259,8 @@ static EXCHANGES: &[Column] = &[
     of(Side::Request, "request_body", ColumnType::Text, body),
     of(Side::Response, "response_body", ColumnType::Text, body),
     // These two are in neither message.
-    column("outcome", ColumnType::Text, |_| Cell::Null),
-    column("resends", ColumnType::Int, |_| Cell::Null),
+    column("outcome", ColumnType::Text, |_| CellRef::Null),
+    column("resends", ColumnType::Int, |_| CellRef::Null),
     QUEUED,
     DELAY,
     TRANSFER,
@@ -219,26 +272,30 @@ static BATCHES: &[Column] = &[
     MESSAGE,
     CONNECTION,
     TIME,
-    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    column("type", ColumnType::Text, |row| text(row.message.side().as_str())),
     TOPIC,
     PARTITION,
-    column("base_offset", ColumnType::Int, |row| Cell::int(row.batch.base_offset)),
-    column("records", ColumnType::Int, |row| Cell::count(row.batch.records)),
-    column("size", ColumnType::Int, |row| Cell::count(row.batch.size)),
-    column("format", ColumnType::Int, |row| Cell::int(row.batch.info.map(|info| info.magic))),
+    column("base_offset", ColumnType::Int, |row| CellRef::int(row.batch.base_offset)),
+    column("records", ColumnType::Int, |row| CellRef::count(row.batch.records)),
+    column("size", ColumnType::Int, |row| CellRef::count(row.batch.size)),
+    column("format", ColumnType::Int, |row| CellRef::int(row.batch.info.map(|info| info.magic))),
     CODEC,
     column("max_timestamp", ColumnType::Time, |row| {
-        row.batch.info.map_or(Cell::Null, |info| Cell::timestamp(info.max_timestamp))
+        row.batch.info.map_or(CellRef::Null, |info| CellRef::timestamp(info.max_timestamp))
     }),
     PRODUCER_ID,
-    column("producer_epoch", ColumnType::Int, |row| Cell::int(row.batch.producer_epoch)),
-    column("base_sequence", ColumnType::Int, |row| Cell::int(row.batch.base_sequence)),
+    column("producer_epoch", ColumnType::Int, |row| CellRef::int(row.batch.producer_epoch)),
+    column("base_sequence", ColumnType::Int, |row| CellRef::int(row.batch.base_sequence)),
     column("transactional", ColumnType::Flag, |row| {
-        row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.is_transactional()))
+        row.batch.info.map_or(CellRef::Null, |info| CellRef::Flag(info.is_transactional()))
     }),
-    column("control", ColumnType::Flag, |row| row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.is_control()))),
-    column("crc_valid", ColumnType::Flag, |row| row.batch.info.map_or(Cell::Null, |info| Cell::Flag(info.crc_valid))),
-    column("faults", ColumnType::Int, |row| Cell::count(row.batch.faults)),
+    column("control", ColumnType::Flag, |row| {
+        row.batch.info.map_or(CellRef::Null, |info| CellRef::Flag(info.is_control()))
+    }),
+    column("crc_valid", ColumnType::Flag, |row| {
+        row.batch.info.map_or(CellRef::Null, |info| CellRef::Flag(info.crc_valid))
+    }),
+    column("faults", ColumnType::Int, |row| CellRef::count(row.batch.faults)),
     ABORTED,
 ];
 
@@ -247,42 +304,48 @@ static RECORDS: &[Column] = &[
     MESSAGE,
     CONNECTION,
     TIME,
-    column("type", ColumnType::Text, |row| Cell::text(row.message.side().as_str())),
+    column("type", ColumnType::Text, |row| text(row.message.side().as_str())),
     TOPIC,
     PARTITION,
-    column("offset", ColumnType::Int, |row| Cell::int(row.record.offset)),
-    column("timestamp", ColumnType::Time, |row| Cell::timestamp(row.record.timestamp)),
+    of_record("offset", ColumnType::Int, |row| CellRef::int(row.record.offset)),
+    of_record("timestamp", ColumnType::Time, |row| CellRef::timestamp(row.record.timestamp)),
     PRODUCER_ID,
     CODEC,
-    column("key", ColumnType::Text, |row| row.record.key.text()),
-    column("value", ColumnType::Text, |row| row.record.value.text()),
-    column("key_bytes", ColumnType::Bytes, |row| row.record.key.bytes()),
-    column("value_bytes", ColumnType::Bytes, |row| row.record.value.bytes()),
-    column("headers", ColumnType::Headers, |row| Cell::Headers(row.record.headers.clone())),
-    column("faults", ColumnType::Int, |row| Cell::count(row.record.faults)),
-    column("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
+    of_record("key", ColumnType::Text, |row| CellRef::text(row.record.key.as_text())),
+    of_record("value", ColumnType::Text, |row| CellRef::text(row.record.value.as_text())),
+    of_record("key_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.key.as_binary())),
+    of_record("value_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.value.as_binary())),
+    of_record("headers", ColumnType::Headers, |row| CellRef::Headers(&row.record.headers)),
+    of_record("faults", ColumnType::Int, |row| CellRef::count(row.record.faults)),
+    of_record("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
     ABORTED,
-    column("action", ColumnType::Text, |row| row.history.map_or(Cell::Null, |history| Cell::text(history.role.name()))),
+    column("action", ColumnType::Text, |row| CellRef::text(row.history.map(|history| history.role.name()))),
     CLIENT_ID,
     column("error", ColumnType::Text, |row| code(row, "ErrorCode", row.batch.history.error)),
     column("resends", ColumnType::Int, |row| {
-        row.history.and_then(|history| history.resends).map_or(Cell::Null, Cell::count)
+        row.history.and_then(|history| history.resends).map_or(CellRef::Null, CellRef::count)
     }),
     column("end_to_end_ms", ColumnType::Float, |row| {
-        row.batch.history.produced.map_or(Cell::Null, |time| milliseconds(row.message.time.since(time)))
+        row.batch.history.produced.map_or(CellRef::Null, |time| milliseconds(row.message.time.since(time)))
     }),
-    column("key_decoded", ColumnType::Text, |row| decoded(&row.record.key_decoded)),
-    column("value_decoded", ColumnType::Text, |row| decoded(&row.record.value_decoded)),
-    column("key_schema", ColumnType::Text, |row| text(row.record.key_decoded.schema.as_ref())),
-    column("value_schema", ColumnType::Text, |row| text(row.record.value_decoded.schema.as_ref())),
-    column("key_note", ColumnType::Text, |row| text(row.record.key_decoded.note.as_ref())),
-    column("value_note", ColumnType::Text, |row| text(row.record.value_decoded.note.as_ref())),
+    of_record("key_decoded", ColumnType::Text, |row| decoded(&row.record.key_decoded)),
+    of_record("value_decoded", ColumnType::Text, |row| decoded(&row.record.value_decoded)),
+    of_record("key_schema", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.schema.as_ref())),
+    of_record("value_schema", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.schema.as_ref())),
+    of_record("key_note", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.note.as_ref())),
+    of_record("value_note", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.note.as_ref())),
 ];
 
 impl Table {
     /// Whether its rows are parts of messages.
     pub(crate) fn has_records(self) -> bool {
         matches!(self, Self::Batches | Self::Records)
+    }
+
+    /// Whether a column with this [`Column::side`] has a value from a message.
+    #[inline]
+    pub(super) fn takes(self, side: Option<Side>, message: &Message<'_, '_>) -> bool {
+        self != Self::Exchanges || side.is_none_or(|side| side == message.side())
     }
 
     pub(crate) fn columns(self) -> &'static [Column] {

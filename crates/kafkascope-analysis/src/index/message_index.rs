@@ -315,6 +315,9 @@ impl<'p> MessageIndex<'p> {
     /// # Errors
     /// As [`MessageIndex::message`].
     pub fn packet_comments(&self, index: u64) -> Result<Vec<String>, IndexError> {
+        if (1..=self.len()).contains(&index) && self.state().comments.is_empty() {
+            return Ok(Vec::new());
+        }
         let found = self.find(index)?;
         let mut packets: Vec<_> = found.chunks.iter().map(|chunk| chunk.packet).collect();
         packets.sort_unstable();

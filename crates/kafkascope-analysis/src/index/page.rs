@@ -3,6 +3,7 @@
 //! The last page isn't compressed. Full ones are [packed](PackedPage): each number becomes its difference to an
 //! expected one, which is mostly 0, and the result is compressed. A page can be unpacked without any other.
 
+use std::cell::RefCell;
 use std::num::{NonZeroI64, NonZeroU64};
 
 use foldhash::{HashMap, HashMapExt};
@@ -13,7 +14,7 @@ use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_traffic::capture::Location;
 use kafkascope_traffic::conversation::{Chunk, Timing, Wait};
 use kafkascope_traffic::stream::ConnectionId;
-use zstd::bulk::{Compressor, decompress};
+use zstd::bulk::{Compressor, Decompressor};
 
 use super::entry::{Entry, MessageType, Record};
 use super::find::PageContents;
@@ -148,7 +149,11 @@ pub(super) struct PackedPage {
 
 impl PackedPage {
     pub(super) fn unpack(&self, types: &[MessageType<'_>]) -> Page {
-        let bytes = decompress(&self.compressed, self.size);
+        thread_local! {
+            /// Creating one takes longer than decompressing a page.
+            static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
+        }
+        let bytes = DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(&self.compressed, self.size));
         debug_assert!(bytes.is_ok(), "{bytes:?}");
         let bytes = bytes.unwrap_or_default();
         let (records, chunks) = (vec![EMPTY_RECORD; self.messages], vec![EMPTY_PIECE; self.chunks]);

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use kafkascope_protocol::dissect::{MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
-use kafkascope_traffic::capture::{CommentsAt, Location, Names, Source};
+use kafkascope_traffic::capture::{CommentsAt, Names, Source};
 use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
 
 use super::entry::{Endpoints, Entry, MessageType, Record};
+use super::window::{Window, name_of, read_at};
 
 /// Pieces at most this far apart are read at once. Packet headers and an acknowledgment fit in between.
 const MAX_DISTANCE: u64 = 256;
@@ -30,6 +31,14 @@ pub struct MessageBuffer {
     request: Vec<u8>,
     topics: TopicNames,
     names: Names,
+    window: Window,
+}
+
+impl MessageBuffer {
+    /// A buffer for many messages in ascending order. It reads ahead, so it notices changes of the file later.
+    pub fn sequential() -> Self {
+        Self { window: Window::enabled(), ..Self::default() }
+    }
 }
 
 /// Why a message can't be read.
@@ -80,12 +89,12 @@ impl<'p> IndexedMessage<'p> {
     /// emitted.
     pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
         let Record { entry, stream_offset, .. } = self.record;
-        read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame)?;
+        read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame, &mut buffer.window)?;
         let length_prefix = frame_size(&buffer.frame);
         if length_prefix.is_some_and(|length| u64::from(length) + 4 != entry.size) {
             return Err(self.modified(&self.chunks));
         }
-        let (kind, client_id) = self.kind(&buffer.frame, &mut buffer.request)?;
+        let (kind, client_id) = self.kind(&buffer.frame, &mut buffer.request, &mut buffer.window)?;
         let exchange = self.request.as_ref().map(|(request, _)| AnsweredRequest {
             request: request.index,
             latency: entry.time.since(request.time),
@@ -131,6 +140,7 @@ impl<'p> IndexedMessage<'p> {
         &self,
         frame: &'b [u8],
         request: &'b mut Vec<u8>,
+        window: &mut Window,
     ) -> Result<(MessageKind, Option<&'b [u8]>), IndexError> {
         let MessageType { layout, assumed, is_token } = self.message_type;
         if is_token {
@@ -145,7 +155,7 @@ impl<'p> IndexedMessage<'p> {
                 _ => return Err(self.modified(&self.chunks)),
             },
             (Side::Response, Some((_, chunks))) => {
-                let head = self.read_head(chunks, request)?;
+                let head = self.read_head(chunks, request, window)?;
                 if correlation_id(frame) != Some(head.correlation) {
                     return Err(self.modified(&self.chunks));
                 }
@@ -163,14 +173,19 @@ impl<'p> IndexedMessage<'p> {
     }
 
     /// Reads the beginning of a request.
-    fn read_head<'b>(&self, chunks: &[Chunk], buffer: &'b mut Vec<u8>) -> Result<RequestHead<'b>, IndexError> {
+    fn read_head<'b>(
+        &self,
+        chunks: &[Chunk],
+        buffer: &'b mut Vec<u8>,
+        window: &mut Window,
+    ) -> Result<RequestHead<'b>, IndexError> {
         for length in [FIXED_HEAD + USUAL_CLIENT_ID, FIXED_HEAD + MAX_CLIENT_ID] {
             let end = chunks.first().map_or(0, |chunk| chunk.start + length);
             let mut chunks = chunks_before(chunks, end).to_vec();
             if let Some(last) = chunks.last_mut() {
                 last.end = last.end.min(end);
             }
-            read_pieces(&self.sources, &chunks, buffer)?;
+            read_pieces(&self.sources, &chunks, buffer, window)?;
             if head_of(buffer).is_some() {
                 break;
             }
@@ -191,7 +206,12 @@ impl<'p> IndexedMessage<'p> {
     pub(super) fn read_after_gap(&self) -> Result<Vec<u8>, IndexError> {
         let frame_chunks = self.record.frame_chunks(&self.chunks).len();
         let mut bytes = Vec::new();
-        read_pieces(&self.sources, self.chunks.get(frame_chunks..).unwrap_or_default(), &mut bytes)?;
+        read_pieces(
+            &self.sources,
+            self.chunks.get(frame_chunks..).unwrap_or_default(),
+            &mut bytes,
+            &mut Window::default(),
+        )?;
         Ok(bytes)
     }
 
@@ -206,7 +226,12 @@ fn head_of(frame: &[u8]) -> Option<RequestHead<'_>> {
 }
 
 /// Replaces the buffer with the bytes of the chunks. Adjacent chunks are read together with what is between them.
-fn read_pieces(sources: &[Source], chunks: &[Chunk], buffer: &mut Vec<u8>) -> Result<(), IndexError> {
+fn read_pieces(
+    sources: &[Source],
+    chunks: &[Chunk],
+    buffer: &mut Vec<u8>,
+    window: &mut Window,
+) -> Result<(), IndexError> {
     buffer.clear();
     let is_near = |chunk: &Chunk, next: &Chunk| {
         let distance = next.place.offset.checked_sub(chunk.place.offset + chunk.end - chunk.start);
@@ -217,7 +242,7 @@ fn read_pieces(sources: &[Source], chunks: &[Chunk], buffer: &mut Vec<u8>) -> Re
         let start = buffer.len();
         let length = last.place.offset - first.place.offset + last.end - last.start;
         buffer.resize(start + length as usize, 0);
-        read_at(sources, first.place, buffer.get_mut(start..).unwrap_or_default())?;
+        window.read_at(sources, first.place, buffer.get_mut(start..).unwrap_or_default())?;
         let mut end = start;
         for chunk in run {
             let from = start + (chunk.place.offset - first.place.offset) as usize;
@@ -239,16 +264,4 @@ pub(super) fn read_comments(sources: &[Source], places: &[CommentsAt]) -> Result
         comments.extend(at.comments(&options).map(Cow::into_owned));
     }
     Ok(comments)
-}
-
-fn read_at(sources: &[Source], place: Location, buffer: &mut [u8]) -> Result<(), IndexError> {
-    let read = match sources.get(usize::from(place.source)) {
-        Some(source) => source.read_at(buffer, place.offset),
-        None => Err(io::ErrorKind::NotFound.into()),
-    };
-    read.map_err(|source| IndexError::Io { name: name_of(sources, place), offset: place.offset, source })
-}
-
-fn name_of(sources: &[Source], place: Location) -> String {
-    sources.get(usize::from(place.source)).map(|source| source.name().to_owned()).unwrap_or_default()
 }

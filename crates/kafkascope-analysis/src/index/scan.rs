@@ -32,7 +32,7 @@ pub fn scan<'p, R: Report<'p>>(
     let is_done = &AtomicBool::new(false);
     let is_over = &|| is_done.load(Ordering::Relaxed) || cancelled.load(Ordering::Relaxed);
     let worker = |_| {
-        let (mut renderer, mut buffer) = (report.renderer(), MessageBuffer::default());
+        let (mut renderer, mut buffer) = (report.renderer(), MessageBuffer::sequential());
         move |_, batch: &mut Vec<u64>| {
             let (mut part, mut progress) = (Default::default(), Progress::default());
             for number in batch.drain(..).take_while(|_| !is_over()) {

@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::{Catalog, Plan};
 use kafkascope_traffic::conversation::{
-    ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, TLS, Unanswered,
+    ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
 };
 use kafkascope_traffic::stream::Transport;
 
@@ -18,8 +18,8 @@ use crate::filter::{Conditions, Matcher, RowBits, RowFilter};
 use crate::history::{Historian, History, Patience};
 use crate::pool::{Pool, Turn};
 
-/// Larger messages are rendered by the reading thread, from the connection's own buffer.
-const MAX_COPIED: usize = 4 << 20;
+/// Larger messages are rendered by the reading thread, so that only one of them is in memory.
+const MAX_BATCHED: usize = 16 << 20;
 
 /// The rendered messages of a batch, or of a part of it.
 #[derive(Debug, Default)]
@@ -80,12 +80,14 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         let mut result = pool.spare_part();
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
+                pool.reserve(turn, part.size());
                 let mut full = pool.spare_part();
                 std::mem::swap(&mut full.part, part);
                 pool.submit_result(turn, full);
             }
         };
         for item in batch.items() {
+            flush(&mut result.part);
             match item {
                 Item::Message(stored) => {
                     let Some(message) = &batch.message(stored) else { continue };
@@ -96,9 +98,11 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
                 Item::Event(event) => self.renderer.event(event, &mut result.part),
                 Item::Comment(text) => self.renderer.comment(text, &mut result.part),
             }
-            flush(&mut result.part);
         }
         batch.clear();
+        if result.part.size() >= LARGE {
+            pool.reserve(turn, result.part.size());
+        }
         result.is_complete = true;
         result
     }
@@ -115,6 +119,8 @@ pub(super) struct Collector<'q, 'p, R: Report<'p>> {
     historian: Option<Box<Historian<'p, Conditions>>>,
     pool: &'q PoolOf<'p, R>,
     batch: Batch<'p>,
+    /// The buffer that the next frames may be in.
+    buffer: Option<SharedBuffer>,
     has_workers: bool,
     /// Renders large messages, and without workers all others too.
     worker: Worker<'p, R::Renderer>,
@@ -145,6 +151,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
             historian: needs_history.then(|| Box::new(Historian::new(catalog))),
             pool,
             batch: Batch::default(),
+            buffer: None,
             has_workers: pool.workers() > 0,
             worker,
             rendered: Rendered::default(),
@@ -231,7 +238,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
             match item {
                 Item::Message(mut kept) => {
                     let history = Box::new(std::mem::take(&mut kept.history));
-                    self.render(&kept.message(), kept.note, Some(history));
+                    self.render(&kept.message(), kept.buffer(), kept.note, Some(history));
                 }
                 Item::Event(event) => self.render_event(event),
                 Item::Comment(_) => {}
@@ -268,11 +275,18 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         (is_selected && is_needed && has_use).then_some(known)
     }
 
+    /// `buffer` is that of a message that was kept.
     #[inline]
-    fn render(&mut self, message: &Message<'_, 'p>, known: Conditions, history: Option<Box<History>>) {
+    fn render(
+        &mut self,
+        message: &Message<'_, 'p>,
+        buffer: Option<&SharedBuffer>,
+        known: Conditions,
+        history: Option<Box<History>>,
+    ) {
         if self.has_workers {
-            if message.frame.len() <= MAX_COPIED {
-                self.batch.push_message(message, known, history);
+            if message.frame.len() <= MAX_BATCHED {
+                self.batch.push_message(message, buffer.or(self.buffer.as_ref()), known, history);
                 if self.batch.is_full() {
                     self.submit();
                 }
@@ -299,8 +313,8 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         while self.pool.is_full() && !self.pool.has_failed() {
             self.merge(true);
         }
-        let batch = std::mem::take(&mut self.batch);
-        self.batch = self.pool.push(batch);
+        let weight = self.batch.weight();
+        self.batch = self.pool.push_weighted(std::mem::take(&mut self.batch), weight);
         self.merge(false);
     }
 
@@ -353,11 +367,15 @@ impl<'p, R: Report<'p>> MessageSink<'p> for Collector<'_, 'p, R> {
         }
         let known = self.select(message);
         if let Some(historian) = &mut self.historian {
-            historian.message(message, known);
+            historian.message(message, self.buffer.as_ref(), known);
             self.release(Patience::Full);
         } else if let Some(known) = known {
-            self.render(message, known, None);
+            self.render(message, None, known, None);
         }
+    }
+
+    fn buffer(&mut self, buffer: Option<&SharedBuffer>) {
+        self.buffer = buffer.cloned();
     }
 
     fn request_tag(&mut self) -> u64 {

@@ -25,10 +25,14 @@ const RECENT: Duration = Duration::from_mins(1);
 
 impl Arrival {
     pub(super) fn pipe(file: &File) -> Self {
+        #[cfg(target_os = "linux")]
+        enlarge_pipe(file);
         file.try_clone().map_or(Self::Live, |file| Self::Pipe(file, Duration::ZERO))
     }
 
     pub(super) fn standard_input() -> Self {
+        #[cfg(target_os = "linux")]
+        enlarge_pipe(&std::io::stdin());
         #[cfg(unix)]
         if let Ok(descriptor) = std::os::fd::AsFd::as_fd(&std::io::stdin()).try_clone_to_owned() {
             return Self::Pipe(descriptor.into(), Duration::ZERO);
@@ -54,6 +58,15 @@ impl Arrival {
         *waited = if is_stalled { Duration::ZERO } else { *waited + start.elapsed() };
         is_stalled
     }
+}
+
+/// Lets a pipe hold more than the default of 64 KiB, which can be a single packet. Does nothing for other files.
+#[cfg(target_os = "linux")]
+pub fn enlarge_pipe(pipe: &impl std::os::fd::AsFd) {
+    /// The default of `/proc/sys/fs/pipe-max-size`.
+    const SIZE: i32 = 1 << 20;
+    // A small pipe is only slower.
+    let _ = nix::fcntl::fcntl(pipe, nix::fcntl::FcntlArg::F_SETPIPE_SZ(SIZE));
 }
 
 #[cfg(unix)]

@@ -194,25 +194,29 @@ impl Captures {
     /// If it can't be opened or isn't a capture.
     pub fn add_file(&mut self, path: &Path, reread: Reread) -> Result<(), OpenError> {
         let name = path.display().to_string();
-        let open = || -> io::Result<_> {
-            let file = File::open(path)?;
-            let about = file.metadata()?;
-            if about.is_dir() { Err(io::ErrorKind::IsADirectory.into()) } else { Ok((file, about)) }
-        };
-        let (file, about) = open().map_err(|source| OpenError::File { name: name.clone(), source })?;
+        let file = File::open(path).map_err(|source| OpenError::File { name: name.clone(), source })?;
+        self.add_open_file(&name, file, reread)
+    }
+
+    /// Like [`Captures::add_file`]. A regular file is read from its start.
+    pub fn add_open_file(&mut self, name: &str, file: File, reread: Reread) -> Result<(), OpenError> {
+        let about = file
+            .metadata()
+            .and_then(|about| if about.is_dir() { Err(io::ErrorKind::IsADirectory.into()) } else { Ok(about) });
+        let about = about.map_err(|source| OpenError::File { name: name.to_owned(), source })?;
         if !about.is_file() {
             let arrival = Arrival::pipe(&file);
-            return self.add_arriving(&name, file, arrival, reread);
+            return self.add_arriving(name, file, arrival, reread);
         }
         let file = Arc::new(file);
         let reader = FileReader::new(file.clone(), self.stop_following.clone());
-        let (reader, was_compressed) = decompress(&name, Box::new(reader))?;
+        let (reader, was_compressed) = decompress(name, Box::new(reader))?;
         if was_compressed {
-            return self.add_once(&name, reader, Some(file), reread);
+            return self.add_once(name, reader, Some(file), reread);
         }
         self.length =
             self.length.filter(|_| self.stop_following.is_none()).map(|length| length.saturating_add(about.len()));
-        self.add(Source::new(&name, Some(file.clone())).watched(), Previewable::new(reader, Some(file)))
+        self.add(Source::new(name, Some(file.clone())).watched(), Previewable::new(reader, Some(file)))
     }
 
     /// Adds a capture from a pipe or another stream.
@@ -377,6 +381,11 @@ impl Captures {
     /// Whether [`Captures::next`] will return without waiting for input.
     pub fn is_ready(&self) -> bool {
         self.inputs.iter().all(|input| !matches!(input.next, Next::Unknown) || input.reader.is_ready())
+    }
+
+    /// Whether reading may have to wait for another program.
+    pub fn may_wait(&self) -> bool {
+        self.inputs.iter().any(|input| !matches!(input.arrival, Arrival::File))
     }
 
     /// Whether the next packet may take long, so that results shouldn't wait for it. `last_packet` is the time of the

@@ -84,23 +84,25 @@ impl Source {
     /// # Errors
     /// When reading fails; [`io::ErrorKind::UnexpectedEof`] if the input is too short.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        if self.read_up_to(buffer, offset)? < buffer.len() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
+    }
+
+    /// Like [`Source::read_at`], but stops at the end of the input. Returns the number of bytes.
+    pub fn read_up_to(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let file = self.file.as_ref().ok_or(io::ErrorKind::NotSeekable)?;
         if let Some(watch) = &self.watch {
             watch.check(file);
         }
-        let (mut rest, mut offset) = (buffer, offset);
-        while !rest.is_empty() {
-            match read_some_at(file, rest, offset) {
-                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-                Ok(count) => {
-                    rest = rest.get_mut(count..).unwrap_or_default();
-                    offset += count as u64;
-                }
+        let mut length = 0;
+        while let Some(rest @ [_, ..]) = buffer.get_mut(length..) {
+            match read_some_at(file, rest, offset + length as u64) {
+                Ok(0) => break,
+                Ok(count) => length += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(length)
     }
 }
 

@@ -69,6 +69,12 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
 
     /// Checks the buffer limit, and flushes the largest buffers if it is exceeded.
     fn check_memory(&mut self) {
+        let mut allowance = self.shared.options.max_buffered / 8;
+        for state in self.connections.values_mut() {
+            if let State::Kafka(connection) = state {
+                connection.trim(&mut allowance);
+            }
+        }
         let memory = |(id, state): (&ConnectionId, &State)| state.memory().map(|(bytes, side)| (bytes, *id, side));
         let mut buffers: Vec<(usize, ConnectionId, Side)> = self.connections.iter().flat_map(memory).collect();
         let mut total: usize = buffers.iter().map(|(bytes, ..)| bytes).sum();

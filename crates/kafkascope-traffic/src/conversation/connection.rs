@@ -10,6 +10,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::responses::{EarlyResponse, LastResponse};
+use super::buffers::{MIN_SHARED, SharedBuffer};
 use super::client_id::{ClientIds, StoredId};
 use super::context::{ConnectionContext, leading_int};
 use super::detect::Detection;
@@ -237,13 +238,7 @@ impl KafkaConnection {
         let stream = self.stream(side);
         if stream.buffered.bytes.is_empty() {
             let used = self.frames(shared, side, bytes, start);
-            let stream = self.stream(side);
-            let rest = bytes.get(used..).unwrap_or_default();
-            if !rest.is_empty() {
-                stream.buffered.bytes = shared.spare.buffers.take();
-                stream.buffered.bytes.extend_from_slice(rest);
-            }
-            stream.advance(start + used as u64, shared);
+            self.stream(side).keep_rest(bytes, start, used, shared);
             return;
         }
         let needed = stream.needed;
@@ -253,11 +248,20 @@ impl KafkaConnection {
         }
         let mut buffer = std::mem::take(&mut stream.buffered.bytes);
         let start = stream.buffered.start;
+        if needed >= MIN_SHARED && stream.position == Position::FrameStart && !stream.unproven {
+            let buffer = SharedBuffer::new(buffer);
+            shared.sink.buffer(Some(&buffer));
+            let used = self.frames(shared, side, &buffer, start);
+            shared.sink.buffer(None);
+            self.stream(side).keep_rest(&buffer, start, used, shared);
+            shared.spare.buffers.give(buffer);
+            return;
+        }
         let used = self.frames(shared, side, &buffer, start);
         buffer.drain(..used);
         let stream = self.stream(side);
         if buffer.is_empty() {
-            shared.spare.buffers.give(buffer);
+            shared.spare.buffers.small.give(buffer);
         } else {
             stream.buffered.bytes = buffer;
         }
@@ -419,7 +423,8 @@ impl KafkaConnection {
             self.context.requests_lost();
         }
         self.search_rest(shared, side);
-        let bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
+        let mut bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
+        bytes.shrink_to_fit();
         let length = self.next_length(shared, side, &bytes).ok();
         let stream = self.stream(side);
         let start = stream.buffered.start;
@@ -545,8 +550,15 @@ impl KafkaConnection {
             Side::Request => (&self.requests, self.in_flight.memory()),
             Side::Response => (&self.responses, self.early_bytes()),
         };
-        let truncated = stream.truncated.as_ref().map_or(0, |frame| frame.bytes.capacity());
-        stream.buffered.memory() + truncated + other
+        let truncated = stream.truncated.as_ref().map_or(0, |frame| frame.bytes.len());
+        stream.buffered.memory(stream.needed) + truncated + other
+    }
+
+    /// See [`BufferedStream::trim`].
+    pub(super) fn trim(&mut self, allowance: &mut usize) {
+        for stream in [&mut self.requests, &mut self.responses] {
+            stream.buffered.trim(stream.needed, allowance);
+        }
     }
 
     fn emit_truncated<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
@@ -749,6 +761,16 @@ impl FrameStream {
         let chunks = &self.buffered.chunks;
         let may_have_several = self.position == Position::Unknown || self.unproven;
         if may_have_several { chunks.first() } else { chunks.last() }.map(|chunk| chunk.time)
+    }
+
+    /// Buffers what is left of bytes that start at a stream offset. The buffer must be empty.
+    #[inline]
+    fn keep_rest<S: ?Sized>(&mut self, bytes: &[u8], start: u64, used: usize, shared: &mut Shared<'_, S>) {
+        if let Some(rest @ [_, ..]) = bytes.get(used..) {
+            self.buffered.bytes = shared.spare.buffers.take(self.needed);
+            self.buffered.bytes.extend_from_slice(rest);
+        }
+        self.advance(start + used as u64, shared);
     }
 
     /// Moves the start of the buffer, and drops the origins of bytes that no frame needs any more.

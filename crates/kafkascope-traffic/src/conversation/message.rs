@@ -3,15 +3,15 @@
 
 use std::net::SocketAddr;
 use std::num::NonZeroI64;
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClientId, MessageLayout, TopicList, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::tree_formatter::Framed;
 
-use super::Chunk;
 use super::timing::{Timing, Wait};
+use super::{Chunk, SharedBuffer};
 use crate::capture::Names;
 use crate::stream::{ConnectionId, Tls};
 
@@ -164,28 +164,47 @@ pub fn waited(message: &Message<'_, '_>) -> Option<i64> {
 pub struct OwnedMessage<'p> {
     pub(super) envelope: Envelope<'p>,
     client_id: Option<Box<[u8]>>,
+    /// Empty if the frame is in a shared buffer.
     frame: Box<[u8]>,
+    shared: Option<(SharedBuffer, Range<usize>)>,
     packets: Box<[u64]>,
     chunks: Box<[Chunk]>,
 }
 
 impl<'p> From<&Message<'_, 'p>> for OwnedMessage<'p> {
-    fn from(&Message { envelope, client_id, frame, packets, chunks, .. }: &Message<'_, 'p>) -> Self {
-        let client_id = client_id.map(Into::into);
-        Self { envelope, client_id, frame: frame.into(), packets: packets.into(), chunks: chunks.into() }
+    fn from(message: &Message<'_, 'p>) -> Self {
+        Self::new(message, None)
     }
 }
 
 impl<'p> OwnedMessage<'p> {
+    /// Copies a message, except for a frame that is in `buffer`.
+    pub fn new(message: &Message<'_, 'p>, buffer: Option<&SharedBuffer>) -> Self {
+        let Message { envelope, client_id, frame, packets, chunks, .. } = *message;
+        let shared = buffer.and_then(|buffer| buffer.range_of(frame).map(|range| (buffer.clone(), range)));
+        let (client_id, frame) =
+            (client_id.map(Into::into), if shared.is_some() { Box::default() } else { frame.into() });
+        Self { envelope, client_id, frame, shared, packets: packets.into(), chunks: chunks.into() }
+    }
+
+    /// The buffer that the frame is in, unless it was copied.
+    pub fn buffer(&self) -> Option<&SharedBuffer> {
+        self.shared.as_ref().map(|(buffer, _)| buffer)
+    }
+
+    fn frame(&self) -> &[u8] {
+        self.shared.as_ref().and_then(|(buffer, range)| buffer.get(range.clone())).unwrap_or(&self.frame)
+    }
+
     /// The message, with the names of topics and hosts.
     pub fn borrow<'a>(&'a self, topics: &'a TopicNames, names: &'a Names) -> Message<'a, 'p> {
-        let Self { envelope, client_id, frame, packets, chunks } = self;
+        let (Self { envelope, client_id, packets, chunks, .. }, frame) = (self, self.frame());
         Message { envelope: *envelope, client_id: client_id.as_deref(), frame, packets, chunks, topics, names }
     }
 
     /// Approximate size in memory.
     pub fn size(&self) -> usize {
-        let Self { client_id, frame, packets, chunks, .. } = self;
+        let (Self { client_id, packets, chunks, .. }, frame) = (self, self.frame());
         let client_id = client_id.as_deref().map_or(0, <[u8]>::len);
         size_of::<Self>() + client_id + frame.len() + size_of_val(&**packets) + size_of_val(&**chunks)
     }

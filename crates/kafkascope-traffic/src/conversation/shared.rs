@@ -12,6 +12,7 @@ use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
 use self::order::Order;
+use super::buffers::{Buffers, SharedBuffer};
 use super::connection_event::{ConnectionEvent, ConnectionEventKind, TLS};
 use super::detect::Detector;
 use super::endpoint::Endpoint;
@@ -28,6 +29,11 @@ use crate::stream::{Close, Connection, Direction, End, FirstClose};
 pub trait MessageSink<'p> {
     /// A message is complete, or as complete as it will be.
     fn message(&mut self, message: &Message<'_, 'p>);
+
+    /// Until the next call, frames may be in this buffer. A sink can keep it instead of copying them.
+    fn buffer(&mut self, buffer: Option<&SharedBuffer>) {
+        let _ = buffer;
+    }
 
     /// Called after each request. The response has the result as [`AnsweredRequest::tag`](super::AnsweredRequest::tag).
     fn request_tag(&mut self) -> u64 {
@@ -129,7 +135,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
 /// Allocations that connections reuse.
 #[derive(Debug, Default)]
 pub(super) struct Spare {
-    pub(super) buffers: Pool<Vec<u8>>,
+    pub(super) buffers: Buffers,
     pub(super) chunks: Pool<Vec<Chunk>>,
     pub(super) in_flight: Pool<VecDeque<InFlightRequest>>,
 }

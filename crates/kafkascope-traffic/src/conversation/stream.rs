@@ -96,9 +96,24 @@ impl BufferedStream {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// Memory in use.
-    pub(super) fn memory(&self) -> usize {
-        self.bytes.capacity() + self.chunks.capacity() * size_of::<Chunk>()
+    /// The capacity that the buffer would have grown to. A reused one may have more, depending on other threads.
+    fn own_capacity(&self, needed: usize) -> usize {
+        let length = self.bytes.len();
+        if length == 0 { 0 } else { length.next_power_of_two().min(needed).max(length) }
+    }
+
+    /// Memory in use, while the buffer grows to `needed` bytes.
+    pub(super) fn memory(&self, needed: usize) -> usize {
+        self.own_capacity(needed) + self.chunks.capacity() * size_of::<Chunk>()
+    }
+
+    /// Frees what [`BufferedStream::memory`] doesn't count, unless it can be subtracted from `allowance`.
+    pub(super) fn trim(&mut self, needed: usize, allowance: &mut usize) {
+        let capacity = self.own_capacity(needed);
+        match allowance.checked_sub(self.bytes.capacity().saturating_sub(capacity)) {
+            Some(left) => *allowance = left,
+            None => self.bytes.shrink_to(capacity),
+        }
     }
 
     /// The buffered bytes of each packet, starting with the packet at this position.

@@ -73,7 +73,7 @@ impl UndecidedConnection {
     }
 
     pub(super) fn memory(&self) -> usize {
-        self.forward.stream.memory() + self.backward.stream.memory()
+        self.forward.stream.memory(usize::MAX) + self.backward.stream.memory(usize::MAX)
     }
 
     /// The time of the oldest buffered bytes.

@@ -66,12 +66,7 @@ fn escape_into(out: &mut Vec<u8>, text: &[u8]) -> bool {
     let (body, end) = text.split_at(text.len().saturating_sub(size_of::<Window>()));
     let mut padded = [b' '; 2 * size_of::<Window>()];
     padded.split_at_mut(end.len()).0.copy_from_slice(end);
-    // Short texts would be validated byte by byte.
-    if simdutf8::basic::from_utf8(if body.is_empty() { padded.split_at(size_of::<Window>()).0 } else { text }).is_err()
-    {
-        return false;
-    }
-    let (mut position, mut is_ascii) = (0, true);
+    let (mut position, mut is_ascii, mut is_valid) = (0, true, false);
     while let Some(rest) = text.get(position..).filter(|rest| !rest.is_empty()) {
         let Some(window) = rest.first_chunk().or_else(|| padded.get(position - body.len()..)?.first_chunk()) else {
             return false;
@@ -86,7 +81,17 @@ fn escape_into(out: &mut Vec<u8>, text: &[u8]) -> bool {
             suspects |= is(0xc2) | is(0xd8) | is(0xe1) | is(0xe2) | is(0xef) | is(0xf3);
         }
         let length = rest.len().min(BLOCK);
-        position += match suspects.to_bitmask() {
+        let suspects = suspects.to_bitmask();
+        // Printable ASCII is valid. Other bytes are validated before they are escaped, which may be in vain.
+        if !is_valid && (!is_ascii || suspects != 0) {
+            // Short texts would be validated byte by byte.
+            let rest = if body.is_empty() { padded.split_at(size_of::<Window>()).0 } else { rest };
+            if simdutf8::basic::from_utf8(rest).is_err() {
+                return false;
+            }
+            is_valid = true;
+        }
+        position += match suspects {
             0 => escape_quotes(out, window, length, quotes),
             suspects => escape_marked(out, window, length, quotes | suspects),
         };
