@@ -28,7 +28,7 @@ pub(crate) struct ValueOptions {
     /// file can have a registry in the section [registry]; `none` turns that off.
     #[arg(long, value_name = "FILE|URL", value_parser = location(), help_heading = DECODING)]
     pub(crate) registry: Option<Location>,
-    /// Trust the CAs in this PEM file for the registry
+    /// Trust the CAs in this PEM or DER file for the registry
     ///
     /// They replace the certificate authorities of the system.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
