@@ -275,7 +275,8 @@ fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
         }
     };
     let hex = WITH_TEXT.into_iter().find(fits).map_or(NARROW_HEX, |(_, width)| width);
-    window.saturating_sub(hex).max(window / 2)
+    let tree = window.saturating_sub(hex);
+    if hex == NARROW_HEX { tree.max(window / 2) } else { tree }
 }
 
 impl Areas {
@@ -313,6 +314,11 @@ fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn wide_windows_have_room_for_32_bytes() {
+        assert_eq!([152, 219, 220, 300].map(|window| window - tree_width(window, HexWidth::Auto)), [76, 76, 144, 144]);
+    }
 
     #[test]
     fn cycles_through_all_arrangements() {

@@ -157,6 +157,8 @@ pub(crate) const LONGEST_SLEEP: Duration = Duration::from_hours(1);
 
 /// Wakes the UI thread, which waits for changes of the terminal's size as well as for keys.
 pub(crate) fn wake() {
+    // The mask is inherited, and programs such as perf block the signal.
+    let _ = SigSet::from(Signal::SIGWINCH).thread_unblock();
     let _ = raise(SIGWINCH);
 }
 
