@@ -2,7 +2,12 @@
 
 use assert_cmd::cargo::cargo_bin_cmd;
 
+use kafkascope::encode::{Record, RecordBatch};
+use kafkascope::protocol::Side;
+
+use super::capture::Capture;
 use super::support::{project_path, step};
+use super::{frame, stdout};
 
 #[test]
 fn output_is_the_same_for_any_number_of_threads() {
@@ -39,5 +44,33 @@ fn output_is_the_same_for_any_number_of_threads() {
         for jobs in ["7", "2"].into_iter().step_by(step(2)) {
             assert!(output(jobs) == expected, "{command:?} --jobs {jobs}");
         }
+    }
+}
+
+/// Workers get large frames in the buffer of their connection, which later frames use again.
+#[test]
+fn large_frames_keep_their_contents() {
+    let sizes = [70_000, 300_000, 100, 300_000, 66_000, 1_200_000, 5].into_iter().cycle().take(21);
+    let values: Vec<String> =
+        (b'a'..).zip(sizes).map(|(letter, size)| char::from(letter).to_string().repeat(size)).collect();
+    let mut stream = Vec::new();
+    for value in &values {
+        let record = Record { value: Some(value.clone().into()), ..Record::default() };
+        let batch = RecordBatch::new(0, 0, vec![record]).encode();
+        // Produce v3 with acks=0, for partition 0 of topic `t`.
+        let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
+        stream.extend(frame(&[head, &frame(&[&batch])]));
+    }
+    let mut capture = Capture::new(&[]);
+    // Packets have the end of one frame and the start of the next.
+    stream.chunks(60_000).for_each(|payload| capture.push(Side::Request, payload, &[]));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, capture.bytes).unwrap();
+    let path = file.path().to_str().unwrap();
+    for jobs in ["1", "3"] {
+        assert!(stdout(&["records", "--format", "value", "-j", jobs, path]).lines().eq(&values), "{jobs}");
+        let json = stdout(&["export", "-j", jobs, path]);
+        let found = json.lines().filter_map(|line| line.split("\"value\":\"").nth(1)?.split('"').next());
+        assert!(found.eq(&values), "{jobs}");
     }
 }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::capture::Capture;
 use crate::support::project_path;
-use crate::{kafkascope, stdout};
+use crate::{frame, kafkascope, stdout};
 
 /// Saves a slice, and returns the report.
 fn slice(arguments: &[&str], capture: &Path, result: &Path) -> String {
@@ -78,6 +78,26 @@ fn withholds_secrets_of_messages_that_are_not_saved() {
 }
 
 /// The header of every file contains this word.
+/// Produce requests have no secrets as a rule, so this one is only found when earlier messages are written.
+#[test]
+fn withholds_secrets_that_are_found_late() {
+    let folder = TempDir::new().unwrap();
+    let (path, result) = (folder.path().join("a.pcapng"), folder.path().join("b.pcapng"));
+    let topics = json!({ "body": { "topics": [{ "name": "x-open-sesame" }] } });
+    // A ConfigRecord v0 for broker 1.
+    let value = b"\x01\x04\0\x04\x021\x16ssl.keystore.password\x0copen-sesame\0".to_vec();
+    let batch = RecordBatch::new(0, 0, vec![Record { value: Some(value), ..Record::default() }]).encode();
+    let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\x01\0\0\0\0\0\0\0\x01\0\x12__cluster_metadata\0\0\0\x01\0\0\0\0";
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &encode_request("Metadata", 9, &topics).unwrap(), &[]);
+    capture.push(Side::Request, &frame(&[head, &frame(&[&batch])]), &[]);
+    fs::write(&path, &capture.bytes).unwrap();
+
+    let report = slice(&[], &path, &result);
+    assert_eq!(report, "kafkascope: saved 2 messages; withheld: 1 secret, 1 secret in another place\n");
+    assert!(!fs::read(&result).unwrap().windows(6).any(|part| part == b"sesame"));
+}
+
 #[test]
 fn accepts_the_name_of_the_program_as_a_password() {
     let folder = TempDir::new().unwrap();

@@ -308,14 +308,42 @@ fn secrets_are_withheld() {
 
 #[test]
 #[cfg(feature = "parquet")]
-fn parquet_files_are_complete() {
+fn parquet_has_the_values_of_json() {
+    use base64::Engine;
+    use kafkascope::Time;
+    use parquet::file::reader::SerializedFileReader;
+    use parquet::record::{Field, Row};
+
+    fn value(field: &Field) -> Value {
+        match field {
+            Field::Null => Value::Null,
+            Field::Bool(flag) => json!(flag),
+            Field::Long(number) => json!(number),
+            // Parsed like the other one, which may be off by the last bit.
+            Field::Double(number) => format!("{number:?}").parse().unwrap(),
+            Field::Str(text) => json!(text),
+            Field::Bytes(bytes) => json!(base64::engine::general_purpose::STANDARD.encode(bytes)),
+            Field::TimestampMicros(time) => {
+                json!(microseconds(&json!(Time::from_nanoseconds(time * 1000).to_string())))
+            }
+            Field::ListInternal(list) => list.elements().iter().map(value).collect(),
+            Field::Group(members) => object(members),
+            _ => panic!("{field:?}"),
+        }
+    }
+    fn object(row: &Row) -> Value {
+        row.get_column_iter().map(|(name, field)| (name.clone(), value(field))).collect()
+    }
+
     let folder = tempfile::tempdir().unwrap();
-    let path = project_path("captures/44-java-txn.pcap");
-    for table in ["messages", "exchanges", "batches", "records"] {
-        let output = folder.path().join(table);
-        let arguments = ["export", "-q", "--format", "parquet", "--table", table, "-o", output.to_str().unwrap()];
-        kafkascope(&arguments).arg(&path).assert().success();
-        let bytes = fs::read(&output).unwrap();
-        assert!(bytes.starts_with(b"PAR1") && bytes.ends_with(b"PAR1"));
+    for capture in ["44-java-txn.pcap", "39-java-0.9.0.1-gzip.pcap", "44-franz-zstd.pcap"] {
+        let path = project_path("captures").join(capture);
+        for name in ["messages", "exchanges", "batches", "records"] {
+            let output = folder.path().join(name);
+            read(&path, &["--format", "parquet", "--table", name, "-o", output.to_str().unwrap()]);
+            let reader = SerializedFileReader::new(fs::File::open(output).unwrap()).unwrap();
+            let rows: Vec<Value> = reader.into_iter().map(|row| object(&row.unwrap())).collect();
+            assert!(!rows.is_empty() && rows == table(&path, name), "{capture}: {name}");
+        }
     }
 }

@@ -196,7 +196,8 @@ fn shows_piped_input_immediately() {
 fn overwrites_output_of_other_programs() {
     let write = |text: &str| format!("printf '{text}\\n%.0s' 1 2 3 4 5 6 7 8 >&2");
     let (begin, end) = (write("LISTENING"), write("RECEIVED"));
-    let input = format!("(sleep 1; {begin}; sleep 1; cat captures/tour.pcapng; sleep 1; {end}; sleep 1)");
+    // The last text must come after the redraw that follows the start of the input by a second.
+    let input = format!("(sleep 1; {begin}; sleep 1; cat captures/tour.pcapng; sleep 2; {end}; sleep 1)");
     let command = format!("{input} | kafkascope -");
     let Some(terminal) = Terminal::start("others", (120, 40), &command) else { return };
     for text in ["LISTENING", "RECEIVED"] {

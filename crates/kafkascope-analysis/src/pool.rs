@@ -323,6 +323,15 @@ mod tests {
     }
 
     #[test]
+    fn heavy_batches_fill_the_pool_once_all_workers_have_one() {
+        for (weight, expected) in [(1, 8), (2, 4), (100, 3)] {
+            let pool = pool();
+            let pushed = (0..100).take_while(|_| !pool.is_full()).map(|batch| pool.push_weighted(batch, weight));
+            assert_eq!(pushed.count(), expected);
+        }
+    }
+
+    #[test]
     fn a_panic_of_the_feeder_ends_waiting_workers() {
         assert!(panics(|| {
             let pool = pool();

@@ -213,3 +213,6 @@ fn schema<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>) -> String {
     schema.push('}');
     schema
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use kafkascope::index::Step;
+use kafkascope::index::{MessageBuffer, Step};
 use kafkascope::protocol::{Catalog, Side};
 
 use crate::capture::pcapng;
@@ -20,6 +20,23 @@ fn indexes_several_captures() {
         &["44-java-none.pcap", "44-java-none.pcap"],
     ] {
         assert!(compare(&catalog, &Input::Files(names.iter().map(|name| capture(name)).collect())) > 10);
+    }
+}
+
+#[test]
+fn reading_ahead_gives_the_same_messages() {
+    let catalog = Catalog::builtin();
+    // Larger than the window, and with the same offsets in several files.
+    for names in [&["tour.pcapng"][..], &["44-java-none.pcap", "44-mss-librdkafka-shuffled.pcap", "44-java-txn.pcap"]] {
+        let index = build_index(&catalog, &Input::Files(names.iter().map(|name| capture(name)).collect()));
+        let (mut plain, mut ahead) = (MessageBuffer::default(), MessageBuffer::sequential());
+        for number in (1..=index.len()).chain((1..=index.len()).rev()).chain((1..=index.len()).step_by(7)) {
+            let [expected, found] = [&mut plain, &mut ahead].map(|buffer| index.message(number, buffer).unwrap());
+            assert_eq!(
+                (found.frame, found.kind, found.client_id()),
+                (expected.frame, expected.kind, expected.client_id())
+            );
+        }
     }
 }
 

@@ -162,3 +162,20 @@ impl BufferedStream {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn capacity_of_a_reused_buffer_is_limited_instead_of_counted() {
+        let mut stream = BufferedStream { bytes: Vec::with_capacity(10_000), ..BufferedStream::default() };
+        stream.append(&[0; 1000], 5000);
+        assert_eq!([5000, 1010].map(|needed| stream.memory(needed)), [1024, 1010]);
+        let mut allowance = 10_000;
+        stream.trim(5000, &mut allowance);
+        assert_eq!((stream.bytes.capacity(), allowance), (10_000, 1024));
+        stream.trim(5000, &mut allowance);
+        assert_eq!(stream.bytes.capacity(), 1024);
+    }
+}
