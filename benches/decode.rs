@@ -104,9 +104,8 @@ fn decode_to_tree(bencher: Bencher, kind: Kind) {
 fn decode_to_ndjson(bencher: Bencher, kind: Kind) {
     let (frame, message) = message(kind);
     let mut line = Vec::new();
-    // A writer recognizes repeated messages, so each gets a new one.
-    let writer = || NdjsonWriter::new(DecodeOptions::new(&CATALOG));
-    bencher.counter(BytesCount::of_slice(&frame)).with_inputs(writer).bench_local_refs(|writer| {
+    let mut writer = NdjsonWriter::new(DecodeOptions::new(&CATALOG));
+    bencher.counter(BytesCount::of_slice(&frame)).bench_local(|| {
         line.clear();
         writer.message(&mut line, &Message { frame: black_box(&frame), ..message });
     });

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 
 use kafkascope_analysis::names::{interface_name, message_interfaces};
 use kafkascope_analysis::pipeline::Renderer;
-use kafkascope_analysis::repeated::RepeatedMessages;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
@@ -15,7 +14,6 @@ use kafkascope_protocol::render::json::{
 };
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
-use memchr::memmem;
 
 use super::format::{Format, write_text};
 
@@ -45,20 +43,12 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
 pub struct NdjsonWriter<'p> {
     decoding: DecodeOptions<'p>,
     scratch: JsonScratch,
-    repeated: RepeatedMessages<RepeatedJson>,
-}
-
-/// Header and body of a recent message, without the correlation id.
-#[derive(Debug)]
-struct RepeatedJson {
-    before: Box<[u8]>,
-    after: Box<[u8]>,
 }
 
 impl<'p> NdjsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, scratch: JsonScratch::default(), repeated: RepeatedMessages::default() }
+        Self { decoding, scratch: JsonScratch::default() }
     }
 
     /// Appends a message as a line.
@@ -70,44 +60,14 @@ impl<'p> NdjsonWriter<'p> {
 
     /// Appends the members after the envelope, and ends the line.
     pub(crate) fn rest(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
-        let faults = self.contents(out, message);
+        let mut writer = JsonWriter::with_scratch(self.decoding.with_topics(message.topics), out, &mut self.scratch);
+        dissect(&message.layout, message.frame, &mut writer);
+        let faults = writer.finish(&mut self.scratch);
         write_faults(out, &faults);
         close_bracket(out, b'}');
         out.push(b'\n');
         FaultSummary::of(&faults)
     }
-
-    /// Appends header and body, and returns their faults.
-    fn contents(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> Vec<Fault> {
-        let correlation = message.correlation();
-        let key = self.repeated.key(message).filter(|_| correlation.is_some());
-        if let (Some(RepeatedJson { before, after }), Some(correlation)) = (self.repeated.get(key), correlation) {
-            out.extend_from_slice(before);
-            integer(out, correlation);
-            out.extend_from_slice(after);
-            return Vec::new();
-        }
-        let start = out.len();
-        let decoding = self.decoding.with_topics(message.topics);
-        let mut writer = JsonWriter::with_scratch(decoding, out, &mut self.scratch);
-        dissect(&message.layout, message.frame, &mut writer);
-        let faults = writer.finish(&mut self.scratch);
-        if let (Some(key), Some(correlation), true) = (key, correlation, faults.is_empty())
-            && self.repeated.is_repetition(key)
-            && let Some((before, after)) = split_at_correlation(out.get(start..).unwrap_or_default(), correlation)
-        {
-            let length = before.len() + after.len();
-            self.repeated.insert(key, RepeatedJson { before: before.into(), after: after.into() }, length);
-        }
-        faults
-    }
-}
-
-/// Returns what comes before and after the correlation id, which is one of the first fields.
-fn split_at_correlation(json: &[u8], correlation: i32) -> Option<(&[u8], &[u8])> {
-    const KEY: &[u8] = b"\"correlationId\":";
-    let (before, after) = json.split_at_checked(memmem::find(json, KEY)? + KEY.len())?;
-    Some((before, after.strip_prefix(itoa::Buffer::new().format(correlation).as_bytes())?))
 }
 
 /// Metadata of a message that isn't from a capture, as far as it is known.

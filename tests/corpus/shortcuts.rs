@@ -1,4 +1,4 @@
-//! Caching and skipping give the same results as decoding everything.
+//! Skipping and reused buffers give the same results as decoding everything.
 
 use std::path::Path;
 
@@ -32,11 +32,11 @@ struct Comparison<'p> {
 
 impl<'p> MessageSink<'p> for Comparison<'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
-        // New writers have nothing cached.
-        let (mut cached, mut new) = (Vec::new(), Vec::new());
-        self.json.message(&mut cached, message);
+        // Nothing may be left from earlier messages.
+        let (mut reused, mut new) = (Vec::new(), Vec::new());
+        self.json.message(&mut reused, message);
         NdjsonWriter::new(DecodeOptions::new(self.catalog)).message(&mut new, message);
-        assert!(cached == new, "JSON of message {}", message.index);
+        assert!(reused == new, "JSON of message {}", message.index);
         let summary = |summaries: &mut Summarizer<'p>| format!("{:?}", summaries.summarize(message));
         assert_eq!(summary(&mut self.summaries), summary(&mut Summarizer::new(self.catalog)));
 

@@ -18,7 +18,6 @@ pub mod observation;
 pub mod pipeline;
 mod pool;
 pub mod records;
-pub mod repeated;
 pub mod row;
 pub mod sheet;
 pub mod stats;

@@ -22,7 +22,6 @@ use kafkascope_protocol::select::{PlanMap, Selector};
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::Message;
 
-use super::repeated::RepeatedMessages;
 use collector::payload::PayloadSummarizer;
 use collector::{Anomalies, Collected, Collector, PayloadStyle};
 use program::Program;
@@ -47,8 +46,6 @@ pub struct Summarizer<'p> {
     errors: String,
     text: String,
     notes: String,
-    /// Errors and text of recent messages.
-    repeated: RepeatedMessages<(String, String)>,
     is_within_group: bool,
 }
 
@@ -76,7 +73,6 @@ impl<'p> Summarizer<'p> {
             errors: String::new(),
             text: String::new(),
             notes: String::new(),
-            repeated: RepeatedMessages::default(),
             is_within_group: false,
         }
     }
@@ -93,23 +89,11 @@ impl<'p> Summarizer<'p> {
         self.text.clear();
         self.notes.clear();
         self.collected.clear();
-        let key = self.repeated.key(message);
-        if let Some((errors, text)) = self.repeated.get(key) {
-            self.errors.push_str(errors);
-            self.text.push_str(text);
-        } else {
-            match message.layout.body {
-                Some(plan) => self.summarize_body(message, plan),
-                None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
-            }
-            truncate(&mut self.text, MAX_SUMMARY);
-            if let Some(key) = key.filter(|_| self.collected.anomalies.is_empty())
-                && self.repeated.is_repetition(key)
-            {
-                let length = self.errors.len() + self.text.len();
-                self.repeated.insert(key, (self.errors.clone(), self.text.clone()), length);
-            }
+        match message.layout.body {
+            Some(plan) => self.summarize_body(message, plan),
+            None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
         }
+        truncate(&mut self.text, MAX_SUMMARY);
         let anomalies = &self.collected.anomalies;
         notes(&mut self.notes, message, anomalies);
         Summary { errors: &self.errors, text: &self.text, notes: &self.notes, is_faulty: anomalies.faults > 0 }

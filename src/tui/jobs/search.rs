@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use kafkascope_analysis::index::scan::scan;
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_analysis::pipeline::{Part, Renderer, Report};
-use kafkascope_analysis::repeated::RepeatedMessages;
 use kafkascope_analysis::row::{Row, RowBuilder};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_traffic::conversation::Message;
@@ -179,12 +178,7 @@ impl Part for Matches {
 
 impl<'a, 'p> Searcher<'a, 'p> {
     fn renderer(self) -> SearchRenderer<'a, 'p> {
-        SearchRenderer {
-            searcher: self,
-            rows: RowBuilder::new(self.index.catalog()),
-            row: Row::default(),
-            repeated: RepeatedMessages::default(),
-        }
+        SearchRenderer { searcher: self, rows: RowBuilder::new(self.index.catalog()), row: Row::default() }
     }
 }
 
@@ -192,8 +186,6 @@ struct SearchRenderer<'a, 'p> {
     searcher: Searcher<'a, 'p>,
     rows: RowBuilder<'p>,
     row: Row,
-    /// The matching nodes of messages that are sent again and again.
-    repeated: RepeatedMessages<Option<u32>>,
 }
 
 impl<'p> SearchRenderer<'_, 'p> {
@@ -204,22 +196,11 @@ impl<'p> SearchRenderer<'_, 'p> {
     }
 
     /// The first matching node, in the direction of the search.
-    fn find(&mut self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<u32> {
+    fn find(&self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<u32> {
         let Searcher { index, decoding, pattern, forward, cancelled, .. } = self.searcher;
-        let has_comments = || index.comments_before(message.index).is_ok_and(|comments| !comments.is_empty());
-        let can_reuse = pattern.ignores_correlation(message) && !has_comments();
-        let key = if can_reuse { self.repeated.key(message) } else { None };
-        if let Some(node) = self.repeated.get(key) {
-            return *node;
-        }
         let decoded = DecodedMessage::new(message, decoding, index, cancelled);
         let node = pattern.find(&decoded, None, forward, cancelled);
         *partial += u64::from(decoded.is_partial());
-        if let Some(key) = key.filter(|_| !decoded.is_partial() && !cancelled.load(Ordering::Relaxed))
-            && self.repeated.is_repetition(key)
-        {
-            self.repeated.insert(key, node, 0);
-        }
         node
     }
 }

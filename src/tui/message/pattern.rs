@@ -49,20 +49,6 @@ impl Pattern {
         if let Self::Correlation(id) = self { message.correlation() == Some(*id) } else { true }
     }
 
-    /// Whether messages that differ only in their correlation id match alike, apart from packet comments.
-    pub(crate) fn ignores_correlation(&self, message: &Message<'_, '_>) -> bool {
-        match self {
-            // A plain text without digits can't match a number.
-            Self::Text(regex) => {
-                let text = regex.as_str().replace("\\-", "-");
-                text.chars().all(|letter| letter.is_alphabetic() || matches!(letter, '-' | '_' | ' '))
-            }
-            // The id is in the frame.
-            Self::Bytes(bytes) => memchr::memmem::find(message.frame, bytes).is_none(),
-            Self::Correlation(_) => false,
-        }
-    }
-
     /// Whether the row of a message in the list matches.
     pub(crate) fn matches_row(&self, row: &Row) -> bool {
         const CELLS: [Cell; 7] =

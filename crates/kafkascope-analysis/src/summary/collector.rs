@@ -71,10 +71,6 @@ impl Anomalies {
         (self.faults, self.is_incomplete, self.trailing, self.undecoded) = (0, false, 0, 0);
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        !self.is_incomplete && self.trailing == 0 && self.undecoded == 0
-    }
-
     pub(super) fn add_fault(&mut self, fault: &Fault) {
         self.is_incomplete = true;
         // Missing bytes are reported by the message itself.
