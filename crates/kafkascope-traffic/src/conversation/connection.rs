@@ -393,16 +393,20 @@ impl KafkaConnection {
         start: u64,
     ) -> Result<usize, usize> {
         let mut segment = self.stream(side).buffered.chunks.partition_point(|chunk| chunk.start < start);
-        let mut incomplete = None;
-        for at in 0..bytes.len() {
-            let chunks = &self.stream(side).buffered.chunks;
+        let (mut incomplete, mut at) = (None, 0);
+        while let Some(rest @ [_, ..]) = bytes.get(at..) {
+            let BufferedStream { chunks, budget, .. } = &mut self.stream(side).buffered;
+            at += shared.detector.skip_large_sizes(rest, budget);
+            while chunks.get(segment).is_some_and(|chunk| chunk.start < start + at as u64) {
+                segment += 1;
+            }
             let is_segment_start = chunks.get(segment).is_some_and(|chunk| chunk.start == start + at as u64);
-            segment += usize::from(is_segment_start);
             match self.detect(shared, side, bytes.get(at..).unwrap_or_default(), is_segment_start) {
                 Detection::Message => return Ok(at),
                 Detection::NeedMore(_) => incomplete = incomplete.or(Some(at)),
                 Detection::HeaderOnly | Detection::No => {}
             }
+            at += 1;
         }
         let useless = match side {
             Side::Request => incomplete.unwrap_or(bytes.len()),

@@ -52,6 +52,16 @@ impl<'p> Detector<'p> {
         Self { catalog, max_frame, responses: ResponseLayouts::new(catalog) }
     }
 
+    /// The number of leading positions at which no frame starts, because the first byte of its size would be too large.
+    /// These are nearly all in text and compressed data. They cost as much of the budget as other positions.
+    pub(super) fn skip_large_sizes(&self, bytes: &[u8], budget: &mut DecodeBudget) -> usize {
+        let [largest, ..] = self.max_frame.to_be_bytes();
+        let with_sizes = bytes.get(..bytes.len().saturating_sub(3)).unwrap_or_default();
+        let count = with_sizes.iter().position(|byte| *byte <= largest).unwrap_or(with_sizes.len());
+        budget.spend(count as u64);
+        count
+    }
+
     /// Detects a request. `is_end` means that no more bytes will arrive.
     pub(super) fn request(&self, bytes: &[u8], is_end: bool, budget: &mut DecodeBudget) -> Detection {
         budget.spend(1);
