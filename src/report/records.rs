@@ -164,8 +164,9 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                         (_, whole) if self.options.width.is_some() => {
                             out.extend_from_slice(shown(value, whole).as_bytes());
                         }
-                        (_, Some(DecodedValue::Text(text))) => out.extend_from_slice(text.as_bytes()),
-                        (Contents::Text(text), None) => out.extend_from_slice(text.as_bytes()),
+                        (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => {
+                            out.extend_from_slice(text.as_bytes());
+                        }
                         (Contents::Bytes(bytes), None) => out.extend_from_slice(bytes),
                     });
                 }
@@ -246,8 +247,7 @@ fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
     match (contents, decoded) {
         (_, Some(DecodedValue::Json(json))) => json.clone(),
         (Contents::Null, _) => "null".to_owned(),
-        (_, Some(DecodedValue::Text(text))) => plain(text),
-        (Contents::Text(text), None) => plain(text),
+        (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => plain(text),
         (Contents::Bytes(bytes), None) => display_text(bytes),
     }
 }

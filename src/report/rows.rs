@@ -27,7 +27,7 @@ pub(crate) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>
             _ if cell.is_empty() => {}
             CellRef::Text(text) => escape::csv(out, text),
             CellRef::Flag(_) | CellRef::Int(_) | CellRef::Float(_) | CellRef::Size(_) | CellRef::Duration(_) => {
-                write_json(out, cell)
+                write_json(out, cell);
             }
             // A spreadsheet may split names into cells.
             _ => escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned())),

@@ -33,6 +33,7 @@ pub(crate) struct Column {
     /// In the table of exchanges: which message has the value. By default the request, or the response without one.
     pub(crate) side: Option<Side>,
     /// Its value can differ between the records of a batch.
+    #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]
     is_of_record: bool,
     get: Getter,
 }
@@ -56,7 +57,7 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) batch: &'r Batch,
     pub(super) record: &'r Record,
     /// The last row was another record of the same batch.
-    #[cfg_attr(not(feature = "parquet"), allow(dead_code))]
+    #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]
     pub(super) continues_batch: bool,
     pub(super) table: Table,
     /// The values of the columns that the user has added.

@@ -86,7 +86,7 @@ mod tests {
         buffers.give(kept.clone());
         assert_eq!(buffers.take(1 << 20).capacity(), 0);
         assert_eq!(kept.range_of(&kept[5..5 + MIN_SHARED]), Some(5..5 + MIN_SHARED));
-        assert_eq!((kept.range_of(&kept[..100]), kept.range_of(&kept.to_vec())), (None, None));
+        assert_eq!((kept.range_of(&kept[..100]), kept.range_of(&vec![7; MIN_SHARED])), (None, None));
         drop(kept);
         assert_eq!(buffers.take(MIN_SHARED).capacity(), 0);
         let reused = buffers.take(1 << 20);

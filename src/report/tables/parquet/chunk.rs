@@ -180,7 +180,7 @@ fn repeat(out: &mut Vec<u8>, count: u64, value: &[u8]) {
         header >>= 7;
     }
     out.push(header as u8);
-    value.iter().for_each(|byte| out.push(*byte));
+    out.extend_from_slice(value);
 }
 
 fn write_values<'r>(

@@ -7,7 +7,7 @@ use kafkascope_analysis::sheet::{CellRef, Header};
 /// Consecutive rows.
 #[derive(Debug, Default)]
 pub(in crate::report::tables) struct Columns {
-    columns: Vec<Column>,
+    all: Vec<Column>,
     /// For each row, the size of all rows up to it. Unlike the memory in use, it doesn't depend on where the rows start.
     pub(super) ends: Vec<usize>,
     /// Size of the last row.
@@ -79,10 +79,10 @@ impl Columns {
     pub(in crate::report::tables) fn add<'c>(&mut self, cells: impl Iterator<Item = (usize, CellRef<'c>)>) {
         let row = self.ends.len() as u32;
         cells.for_each(|(number, cell)| {
-            if self.columns.len() <= number {
-                self.columns.resize_with(number + 1, Column::default);
+            if self.all.len() <= number {
+                self.all.resize_with(number + 1, Column::default);
             }
-            if let Some(column) = self.columns.get_mut(number) {
+            if let Some(column) = self.all.get_mut(number) {
                 let size = column.add(row, &cell);
                 self.row_size = self.row_size + size - std::mem::replace(&mut column.size, size);
             }
@@ -93,7 +93,7 @@ impl Columns {
     /// Removes all rows, and keeps the memory.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
-        for Leaf { changes, strings } in self.columns.iter_mut().flat_map(|column| &mut column.leaves) {
+        for Leaf { changes, strings } in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
             changes.clear();
             strings.clear();
         }
@@ -101,7 +101,7 @@ impl Columns {
 
     /// Appends the entries that some rows have in a column of the file. The runs don't depend on how rows were divided.
     pub(super) fn runs<'c>(&'c self, leaf: usize, rows: &Range<usize>, runs: &mut Vec<Run<'c>>) {
-        let leaves = self.columns.iter().flat_map(|column| &column.leaves);
+        let leaves = self.all.iter().flat_map(|column| &column.leaves);
         let Some(Leaf { changes, strings }) = leaves.filter(|leaf| !leaf.changes.is_empty()).nth(leaf) else { return };
         let (mut changes, mut strings, mut is_first) = (changes.iter(), strings.as_slice(), true);
         while let Some(Change { row, levels, is_string, value }) = changes.next() {
