@@ -91,7 +91,7 @@ impl<'p> MessageSink<'p> for Printer<'p> {
         let mut line = Vec::new();
         self.writer.message(&mut line, message);
         check_json(&line);
-        // Repeated messages are only decoded once. A new writer doesn't know any.
+        // Nothing may be left from earlier messages.
         let mut decoded = Vec::new();
         NdjsonWriter::new(super::decoding(self.catalog)).message(&mut decoded, message);
         assert!(line == decoded, "message {} differs from earlier ones", message.index);

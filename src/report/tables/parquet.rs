@@ -26,6 +26,8 @@ pub(super) use self::columns::Columns;
 
 /// [Size](Columns::size) from which rows are written as a row group.
 const ROW_GROUP: usize = 16 << 20;
+/// Smaller parts are joined, because each has dozens of allocations.
+const MIN_PART: usize = 64 << 10;
 /// Row groups that are encoded at the same time, at most.
 const MAX_ENCODERS: usize = 8;
 
@@ -34,6 +36,8 @@ pub(super) struct ParquetWriter {
     /// Writes to a buffer, which is emptied after each row group.
     file: SerializedFileWriter<Vec<u8>>,
     schema: SchemaDescPtr,
+    /// The latest rows, if they came in small parts.
+    joined: Columns,
     /// The rows of the next row group, and their size.
     segments: Vec<Segment>,
     size: usize,
@@ -88,6 +92,7 @@ impl ParquetWriter {
         Ok(Self {
             file: SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.build())).map_err(failed)?,
             schema,
+            joined: Columns::default(),
             segments: Vec::new(),
             size: 0,
             row_group_size: ROW_GROUP,
@@ -100,6 +105,25 @@ impl ParquetWriter {
 
     /// Takes all rows.
     pub(super) fn add(&mut self, columns: &mut Columns, out: &mut dyn Write) -> io::Result<()> {
+        let is_small = columns.size() < MIN_PART;
+        if is_small && !columns.ends.is_empty() {
+            self.joined.append(columns);
+        }
+        if !is_small || self.joined.size() >= MIN_PART {
+            self.keep_joined(out)?;
+        }
+        self.keep(columns, out)
+    }
+
+    fn keep_joined(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        let mut joined = mem::take(&mut self.joined);
+        self.keep(&mut joined, out)?;
+        self.joined = joined;
+        Ok(())
+    }
+
+    /// Adds rows to row groups, and replaces them with spare columns.
+    fn keep(&mut self, columns: &mut Columns, out: &mut dyn Write) -> io::Result<()> {
         if columns.ends.is_empty() {
             return Ok(());
         }
@@ -124,6 +148,7 @@ impl ParquetWriter {
     }
 
     pub(super) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        self.keep_joined(out)?;
         if !self.segments.is_empty() {
             self.end_row_group(out)?;
         }

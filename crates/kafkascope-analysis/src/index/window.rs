@@ -16,8 +16,10 @@ pub(super) struct Window {
     last: u64,
 }
 
-/// Size of a [`Window`], and of the pieces that are read through it.
-const WINDOW: usize = 128 << 10;
+/// A [`Window`] starts with this size, and doubles as long as it is read to its end.
+const MIN_WINDOW: usize = 1 << 10;
+const MAX_WINDOW: usize = 128 << 10;
+/// Larger pieces are read directly.
 const MAX_PIECE: usize = 8 << 10;
 
 impl Window {
@@ -32,10 +34,12 @@ impl Window {
         }
         let last = std::mem::replace(&mut self.last, place.offset + buffer.len() as u64);
         let is_after = |end| place.offset.checked_sub(end).is_some_and(|distance| distance <= MAX_PIECE as u64);
-        let is_next = is_after(last) || is_after(self.place.offset + self.bytes.len() as u64);
-        if is_next && self.get(place, buffer.len()).is_none() {
+        let continues = place.source == self.place.source && is_after(self.place.offset + self.bytes.len() as u64);
+        let overlaps = self.get(place, 1).is_some();
+        if (continues || overlaps || is_after(last)) && self.get(place, buffer.len()).is_none() {
+            let size = if continues || overlaps { 2 * self.bytes.len() } else { 0 };
             self.place = place;
-            self.bytes.resize(WINDOW, 0);
+            self.bytes.resize(size.clamp(MIN_WINDOW, MAX_WINDOW).max(buffer.len()), 0);
             let source = sources.get(usize::from(place.source));
             // After an error, reading the piece alone says what is wrong.
             let length = source.and_then(|source| source.read_up_to(&mut self.bytes, place.offset).ok());

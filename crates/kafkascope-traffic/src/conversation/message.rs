@@ -181,6 +181,8 @@ impl<'p> OwnedMessage<'p> {
     /// Copies a message, except for a frame that is in `buffer`.
     pub fn new(message: &Message<'_, 'p>, buffer: Option<&SharedBuffer>) -> Self {
         let Message { envelope, client_id, frame, packets, chunks, .. } = *message;
+        // Only the frame counts for the size of the message.
+        let buffer = buffer.filter(|buffer| buffer.memory() / 2 <= frame.len());
         let shared = buffer.and_then(|buffer| buffer.range_of(frame).map(|range| (buffer.clone(), range)));
         let (client_id, frame) =
             (client_id.map(Into::into), if shared.is_some() { Box::default() } else { frame.into() });

@@ -90,6 +90,24 @@ impl Columns {
         self.ends.push(self.size() + self.row_size);
     }
 
+    /// Moves the rows of `other` to the end.
+    pub(super) fn append(&mut self, other: &mut Self) {
+        let (first, size) = (self.ends.len() as u32, self.size());
+        self.ends.extend(other.ends.iter().map(|end| size + end));
+        self.all.resize_with(other.all.len(), Column::default);
+        for (column, more) in self.all.iter_mut().zip(&other.all) {
+            for (leaf, more) in column.leaves.iter_mut().zip(&more.leaves) {
+                for (Change { row, levels, is_string, .. }, value) in more.entries() {
+                    match value.try_into() {
+                        Ok(number) if !is_string => leaf.add_number(first + row, *levels, u64::from_le_bytes(number)),
+                        _ => leaf.add_string(first + row, *levels, value),
+                    };
+                }
+            }
+        }
+        other.clear();
+    }
+
     /// Removes all rows, and keeps the memory.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
@@ -102,14 +120,11 @@ impl Columns {
     /// Appends the entries that some rows have in a column of the file. The runs don't depend on how rows were divided.
     pub(super) fn runs<'c>(&'c self, leaf: usize, rows: &Range<usize>, runs: &mut Vec<Run<'c>>) {
         let leaves = self.all.iter().flat_map(|column| &column.leaves);
-        let Some(Leaf { changes, strings }) = leaves.filter(|leaf| !leaf.changes.is_empty()).nth(leaf) else { return };
-        let (mut changes, mut strings, mut is_first) = (changes.iter(), strings.as_slice(), true);
-        while let Some(Change { row, levels, is_string, value }) = changes.next() {
-            let (row, levels) = (*row as usize, *levels);
-            let length = if *is_string { u64::from_le_bytes(*value) as usize } else { 0 };
-            let string = strings.split_off(..length).unwrap_or_default();
-            let value = if *is_string { string } else { value };
-            let end = match changes.as_slice().first() {
+        let Some(leaf) = leaves.filter(|leaf| !leaf.changes.is_empty()).nth(leaf) else { return };
+        let mut is_first = true;
+        for (next, (change, value)) in (1..).zip(leaf.entries()) {
+            let (row, levels) = (change.row as usize, change.levels);
+            let end = match leaf.changes.get(next) {
                 _ if levels.repetition > 0 => row + 1,
                 // The next entry may continue the list in the last of these rows.
                 Some(next) => next.row as usize + usize::from(next.levels.repetition),
@@ -151,8 +166,18 @@ impl Column {
     }
 }
 
-/// Each method returns the size of what it has added.
 impl Leaf {
+    /// The changes, each with its string or number.
+    #[inline]
+    fn entries(&self) -> impl Iterator<Item = (&Change, &[u8])> {
+        let mut strings = self.strings.as_slice();
+        self.changes.iter().map(move |change| {
+            let length = change.is_string.then_some(u64::from_le_bytes(change.value) as usize);
+            (change, length.and_then(|length| strings.split_off(..length)).unwrap_or(&change.value))
+        })
+    }
+
+    /// Returns the size of what it has added, like the methods below.
     #[inline]
     fn add_number(&mut self, row: u32, levels: Levels, number: u64) -> usize {
         let value = number.to_le_bytes();

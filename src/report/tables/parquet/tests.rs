@@ -194,3 +194,14 @@ fn rows_are_read_again_however_they_arrive() {
         }
     }
 }
+
+#[test]
+fn single_rows_are_joined() {
+    let mut writer = ParquetWriter::new(COLUMNS.into_iter(), NonZeroUsize::MIN).unwrap();
+    let mut columns = Columns::default();
+    for row in rows(&mut Rng::with_seed(2), 3000, 9, 1, 0) {
+        columns.add(row.cells().into_iter().enumerate());
+        writer.add(&mut columns, &mut io::sink()).unwrap();
+    }
+    assert!((1..=writer.size / MIN_PART).contains(&writer.segments.len()), "{}", writer.segments.len());
+}
