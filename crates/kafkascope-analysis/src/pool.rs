@@ -46,8 +46,9 @@ struct State<B, P> {
     first: u64,
     /// Batches whose buffers can be used again.
     spare: Vec<B>,
-    /// Merged results whose buffers can be used again.
+    /// Merged results whose buffers can be used again. Huge ones are kept apart, or all would become huge in time.
     spare_parts: Vec<P>,
+    spare_huge_parts: Vec<P>,
     is_closed: bool,
     /// The feeder waits for results, so its core is free.
     is_waiting: bool,
@@ -73,6 +74,7 @@ impl<B: Default, P: Default> Pool<B, P> {
             first: 0,
             spare: Vec::new(),
             spare_parts: Vec::new(),
+            spare_huge_parts: Vec::new(),
             is_closed: false,
             is_waiting: false,
         };
@@ -240,15 +242,18 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     /// An empty result, with the buffers of an earlier one if possible.
-    pub(crate) fn spare_part(&self) -> P {
-        self.lock().spare_parts.pop().unwrap_or_default()
+    pub(crate) fn spare_part(&self, is_huge: bool) -> P {
+        let mut state = self.lock();
+        is_huge.then(|| state.spare_huge_parts.pop()).flatten().or_else(|| state.spare_parts.pop()).unwrap_or_default()
     }
 
     /// Returns the buffers of a merged result.
-    pub(crate) fn recycle(&self, part: P) {
-        let mut state = self.lock();
-        if state.spare_parts.len() < self.limit() {
-            state.spare_parts.push(part);
+    pub(crate) fn recycle(&self, part: P, is_huge: bool) {
+        let state = &mut *self.lock();
+        let (spare, limit) =
+            if is_huge { (&mut state.spare_huge_parts, self.jobs) } else { (&mut state.spare_parts, self.limit()) };
+        if spare.len() <= limit {
+            spare.push(part);
         }
     }
 

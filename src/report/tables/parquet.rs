@@ -45,8 +45,8 @@ pub(super) struct ParquetWriter {
     /// In the order of their row groups.
     encoders: VecDeque<JoinHandle<Encoded>>,
     jobs: usize,
-    /// What was written, to use its memory again.
-    spare_columns: Vec<Columns>,
+    /// What was written, to use its memory again. Columns have their former size.
+    spare_columns: Vec<(usize, Columns)>,
     spare_groups: Vec<RowGroup>,
 }
 
@@ -130,7 +130,11 @@ impl ParquetWriter {
         while self.encoders.front().is_some_and(JoinHandle::is_finished) {
             self.write_next(out)?;
         }
-        let columns = Arc::new(mem::replace(columns, self.spare_columns.pop().unwrap_or_default()));
+        // Much larger columns are left for larger parts, or all would become as large in time.
+        let similar =
+            self.spare_columns.iter().rposition(|(size, _)| size / 2 <= columns.size() && columns.size() / 2 <= *size);
+        let spare = similar.map(|similar| self.spare_columns.swap_remove(similar).1);
+        let columns = Arc::new(mem::replace(columns, spare.unwrap_or_default()));
         // Row groups end after the same rows, however these arrive.
         let (mut first, mut start) = (0, 0);
         while first < columns.ends.len() {
@@ -190,11 +194,11 @@ impl ParquetWriter {
         writer.close().map_err(failed)?;
         group.bytes = bytes.into();
         group.bytes.clear();
-        // Each has the capacity of its largest rows, so they aren't kept forever.
         self.spare_columns.clear();
         for mut columns in group.segments.drain(..).filter_map(|(columns, _)| Arc::into_inner(columns)) {
+            let size = columns.size();
             columns.clear();
-            self.spare_columns.push(columns);
+            self.spare_columns.push((size, columns));
         }
         self.spare_groups.push(group);
         self.flush(out)

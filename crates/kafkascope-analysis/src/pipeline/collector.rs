@@ -21,12 +21,17 @@ use crate::pool::{Pool, Turn};
 /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
 const MAX_BATCHED: usize = 16 << 20;
 
+/// Size from which the buffers of a result are only used again for similar ones.
+const HUGE: usize = 4 << 20;
+
 /// The rendered messages of a batch, or of a part of it.
 #[derive(Debug, Default)]
 pub(super) struct Rendered<P> {
     part: P,
     /// It ends with a complete message.
     is_complete: bool,
+    /// Its buffers have grown to [`HUGE`].
+    is_huge: bool,
     faulty: u64,
     limited: u64,
 }
@@ -47,6 +52,8 @@ struct Worker<'p, R> {
     filter: Option<Matcher<'p>>,
     unit: Unit,
     bits: RowBits,
+    /// The last result was [`HUGE`] although its batch wasn't heavy, as with well compressed records.
+    expands: bool,
 }
 
 impl<'p, R: Renderer<'p>> Worker<'p, R> {
@@ -77,11 +84,15 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         turn: Turn,
         batch: &mut Batch<'p>,
     ) -> Rendered<R::Part> {
-        let mut result = pool.spare_part();
+        let is_heavy = batch.weight() > 1;
+        // Records are rendered in many small parts.
+        let mut result = pool.spare_part(self.expands || is_heavy && self.unit == Unit::Messages);
+        let mut is_huge = result.is_huge;
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
                 pool.reserve(turn, part.size());
-                let mut full = pool.spare_part();
+                let mut full = pool.spare_part(false);
+                full.is_huge = std::mem::take(&mut is_huge) || part.size() >= HUGE;
                 std::mem::swap(&mut full.part, part);
                 pool.submit_result(turn, full);
             }
@@ -100,6 +111,8 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
             }
         }
         batch.clear();
+        result.is_huge = is_huge || result.part.size() >= HUGE;
+        self.expands = !is_heavy && result.part.size() >= HUGE;
         if result.part.size() >= LARGE {
             pool.reserve(turn, result.part.size());
         }
@@ -139,8 +152,13 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         let unit = report.unit();
         let bits = filter.as_ref().filter(|_| unit != Unit::Messages).map(|filter| RowBits::new(filter.filter()));
         let bits = bits.unwrap_or_default();
-        let worker =
-            Worker { renderer: report.renderer(), filter: filter.as_ref().map(Matcher::for_thread), unit, bits };
+        let worker = Worker {
+            renderer: report.renderer(),
+            filter: filter.as_ref().map(Matcher::for_thread),
+            unit,
+            bits,
+            expands: false,
+        };
         let needs_history = matches!(unit, Unit::Records | Unit::Partitions { needs_history: true });
         Self {
             report,
@@ -183,7 +201,8 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         let (pool, Worker { filter, unit, bits, .. }) = (self.pool, &self.worker);
         let work = |_| {
             let filter = filter.as_ref().map(Matcher::for_thread);
-            let mut worker = Worker { renderer: self.report.renderer(), filter, unit: *unit, bits: *bits };
+            let mut worker =
+                Worker { renderer: self.report.renderer(), filter, unit: *unit, bits: *bits, expands: false };
             move |turn, batch: &mut Batch<'p>| worker.batch(pool, turn, batch)
         };
         (0..pool.workers()).map(work).collect()
@@ -322,7 +341,8 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         for mut rendered in self.pool.pop(may_wait) {
             self.merge_one(&mut rendered);
             rendered.is_complete = false;
-            self.pool.recycle(rendered);
+            let is_huge = rendered.is_huge;
+            self.pool.recycle(rendered, is_huge);
         }
     }
 
