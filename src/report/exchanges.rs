@@ -28,7 +28,7 @@ pub(crate) static FORMAT: Format = Format {
     write: |input, options, out| {
         let FormatOptions { width, color, time, .. } = *options;
         let writer = Writer::new(ListOptions { width, color, time, zone: options.zone.clone() });
-        write(input, Destination::Lines(writer), options, out)
+        write(input, Destination::Lines(Box::new(writer)), options, out)
     },
 };
 
@@ -40,7 +40,7 @@ pub(crate) fn write_table<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let table = ExchangeTable::new(layout.for_input(&input), input.jobs())?;
-    write(input, Destination::Table(table), options, out)
+    write(input, Destination::Table(Box::new(table)), options, out)
 }
 
 fn write<'p>(
@@ -70,8 +70,8 @@ struct Summarized {
 
 /// What exchanges are written as.
 enum Destination {
-    Lines(Writer),
-    Table(ExchangeTable),
+    Lines(Box<Writer>),
+    Table(Box<ExchangeTable>),
 }
 
 /// Workers summarize messages, which are paired when they are merged.
