@@ -255,7 +255,7 @@ impl<'p, N> Queue<'p, N> {
     fn fetch(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, partitions: &Partitions) {
         let is_read_committed = request.is_some_and(|request| request.top().int(Field::IsolationLevel) == Some(1));
         if let Some(kept) = self.kept(response.index) {
-            kept.history.role = Role::of_fetch(request);
+            kept.history.role = Role::of_fetch(response);
         }
         let mut listed: HashMap<Place, Vec<(i64, i64)>> = HashMap::default();
         for (row, first) in response.rows_with(Field::AbortedFrom) {

@@ -46,6 +46,8 @@ pub struct Observation<'p> {
     pub is_incomplete: bool,
     /// Its layout is known, and all of its bytes were captured.
     pub is_decoded: bool,
+    /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).
+    pub is_replication: bool,
     pub has_corrupt_batch: bool,
     /// Of the topics in a Metadata response, only errors were read.
     pub is_abridged: bool,
@@ -244,11 +246,6 @@ impl<'p> Observation<'p> {
                 }
             }
         }
-    }
-
-    /// Whether a fetch is from another broker or controller.
-    pub fn is_from_replica(&self) -> bool {
-        self.rows_with(Field::ReplicaId).any(|(_, replica)| replica.int() >= 0)
     }
 
     /// The first error code.

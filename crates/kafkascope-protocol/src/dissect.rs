@@ -17,6 +17,7 @@ mod fit;
 mod format;
 mod inflate;
 mod json_text;
+mod marks;
 mod overview;
 mod payload;
 mod primitive;
@@ -43,6 +44,7 @@ pub use fit::{
 pub use format::{Decoded, DecodedValue, Format};
 pub use inflate::{Codec, InflateError, inflate};
 pub(crate) use json_text::minify;
+pub use marks::Marks;
 pub use overview::{RecordsOverview, producer_ids};
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::value_of;

@@ -96,6 +96,8 @@ impl ApiKey {
     pub const CONSUMER_GROUP_HEARTBEAT: Self = Self(68);
     /// Looks up offsets by time.
     pub const LIST_OFFSETS: Self = Self(2);
+    /// Asks where a leader epoch ends.
+    pub const OFFSET_FOR_LEADER_EPOCH: Self = Self(23);
     /// Ends a transaction in its partitions.
     pub const WRITE_TXN_MARKERS: Self = Self(27);
     /// Joins, keeps alive and leaves a share group.

@@ -7,6 +7,7 @@ mod damaged;
 mod encapsulation;
 mod merging;
 mod metrics;
+mod midstream;
 mod names;
 mod oracle;
 mod other_parser;

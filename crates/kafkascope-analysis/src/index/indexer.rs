@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, MessageLayout};
+use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Spool};
 use kafkascope_traffic::conversation::{
@@ -135,8 +135,8 @@ type PagePool = Pool<UncheckedPage, CheckedPage>;
 const PACKETS_PER_UPDATE: u64 = 1024;
 
 /// Identifies a message type: side, addresses of the plans for header and body, presence of the length prefix, assumed
-/// version, whether it's a bare SASL token, and context, which is large and mostly empty.
-type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Option<Box<DecodeContext>>);
+/// version, whether it's a bare SASL token, marks, and context, which is large and mostly empty.
+type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Marks, Option<Box<DecodeContext>>);
 
 /// Captures have a few hundred message types. Beyond the limit, context is dropped, and with it the decoding of some
 /// payloads.
@@ -237,12 +237,12 @@ impl<'i, 'p> Writer<'i, 'p> {
     }
 
     fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
-        let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context } = message.layout;
+        let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context, marks } = message.layout;
         let context = Some(context).filter(|context| !context.is_empty() && self.types.len() < MAX_TYPES);
         let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
         let is_token = message.kind == MessageKind::SaslToken;
         let boxed = context.map(|context| Box::new(*context));
-        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, boxed);
+        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, marks, boxed);
         let next = self.types.len() as u32;
         *self.types.entry(key).or_insert_with(|| {
             let layout =

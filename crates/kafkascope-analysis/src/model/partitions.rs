@@ -23,9 +23,9 @@ pub enum Role {
 }
 
 impl Role {
-    /// The role of the records in a response. Without the request, it is taken for that of a consumer.
-    pub fn of_fetch(request: Option<&Observation<'_>>) -> Self {
-        if request.is_some_and(Observation::is_from_replica) { Self::Replicated } else { Self::Fetched }
+    /// The role of the records in a fetch, given its request or its response.
+    pub fn of_fetch(message: &Observation<'_>) -> Self {
+        if message.is_replication { Self::Replicated } else { Self::Fetched }
     }
 
     pub fn name(self) -> &'static str {
@@ -243,7 +243,7 @@ impl Partitions {
                 }
             }
             Some(ApiKey::FETCH | ApiKey::SHARE_FETCH) => {
-                let role = Role::of_fetch(Some(request));
+                let role = Role::of_fetch(request);
                 for (row, place) in request.partitions() {
                     self.count(request, row, place, role);
                     if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
@@ -259,7 +259,7 @@ impl Partitions {
     pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
         match (response.key, request) {
             (Some(ApiKey::PRODUCE), Some(request)) => self.acknowledge(request, response),
-            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch(response, Role::of_fetch(request)),
+            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch(response, Role::of_fetch(response)),
             (Some(ApiKey::METADATA), _) => {
                 for (row, leader) in response.rows_with(Field::Leader) {
                     if let Some(known) = row.place().and_then(|place| self.leaders.entry(place)) {
@@ -396,7 +396,7 @@ impl Partitions {
     fn list_offsets(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
         const LATEST: i64 = -1;
         // Replicas get the end of the log instead.
-        if request.is_from_replica() {
+        if request.is_replication {
             return;
         }
         let latest = request.rows_with(Field::Timestamp).filter(|(_, time)| time.int() == LATEST);

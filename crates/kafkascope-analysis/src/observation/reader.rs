@@ -93,6 +93,7 @@ impl<'p> ObservationReader<'p> {
             is_removed: self.is_removed(message),
             is_incomplete: message.missing > 0 || message.inferred || message.assumed_version.is_some(),
             is_decoded: message.layout.body.is_some() && message.missing == 0,
+            is_replication: message.is_replication(),
             has_corrupt_batch: false,
             is_abridged: false,
             answers: message.request,

@@ -11,7 +11,7 @@ use super::primitive::{integer, primitive};
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
-use super::{Fault, FaultKind, Interest, Member, Part, Scope, Span, Value, ValueFault, Visitor};
+use super::{Fault, FaultKind, Interest, Marks, Member, Part, Scope, Span, Value, ValueFault, Visitor};
 use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
@@ -30,6 +30,8 @@ pub struct MessageLayout<'p> {
     pub truncated: u32,
     /// Facts from earlier messages.
     pub context: DecodeContext,
+    /// Facts that only matter to readers of the message.
+    pub marks: Marks,
 }
 
 impl<'p> MessageLayout<'p> {
@@ -40,7 +42,8 @@ impl<'p> MessageLayout<'p> {
 
     /// The layout of a complete frame whose header and body are unknown.
     pub fn unknown(side: Side) -> Self {
-        Self { side, header: None, body: None, has_size: true, truncated: 0, context: DecodeContext::default() }
+        let context = DecodeContext::default();
+        Self { side, header: None, body: None, has_size: true, truncated: 0, context, marks: Marks::NONE }
     }
 }
 

@@ -1,25 +1,24 @@
 //! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
 
+mod requests;
 mod responses;
 
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, MessageLayout, RequestHead, fit_request};
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, MessageLayout};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::responses::{EarlyResponse, LastResponse};
 use super::buffers::{MIN_SHARED, SharedBuffer};
-use super::client_id::{ClientIds, StoredId};
-use super::context::{ConnectionContext, leading_int};
+use super::client_id::ClientIds;
+use super::context::ConnectionContext;
 use super::detect::Detection;
-use super::in_flight::{Call, InFlightRequest, InFlightRequests};
+use super::in_flight::{InFlightRequest, InFlightRequests};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
-use super::timing::Wait;
-use super::topics::names_metadata_log;
 use crate::holds::Hold;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
@@ -37,6 +36,8 @@ pub(super) struct KafkaConnection {
     expects_tokens: bool,
     context: ConnectionContext,
     client_ids: ClientIds,
+    /// Whether the last request that could have a replica id was that of a broker or controller.
+    is_replica: bool,
     /// Whether the streams are complete from their first byte.
     has_start: bool,
     /// When the first bytes of a request were captured.
@@ -128,8 +129,6 @@ struct Identity<'a, 'p> {
 
 /// Bytes buffered while searching for the next frame.
 const MAX_SEARCHED: usize = 1 << 20;
-/// After a longer pause between two fetches, records may have piled up.
-const MAX_POLL_PAUSE: i64 = 100 * Time::MILLISECOND;
 
 impl KafkaConnection {
     pub(super) fn open<S: ?Sized>(
@@ -156,6 +155,7 @@ impl KafkaConnection {
             expects_tokens: false,
             context,
             client_ids: ClientIds::default(),
+            is_replica: false,
             has_start,
             first_request: None,
             first_correlation: None,
@@ -593,102 +593,6 @@ impl KafkaConnection {
             Side::Request => self.request(shared, frame),
             Side::Response => self.response(shared, frame),
         }
-    }
-
-    fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        let (catalog, missing) = (shared.catalog, frame.missing());
-        if self.expects_tokens {
-            let budget = &mut self.requests.buffered.budget;
-            self.expects_tokens = shared.detector.request(frame.bytes, frame.gap > 0, budget) != Detection::Message;
-            if self.expects_tokens {
-                self.token_request(shared, frame);
-                return;
-            }
-        }
-        let Some(head) = RequestHead::read(frame.bytes.get(4..).unwrap_or_default()) else {
-            // The header is truncated or invalid: decoding it shows where.
-            let kind = MessageKind::Api { key: None, version: None, correlation: None };
-            let mut fit = header_only(catalog, Side::Request, missing);
-            fit.layout.flag_possible_secrets(catalog, None);
-            self.complete_from = self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
-            return;
-        };
-        let RequestHead { key, version, correlation, client_id } = head;
-        let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
-        let (known, mut wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
-        fit.layout.context = known;
-        let reads_metadata_log = match key {
-            ApiKey::FETCH => {
-                let Shared { fetch_sessions, topics, .. } = shared;
-                let fetched = fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes);
-                fit.layout.context.session_topics = fetched.list;
-                if fetched.has_metadata_log && wait.is_none() {
-                    // Controllers wait for the first record, although these fetches ask for no minimum.
-                    wait = Wait::for_data(leading_int(&fit.layout, frame.bytes, "MaxWaitMs"), Some(1));
-                }
-                frame.gap > 0 || fetched.has_metadata_log
-            }
-            ApiKey::FETCH_SNAPSHOT => frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes),
-            _ => false,
-        };
-        let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
-        let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
-        let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
-        fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
-        let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let index = self.message(shared, frame, &Identity { kind, fit: &fit, client_id }, None);
-        if frame.resynced {
-            self.complete_from = index;
-        }
-        // With acks=0 there is no response.
-        let acks = (key == ApiKey::PRODUCE).then(|| leading_int(&fit.layout, frame.bytes, "Acks"));
-        if acks == Some(Some(0)) {
-            return;
-        }
-        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
-        self.first_correlation.get_or_insert(correlation);
-        let (call, client_id) = (Call::Api { key, version, correlation }, self.client_ids.store(client_id));
-        let tag = shared.await_response(self.connection.id, index);
-        let request = InFlightRequest {
-            index,
-            time: frame.time,
-            transfer: shared.origins.transfer(frame.time),
-            capture: shared.origins.capture(),
-            call,
-            client_id,
-            known,
-            tag,
-            wait,
-            reads_metadata_log,
-            is_answer_optional: acks == Some(None),
-            is_skipped: false,
-        };
-        self.in_flight.push(request, &mut shared.spare.in_flight);
-        if self.in_flight.has_skipped() {
-            self.report_unanswered(shared);
-        }
-        self.release_early(shared, Some(frame.time));
-    }
-
-    fn token_request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        let known = self.context.token();
-        let index = self.token(shared, frame, Side::Request, known, None);
-        let request = InFlightRequest {
-            index,
-            time: frame.time,
-            transfer: shared.origins.transfer(frame.time),
-            capture: shared.origins.capture(),
-            call: Call::SaslToken,
-            client_id: StoredId::Null,
-            known,
-            tag: shared.await_response(self.connection.id, index),
-            wait: None,
-            reads_metadata_log: false,
-            // Brokers don't answer the last token of GSSAPI.
-            is_answer_optional: &*known.mechanism == "GSSAPI",
-            is_skipped: false,
-        };
-        self.in_flight.push(request, &mut shared.spare.in_flight);
     }
 
     /// Passes a bare SASL token to the sink and returns its number.

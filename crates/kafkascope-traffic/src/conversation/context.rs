@@ -199,6 +199,11 @@ impl FetchSession {
     }
 }
 
+/// Whether requests of an API say which replica sends them.
+pub(super) fn has_replica_id(key: ApiKey) -> bool {
+    matches!(key, ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT | ApiKey::LIST_OFFSETS | ApiKey::OFFSET_FOR_LEADER_EPOCH)
+}
+
 /// Reads an integer field at the top level of a message.
 pub(super) fn leading_int(layout: &MessageLayout<'_>, frame: &[u8], name: &'static str) -> Option<i64> {
     let [value] = leading_ints(layout, frame, [name]);

@@ -41,6 +41,8 @@ pub(super) struct FetchedTopics {
     pub(super) list: Option<u16>,
     /// See [`names_metadata_log`].
     pub(super) has_metadata_log: bool,
+    /// The `ReplicaId`, which recent versions have at the end, and only if there is one.
+    pub(super) replica: Option<i64>,
 }
 
 impl FetchSessions {
@@ -63,10 +65,12 @@ impl FetchSessions {
             named: 0,
             catalog,
             has_metadata_log: false,
+            replica: None,
         };
         let is_exact = dissect::<dyn Visitor>(layout, frame, &mut changes).is_exact();
-        let Changes { session, is_in_session, named, has_metadata_log, .. } = changes;
+        let Changes { session, is_in_session, named, has_metadata_log, replica, .. } = changes;
         FetchedTopics {
+            replica,
             list: if is_exact && is_in_session { self.insert(connection, session, names, named) } else { None },
             // Decoding has stopped at the first fault.
             has_metadata_log: has_metadata_log || (!is_exact && names_metadata_log(catalog, layout, frame)),
@@ -109,6 +113,7 @@ struct Changes<'n> {
     named: usize,
     catalog: &'n Catalog,
     has_metadata_log: bool,
+    replica: Option<i64>,
 }
 
 impl<'p> Visitor<'p> for Changes<'_> {
@@ -120,6 +125,7 @@ impl<'p> Visitor<'p> for Changes<'_> {
         self.has_metadata_log |= is_metadata_log(self.catalog, member, value);
         let session = &mut self.session;
         match (member.field().map(|field| &*field.name), value, &self.topic) {
+            (Some("ReplicaId"), Value::Int(replica), _) => self.replica = Some(replica),
             (Some("SessionEpoch"), Value::Int(epoch), _) => {
                 // A full fetch, or requests are missing.
                 if epoch != session.epoch + 1 {

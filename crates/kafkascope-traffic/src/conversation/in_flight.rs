@@ -73,6 +73,8 @@ pub(super) struct InFlightRequest {
     pub(super) wait: Option<Wait>,
     /// The response may contain records of the metadata log.
     pub(super) reads_metadata_log: bool,
+    /// See [`Message::is_replication`](super::Message::is_replication).
+    pub(super) is_replication: bool,
     /// The broker may not answer at all.
     pub(super) is_answer_optional: bool,
     /// A later request was answered first.

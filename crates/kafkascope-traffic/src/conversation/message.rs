@@ -6,7 +6,7 @@ use std::num::NonZeroI64;
 use std::ops::{Deref, Range};
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClientId, MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::dissect::{ClientId, Marks, MessageLayout, TopicList, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::tree_formatter::Framed;
 
@@ -288,6 +288,14 @@ impl<'a> Message<'a, '_> {
     /// Whether other messages before it may be missing from the capture.
     pub fn follows_gap(&self) -> bool {
         self.chunks.first().is_some_and(|chunk| chunk.follows_gap)
+    }
+
+    /// Whether it is a request of a broker or controller that follows another one's log, or the response to one: Fetch,
+    /// FetchSnapshot, ListOffsets or OffsetForLeaderEpoch with a replica id of 0 or more. A response without its
+    /// request is judged by the other requests of its connection.
+    #[inline]
+    pub fn is_replication(&self) -> bool {
+        self.layout.marks.has(Marks::REPLICATION)
     }
 
     /// For a complete response: the time since its request.

@@ -80,7 +80,7 @@ impl<'p> Detector<'p> for OffsetOutOfRange {
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
         // Replicas truncate their logs after this error.
-        if request.is_some_and(|request| request.rows_with(Field::ReplicaId).any(|(_, replica)| replica.int() >= 0)) {
+        if response.is_replication {
             return;
         }
         for (partition, error) in response.rows_with(Field::Error) {

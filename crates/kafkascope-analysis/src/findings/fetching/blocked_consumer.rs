@@ -62,7 +62,7 @@ impl<'p> Detector<'p> for BlockedConsumer {
 
     fn exchange(&mut self, exchange: &Exchange<Observation<'p>>, models: &Models) {
         let Some((request, response)) = exchange.request().zip(exchange.response()) else { return };
-        if request.top().int(Field::IsolationLevel) != Some(1) || request.is_from_replica() {
+        if request.top().int(Field::IsolationLevel) != Some(1) || request.is_replication {
             return;
         }
         self.answered.insert(response.connection, response.time);

@@ -136,7 +136,7 @@ impl<'p> Detector<'p> for StuckConsumer {
     }
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
-        if response.key == Some(ApiKey::FETCH) && request.is_some_and(|request| !request.is_from_replica()) {
+        if response.key == Some(ApiKey::FETCH) && request.is_some_and(|request| !request.is_replication) {
             self.fetch(response);
         }
     }

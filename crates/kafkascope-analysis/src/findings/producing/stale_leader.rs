@@ -57,9 +57,10 @@ impl<'p> Detector<'p> for StaleLeader {
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
         // Brokers and controllers fetch, too, and find new leaders in other ways.
-        let is_replica =
-            |request: &Observation<'_>| request.rows_with(Field::ReplicaId).any(|(_, replica)| replica.int() >= 0);
-        if !matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) || request.is_none_or(is_replica) {
+        if !matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH))
+            || request.is_none()
+            || response.is_replication
+        {
             return;
         }
         for (row, error) in response.rows_with(Field::Error) {

@@ -318,8 +318,13 @@ const TOKENS: [(&str, &str); 8] = [
 fn walk(catalog: &Catalog, mechanism: &str, token: &[u8], missing: u32) {
     let known = DecodeContext { mechanism: ShortName::from(mechanism).unwrap(), ..DecodeContext::default() };
     let body = catalog.plan("SaslToken", 0);
-    let layout =
-        MessageLayout { side: Side::Request, header: None, body, has_size: false, truncated: missing, context: known };
+    let layout = MessageLayout {
+        body,
+        has_size: false,
+        truncated: missing,
+        context: known,
+        ..MessageLayout::unknown(Side::Request)
+    };
     let mut tree = Tree::with_options(DecodeOptions::new(catalog));
     let outcome = dissect(&layout, token, &mut tree);
     check_tiles(&tree, token);
@@ -371,8 +376,7 @@ fn very_long_tokens_are_not_decoded() {
     let catalog = Catalog::builtin();
     let known = DecodeContext { mechanism: ShortName::from("OAUTHBEARER").unwrap(), ..DecodeContext::default() };
     let body = catalog.plan("SaslToken", 0);
-    let layout =
-        MessageLayout { side: Side::Request, header: None, body, has_size: false, truncated: 0, context: known };
+    let layout = MessageLayout { body, has_size: false, context: known, ..MessageLayout::unknown(Side::Request) };
     for (pairs, is_decoded) in [(1000, true), (MAX_TOKEN / 4, false)] {
         let token = format!("n,,\x01{}\x01", "a=b\x01".repeat(pairs));
         let mut tree = Tree::with_options(DecodeOptions::new(&catalog));

@@ -3,11 +3,12 @@
 use std::num::{NonZeroI64, NonZeroU64};
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{MessageLayout, fit_response};
+use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
 use super::{Frame, Identity, KafkaConnection, Position, header_only};
+use crate::conversation::context::has_replica_id;
 use crate::conversation::in_flight::{Call, InFlightRequest};
 use crate::conversation::message::{AnsweredRequest, MessageKind};
 use crate::conversation::shared::{MessageSink, Shared};
@@ -148,6 +149,7 @@ impl KafkaConnection {
         };
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
+        fit.layout.marks = Marks::NONE.with(Marks::REPLICATION, request.is_replication);
         fit.layout.flag_possible_secrets(shared.catalog, Some(key));
         self.context.response(request.index, (key, version), &fit.layout, frame.bytes);
         // Unsupported versions of ApiVersions are answered with version 0.
@@ -179,6 +181,7 @@ impl KafkaConnection {
         }
         let (key, version) = (body.and_then(|plan| plan.api_key).map(ApiKey), body.map(|plan| plan.version));
         fit.layout.flag_possible_secrets(catalog, key);
+        fit.layout.marks = Marks::NONE.with(Marks::REPLICATION, self.is_replica && key.is_none_or(has_replica_id));
         let kind = MessageKind::Api { key, version, correlation: correlation_id(frame.bytes) };
         let frame = Frame { resynced: frame.resynced || body.is_some(), ..frame };
         self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
