@@ -24,6 +24,7 @@ mod show;
 mod slice;
 mod stats;
 mod summary;
+mod topics;
 mod values;
 
 use std::ffi::OsString;

@@ -21,6 +21,7 @@ pub(crate) mod keys;
 pub(crate) mod screen;
 #[cfg(test)]
 mod tests;
+pub(crate) mod topics;
 pub(crate) mod values;
 
 /// Settings of the terminal UI.
@@ -90,7 +91,7 @@ const HEX_WIDTHS: &Choices<HexWidth> =
     &[("auto", HexWidth::Auto), ("8", HexWidth::Fixed(8)), ("16", HexWidth::Fixed(16)), ("32", HexWidth::Fixed(32))];
 const BOOLEANS: &Choices<bool> = &[("true", true), ("false", false)];
 
-const SECTIONS: [&str; 5] = ["check", "decode", "keys", "registry", "screen"];
+const SECTIONS: [&str; 6] = ["check", "decode", "keys", "registry", "screen", "topics"];
 const SCREEN: [&str; 8] = ["theme", "colors", "time", "layout", "hex-width", "detail", "mouse", "columns"];
 
 impl Config {
@@ -118,7 +119,7 @@ impl Config {
                 "check" => reader.check("", table, &mut config.thresholds)?,
                 "keys" => config.keymap = reader.keys(table)?,
                 "screen" => reader.screen(table, &mut config)?,
-                // `values` reads the others.
+                // `values` and `topics` read the others.
                 _ => {}
             }
             Ok(())

@@ -28,6 +28,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Event, Message};
 use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::stream::ConnectionId;
+use kafkascope_traffic::topic_sources;
 pub(crate) use redact::{Level, Redactor, Withheld};
 pub(crate) use select::{add_exchanges, add_required, whole_connections};
 use verify::verify;
@@ -69,11 +70,15 @@ pub(crate) fn write<'p>(
         }
     }
     let failed = |error: io::Error| format!("cannot use a temporary file: {error}");
+    let topics = if level < Level::All { select::named_topics(index, numbers.clone())? } else { Vec::new() };
     let (mut removed, mut attempts) = (HashSet::new(), 0);
     while attempts < ATTEMPTS {
         redactor.withheld = Withheld::default();
         let (file, secrets) = (tempfile::tempfile().map_err(failed)?, redactor.secrets.len());
+        let is_harmless = |(_, name): &&(_, Arc<str>)| redactor.secrets.find(name.as_bytes(), 0).is_none();
+        let comments = topic_sources::comments(&Vec::from_iter(topics.iter().filter(is_harmless).cloned()));
         let mut packets = Packets {
+            comments: &comments,
             file: BufWriter::with_capacity(FILE_BUFFER, file),
             ports: BTreeSet::new(),
             removed: &removed,
@@ -95,7 +100,7 @@ pub(crate) fn write<'p>(
         let mut withheld = redactor.withheld.clone();
         let written = numbers.clone().count() as u64;
         let (found, unsafe_messages) = if level > Level::None {
-            verify(&mut file, &redactor, (decoding.catalog, index.jobs()), ports)?
+            verify(&mut file, &redactor, (decoding.catalog, index.jobs()), ports, &comments)?
         } else {
             (written, Vec::new())
         };
@@ -119,6 +124,8 @@ fn key(message: &Message<'_, '_>) -> MessageKey {
 /// Writes redacted messages to a temporary file.
 struct Packets<'r> {
     file: BufWriter<File>,
+    /// On the file as a whole.
+    comments: &'r [String],
     /// The ports of all brokers.
     ports: BTreeSet<u16>,
     /// Messages of which only the length is written.
@@ -140,7 +147,7 @@ impl Packets<'_> {
         let failed = |error: io::Error| format!("cannot use a temporary file: {error}");
         let mut buffer = MessageBuffer::sequential();
         let mut packets = Vec::new();
-        let mut builder = PacketBuilder::new(&mut packets);
+        let mut builder = PacketBuilder::with_comments(&mut packets, self.comments);
         if index.transports(&mut 0).0.iter().any(|transport| transport.is_generated) {
             builder.mark();
         }

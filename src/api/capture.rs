@@ -10,6 +10,7 @@ use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::topic_sources;
 
 use super::{Error, Message, RecordSchemas, SCHEMAS};
 
@@ -33,6 +34,7 @@ pub struct Capture {
     /// TLS secrets, until they are passed on before the first packet.
     keys: Option<KeyLog>,
     schemas: Option<RecordSchemas>,
+    has_started: bool,
     is_finished: bool,
 }
 
@@ -83,7 +85,7 @@ impl Capture {
 
     fn new(packets: Captures) -> Self {
         let messages = MessageReader::new(&SCHEMAS, Options::default(), Queue::default());
-        Self { packets, messages, keys: Some(KeyLog::default()), schemas: None, is_finished: false }
+        Self { packets, messages, keys: Some(KeyLog::default()), schemas: None, has_started: false, is_finished: false }
     }
 
     /// Decrypts TLS connections with the secrets in a key log file (`SSLKEYLOGFILE` format). Secrets stored in a
@@ -114,6 +116,11 @@ impl Capture {
     /// Processes the next packet, or the buffered data after the last one.
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
+            if !std::mem::replace(&mut self.has_started, true) {
+                let stored = topic_sources::stored(&self.packets);
+                let topics = topic_sources::looking_ahead(&stored, &self.packets, &SCHEMAS, &Options::default(), &keys);
+                self.messages.use_topics(&topics);
+            }
             self.messages.use_keys(keys);
             if self.packets.may_have_secrets() {
                 self.messages.expect_keys();

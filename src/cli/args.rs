@@ -154,6 +154,12 @@ pub(crate) struct CaptureOptions {
     /// and pipes, the file need not exist yet.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) keylog: Vec<PathBuf>,
+    /// Take the names of topic ids from PATH
+    ///
+    /// PATH is the saved output of `kafka-topics --describe`, a broker's log folder, or another capture. Can be
+    /// repeated. Where the capture disagrees, it wins.
+    #[arg(long, value_name = "PATH", help_heading = DECODING)]
+    pub(crate) topics: Vec<PathBuf>,
     /// Treat traffic on PORT as Kafka
     ///
     /// Only needed if kafkascope doesn't detect it. Can be repeated.

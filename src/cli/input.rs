@@ -14,11 +14,12 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::topic_sources;
 
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
-use super::{summary, values};
+use super::{summary, topics, values};
 use crate::os::{progress, signals};
 use crate::report::format::{Format, FormatOptions};
 
@@ -47,9 +48,10 @@ pub(super) fn read_as(
     // Report invalid rules before waiting for input.
     values::decoders(common)?;
     filter::for_format(common, traits)?;
+    let keys = keys(common)?;
+    topics::given(common, &keys)?;
     let stop = Arc::default();
     let captures = open(&common.capture, if traits.rereads { Reread::Yes } else { Reread::No }, Arc::clone(&stop))?;
-    let keys = keys(common)?;
     common::handle_signals(common.capture.follow.then_some(stop))?;
     write(captures, keys, (grows(&common.capture), traits), numbers, format, common)
 }
@@ -117,12 +119,15 @@ pub(super) fn write(
     if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
         filter.resolve_times(first, &|time| reaches(options, time));
     }
+    let topics = topics::known(topics::given(common, &keys)?, &captures);
+    let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys);
     let input = CaptureInput {
         early_damage,
         captures,
         catalog,
         options: options.conversation(),
         keys,
+        topics: topics.clone(),
         selection: Selection::new(numbers.to_vec(), options.count),
         filter: filter.map(|filter| Matcher::new(Arc::new(filter), format_options.decoding)),
         jobs: options.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
@@ -142,6 +147,7 @@ pub(super) fn write(
         common::note(text, common);
     }
     values::report(common);
+    topics::report(&topics, common);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));

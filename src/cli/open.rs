@@ -13,7 +13,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 
 use super::args::{Color, Common};
 use super::common::{self, End};
-use super::{filter, input, values};
+use super::{filter, input, topics, values};
 use crate::config::Config;
 use crate::tui::{self, ProxyInfo, Subject};
 
@@ -53,6 +53,7 @@ pub(super) fn show<L: FnOnce() + Send>(
     let catalog = common::catalog(common)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let keys = input::keys(common)?;
+    let given = topics::given(common, &keys)?;
     let tui_options = tui::Options {
         subject: Subject { has_keys: keys.has_sources(), ..subject },
         decoding: values::decoding(common)?,
@@ -71,7 +72,9 @@ pub(super) fn show<L: FnOnce() + Send>(
                 if options.names {
                     captures.names().use_host_names();
                 }
-                let indexer = Indexer::new(index, captures, options.conversation()).with_keys(keys);
+                let topics = topics::known(given, &captures);
+                let indexer =
+                    Indexer::new(index, captures, options.conversation()).with_keys(keys).with_topics(&topics);
                 // Without a receiver, the process is about to end.
                 let _ = opened.send(Ok(leave));
                 indexer.run(stop);
@@ -104,6 +107,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         {
             thread::sleep(Duration::from_millis(5));
         }
+        topics::report(&index.topics(), common);
         let end = end(outcome, index, &tui_options.subject);
         if is_working() || !indexing.is_finished() {
             crate::os::files::remove_unpublished();

@@ -14,7 +14,7 @@ use super::args::{
     SliceArgs, StatsArgs, ValueOptions,
 };
 use super::normalize::normalize;
-use super::values;
+use super::{topics, values};
 use crate::config::Config;
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
@@ -146,6 +146,7 @@ fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
     inputs.extend(common.capture.files.iter().chain(&common.capture.keylog).cloned());
     inputs.extend(values::inputs(command, common));
+    inputs.extend(topics::inputs(common));
     match command {
         Command::Explain(explain) => inputs.extend(explain.read.clone()),
         Command::Proxy(proxy) => inputs.extend(proxy.client_config.clone()),

@@ -17,7 +17,7 @@ use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
-use super::{check, open, values};
+use super::{check, open, topics, values};
 use crate::live::{Recorder, Ring};
 use crate::os::files::find_same;
 use crate::report::format::Format;
@@ -79,6 +79,7 @@ impl<'a> Session<'a> {
         let thresholds = if check { check::thresholds(common)? } else { Thresholds::default() };
         filter::for_format(common, traits(arguments))?;
         let printing = Printing { thresholds, keys: input::keys(common)?, is_interrupted: Arc::default() };
+        topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
         Ok(Self { arguments, common, printing: Some(printing) })
     }

@@ -13,7 +13,7 @@ use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
-use super::{filter, input, values};
+use super::{filter, input, topics, values};
 use crate::os::{progress, signals};
 use crate::report::tls_notes::tls_notes;
 use crate::slice::{self, Withheld};
@@ -34,6 +34,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let decoding = values::decoding(common)?;
     let captures = input::open(options, Reread::Yes, Arc::default())?;
     let keys = input::keys(common)?;
+    let topics = topics::known(topics::given(common, &keys)?, &captures);
     let has_keys = keys.has_sources();
     common::handle_signals(None)?;
     let mut output = common::output(common, false)?;
@@ -47,7 +48,10 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
             progress::reading(meter.load(Ordering::Relaxed), total)
         }
     });
-    Indexer::new(&index, captures, options.conversation()).with_keys(keys).run(&AtomicBool::new(false));
+    Indexer::new(&index, captures, options.conversation())
+        .with_keys(keys)
+        .with_topics(&topics)
+        .run(&AtomicBool::new(false));
     is_indexed.store(true, Ordering::Relaxed);
     let errors = index.status().errors;
     for error in &errors {
@@ -76,6 +80,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     drop(progress);
     let _complete = signals::defer();
     output.publish()?;
+    topics::report(&topics, common);
     let saved = counted(numbers.len() as u64, "message", "messages");
     let report = format!("saved {saved}; {}", withheld.describe(arguments.redact));
     if options.summary == SummaryFormat::Json {

@@ -120,7 +120,7 @@ fn string<'v>(reader: Reader<'_>, name: &str, value: &'v Spanned<DeValue<'_>>) -
     value.get_ref().as_str().ok_or_else(|| reader.invalid(value.span(), format!("{name} must be a string in quotes")))
 }
 
-fn place(reader: Reader<'_>, value: &Spanned<DeValue<'_>>) -> Place {
+pub(super) fn place(reader: Reader<'_>, value: &Spanned<DeValue<'_>>) -> Place {
     Place { file: reader.file.to_owned(), line: reader.line(value.span()) }
 }
 

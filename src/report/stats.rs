@@ -217,6 +217,9 @@ fn overview(
 
 /// A table without the columns that are only shown in full tables.
 fn brief(sheet: &Sheet) -> Sheet {
+    if sheet.columns.iter().any(|column| column.key == "bytes_replicated") {
+        return sheet.select(models::BRIEF_TOPICS);
+    }
     let count = sheet.columns.iter().take_while(|column| column.priority < tables::DETAIL).count();
     Sheet { columns: sheet.columns.get(..count).unwrap_or_default(), ..sheet.clone() }
 }
@@ -245,7 +248,7 @@ impl OverviewTable {
         let value = match self.sheet.rows.get(row)?.first()? {
             // Withheld names aren't known.
             Cell::Text(name) if !name.starts_with("<withheld") => literal(&pattern_of(name.as_bytes())),
-            Cell::Int(number) => number.to_string(),
+            Cell::Id(number) => number.to_string(),
             _ => return None,
         };
         Some(format!("{} == {value}", self.field))

@@ -5,6 +5,7 @@ use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Message, MessageKind};
+use kafkascope_traffic::topic_sources::Pairs;
 
 use super::unreadable;
 
@@ -94,9 +95,28 @@ pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> 
     Ok(())
 }
 
+/// The known names of the topic ids in messages. Of topics with the same name, the earliest comes first.
+pub(super) fn named_topics(index: &MessageIndex<'_>, numbers: impl Iterator<Item = u64>) -> Result<Pairs, String> {
+    let names = index.topics();
+    let mut unseen: HashSet<TopicId> = names.changed_since(0).into_iter().collect();
+    let (mut buffer, mut found) = (MessageBuffer::sequential(), Vec::new());
+    for number in numbers {
+        if unseen.is_empty() {
+            break;
+        }
+        let message = index.message(number, &mut buffer).map_err(|error| unreadable(number, &error))?;
+        let ids = topic_ids(&message).into_iter().filter(|id| unseen.remove(id));
+        found.extend(ids.filter_map(|id| Some((id, names.known(id)?))));
+    }
+    found.sort_by_key(|(_, topic)| topic.generation);
+    Ok(found.into_iter().map(|(id, topic)| (id, topic.name)).collect())
+}
+
 fn topic_ids(message: &Message<'_, '_>) -> Vec<TopicId> {
     let mut ids = TopicIds(Vec::new());
-    dissect::<dyn Visitor>(&message.layout, message.frame, &mut ids);
+    if message.layout.body.is_some_and(|plan| plan.top().has_topics) {
+        dissect(&message.layout, message.frame, &mut ids);
+    }
     ids.0
 }
 

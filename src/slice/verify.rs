@@ -12,6 +12,7 @@ use kafkascope_traffic::capture::{Captures, Damage, Reread};
 use kafkascope_traffic::conversation::{Endpoint, Message, Options};
 use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::topic_sources;
 
 use super::secrets::Secrets;
 use super::{MessageKey, Redactor, key};
@@ -23,11 +24,12 @@ pub(super) fn verify<'p>(
     redactor: &Redactor<'p>,
     (catalog, jobs): (&'p Catalog, NonZeroUsize),
     ports: BTreeSet<u16>,
+    comments: &[String],
 ) -> Result<(u64, Vec<MessageKey>), String> {
     let failed = |error: &dyn std::fmt::Display| format!("cannot read the result again: {error}");
-    // A password can be a word of the constant file header.
+    // A password can be a word of the file header, which is constant apart from names that were searched before.
     let mut header = Vec::new();
-    PacketBuilder::new(&mut header);
+    PacketBuilder::with_comments(&mut header, comments);
     file.seek(SeekFrom::Start(header.len() as u64)).map_err(|error| failed(&error))?;
     if contains_secret(file, redactor).map_err(|error| failed(&error))? {
         return Err("nothing written: a secret is still in the result".to_owned());
@@ -38,6 +40,7 @@ pub(super) fn verify<'p>(
     let decode_as = ports.into_iter().map(|port| (Endpoint::from(port), true)).collect();
     let (report_damage, damage) = std::sync::mpsc::channel();
     let input = CaptureInput {
+        topics: topic_sources::stored(&captures),
         captures,
         catalog,
         options: Options { max_frame: u32::MAX >> 1, decode_as, max_buffered: usize::MAX, check_checksums: true },

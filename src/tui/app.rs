@@ -45,6 +45,7 @@ use crate::config::screen::Arrangement;
 use crate::report::tables::TableFormat;
 use leaving::Leaving;
 use reading::Reading;
+use renaming::Renaming;
 
 mod draw;
 mod export;
@@ -54,6 +55,7 @@ mod mouse;
 mod navigation;
 pub(crate) mod rate;
 mod reading;
+mod renaming;
 mod searching;
 mod sorting;
 mod status_bar;
@@ -89,6 +91,7 @@ pub(super) struct App<'b, 'p> {
     pub(super) request: Option<Request>,
     pub(super) has_mouse: bool,
     leaving: Leaving,
+    renaming: Renaming,
     /// Keys in the bottom line: their columns and actions.
     hints: Vec<(Range<u16>, Action)>,
 }
@@ -279,7 +282,7 @@ impl<'b, 'p> App<'b, 'p> {
             navigation: Navigation::default(),
             views,
             search: Search { worker: search, pattern: None, progress: 0, counter, count: None },
-            filter: ActiveFilter { worker: filter, text: None, progress: 0, anchor: None },
+            filter: ActiveFilter { worker: filter, parsed: None, text: None, progress: 0, anchor: None, again: None },
             seen: Seen { worker: seen, values: SeenValues::default() },
             sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
             resent: Resent { worker: resent, has_started: false, requests: HashSet::new() },
@@ -292,6 +295,7 @@ impl<'b, 'p> App<'b, 'p> {
             request: None,
             has_mouse: config.mouse,
             leaving: Leaving::default(),
+            renaming: Renaming::default(),
             hints: Vec::new(),
         };
         app.message.hex.width = config.hex_width;
@@ -629,6 +633,7 @@ impl<'b, 'p> App<'b, 'p> {
     /// Processes updates from the index and the workers. Waits briefly for messages that are about to be shown.
     fn refresh(&mut self) {
         self.update_status();
+        self.apply_topic_names();
         self.take_filter_replies();
         self.take_resent();
         self.take_sorted();
@@ -697,7 +702,11 @@ impl<'b, 'p> App<'b, 'p> {
     pub(super) fn next_update(&self, now: Instant) -> Option<Duration> {
         let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
         let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
-        rate.into_iter().chain(self.capture.piped.next_update(now)).chain(notes).min()
+        rate.into_iter()
+            .chain(self.capture.piped.next_update(now))
+            .chain(notes)
+            .chain(self.renaming.next_update(now))
+            .min()
     }
 
     /// Shows the newest note of a proxy. The help has all of them.

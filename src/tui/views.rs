@@ -79,6 +79,8 @@ pub(super) struct PagePane {
     pub(super) progress: u64,
     /// The filter when the worker was started, whether all matching messages were known, and what the ladder shows.
     basis: Option<(Option<String>, bool, LadderScope)>,
+    /// Its messages have to be examined again.
+    is_stale: bool,
     /// The section that is shown in full.
     expanded: Option<usize>,
     /// The page's width if it is current.
@@ -92,6 +94,13 @@ pub(super) struct Reply {
 }
 
 impl Views {
+    /// Makes the pages again when they are shown next. Until then, they stay as they are.
+    pub(super) fn refresh(&mut self) {
+        for pane in [&mut self.overview, &mut self.findings, &mut self.ladder, &mut self.connections] {
+            pane.is_stale = true;
+        }
+    }
+
     #[cfg(test)]
     pub(super) fn is_busy(&self) -> bool {
         self.exchanges.worker.is_busy()
@@ -104,7 +113,8 @@ impl Views {
 
 impl PagePane {
     pub(super) fn new(worker: Worker<Job, Reply>) -> Self {
-        Self { worker, page: Page::default(), content: None, progress: 0, basis: None, expanded: None, width: None }
+        let page = Page::default();
+        Self { worker, page, content: None, progress: 0, basis: None, is_stale: false, expanded: None, width: None }
     }
 
     /// Examines messages, unless that was done or is being done.
@@ -118,12 +128,15 @@ impl PagePane {
         // While messages arrive, starting again for each that matches would take too long.
         let is_final = is_finished && subset.is_some();
         let basis = (filter.map(ToOwned::to_owned), is_final, ladder_scope.clone());
-        if self.basis.as_ref() != Some(&basis) {
+        let is_other = self.basis.as_ref() != Some(&basis);
+        if is_other {
             self.content = None;
             self.progress = 0;
             self.page = Page::default();
             self.expanded = None;
             self.basis = Some(basis);
+        }
+        if std::mem::take(&mut self.is_stale) || is_other {
             self.worker.start(Job {
                 subset: subset.map(<[u64]>::to_vec),
                 filter: filter.map(ToOwned::to_owned),

@@ -4,6 +4,7 @@ use std::hash::Hash;
 
 use foldhash::HashMap;
 use foldhash::fast::RandomState;
+use indexmap::map::Entry;
 use indexmap::{Equivalent, IndexMap, IndexSet};
 
 /// Maximum number of rows. Further keys are summed up.
@@ -25,36 +26,55 @@ impl Equivalent<Name> for NameRef<'_> {
     }
 }
 
-/// Names by number, in the order in which they were added.
+/// Names by number, in the order in which they were added. Equal names with different tags have different numbers.
 #[derive(Debug, Default)]
 pub struct Names {
-    names: IndexSet<Name, RandomState>,
+    names: IndexSet<(Name, u32), RandomState>,
     /// Total length.
     bytes: usize,
+}
+
+#[derive(Hash)]
+struct Tagged<'n>(NameRef<'n>, u32);
+
+impl Equivalent<(Name, u32)> for Tagged<'_> {
+    #[inline]
+    fn equivalent(&self, (name, tag): &(Name, u32)) -> bool {
+        self.1 == *tag && self.0.equivalent(name)
+    }
 }
 
 impl Names {
     #[inline]
     pub fn add(&mut self, name: Option<&[u8]>) -> u32 {
-        let known = self.names.get_index_of(&NameRef(name));
-        known.unwrap_or_else(|| {
+        self.add_tagged(name, 0)
+    }
+
+    #[inline]
+    pub fn add_tagged(&mut self, name: Option<&[u8]>, tag: u32) -> u32 {
+        self.find(name, tag).unwrap_or_else(|| {
             self.bytes += name.map_or(0, <[u8]>::len);
-            self.names.insert_full(name.map(Into::into)).0
-        }) as u32
+            self.names.insert_full((name.map(Into::into), tag)).0 as u32
+        })
     }
 
     pub fn get(&self, number: u32) -> NameRef<'_> {
-        NameRef(self.names.get_index(number as usize).and_then(Option::as_deref))
+        NameRef(self.names.get_index(number as usize).and_then(|(name, _)| name.as_deref()))
+    }
+
+    pub fn tag(&self, number: u32) -> u32 {
+        self.names.get_index(number as usize).map_or(0, |(_, tag)| *tag)
     }
 
     /// The number of a name.
-    pub fn find(&self, name: Option<&[u8]>) -> Option<u32> {
-        self.names.get_index_of(&NameRef(name)).map(|number| number as u32)
+    #[inline]
+    pub fn find(&self, name: Option<&[u8]>, tag: u32) -> Option<u32> {
+        self.names.get_index_of(&Tagged(NameRef(name), tag)).map(|number| number as u32)
     }
 
-    /// All names, in order of their numbers.
-    pub fn iter(&self) -> impl Iterator<Item = Option<&[u8]>> {
-        self.names.iter().map(Option::as_deref)
+    /// All names with their tags, in order of their numbers.
+    pub fn iter(&self) -> impl Iterator<Item = (Option<&[u8]>, u32)> {
+        self.names.iter().map(|(name, tag)| (name.as_deref(), *tag))
     }
 
     pub fn clear(&mut self) {
@@ -138,6 +158,16 @@ impl<K: Hash + Eq, V: Default, const LIMIT: usize> Table<K, V, LIMIT> {
         let is_new = self.has_room(bytes) && self.rows.insert(key, V::default()).is_none();
         self.bytes += if is_new { bytes } else { 0 };
         is_new
+    }
+
+    /// Replaces the keys. Of rows that get the same key, the first one absorbs the later ones.
+    pub fn rekey(&mut self, key: impl Fn(K) -> K, absorb: impl Fn(&mut V, V)) {
+        for (old, row) in std::mem::take(&mut self.rows) {
+            match self.rows.entry(key(old)) {
+                Entry::Occupied(first) => absorb(first.into_mut(), row),
+                Entry::Vacant(place) => drop(place.insert(row)),
+            }
+        }
     }
 
     fn has_room(&self, bytes: usize) -> bool {
@@ -226,6 +256,11 @@ impl Links {
         } else {
             self.rows.push(row);
         }
+    }
+
+    pub fn absorb(&mut self, other: &Self) {
+        other.rows.iter().for_each(|row| self.add(*row));
+        self.has_more |= other.has_more;
     }
 }
 

@@ -196,7 +196,6 @@ pub struct Examined {
     /// Areas with any traffic.
     pub areas: Areas,
     pub clients: Table<Client, Activity>,
-    pub topics: Table<Symbol, ()>,
     pub groups: Table<Symbol, ()>,
     /// Times of the first and the last message.
     pub times: Option<(Time, Time)>,
@@ -248,6 +247,10 @@ impl<'p> Checker<'p> {
         let mut unexamined = Unexamined::default();
         self.detectors.all.iter().for_each(|detector| detector.unexamined(&mut unexamined, &self.thresholds));
         unexamined
+    }
+
+    pub fn models(&self) -> &Models {
+        &self.follower.models
     }
 
     pub fn examined(&self) -> &Examined {
@@ -344,16 +347,8 @@ impl Examined {
         self.times = Some((first.min(message.time), last.max(message.time)));
         let Activity(times) = self.clients.row(message.sender()).1;
         *times = Some((times.map_or(message.time, |(first, _)| first), message.time));
-        // Lists everything that there is.
-        if message.key == Some(ApiKey::METADATA) && !message.is_request() {
-            return;
-        }
-        for (field, name) in message.names() {
-            match field {
-                Field::Topic => drop(self.topics.row(name)),
-                Field::Group => drop(self.groups.row(name)),
-                _ => {}
-            }
+        for group in message.rows_with(Field::Group).filter_map(|(_, group)| group.name()) {
+            self.groups.row(group);
         }
     }
 }

@@ -7,11 +7,13 @@ mod connections;
 mod groups;
 mod library;
 mod partitions;
+mod readers;
 mod spread;
 
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::DecodeOptions;
+use foldhash::HashSet;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
 use kafkascope_traffic::stream::Transport;
@@ -20,6 +22,7 @@ pub use self::connections::{Brokers, Connection, Connections, Progress, address_
 pub use self::groups::{Cause, Change, Group, GroupEvent, GroupProtocol, Groups, Participant, Rebalance, is_heartbeat};
 pub use self::library::Library;
 pub use self::partitions::{Lag, Partition, Partitions, Role, Topic, Volume};
+pub use self::readers::Reader;
 pub use self::spread::Spread;
 use crate::bounded::Names;
 use crate::exchange::{Exchange, Exchanges, Half, Link};
@@ -35,6 +38,14 @@ pub struct Models {
     pub connections: Connections,
     pub groups: Groups,
     pub partitions: Partitions,
+}
+
+impl Models {
+    /// Number of topics that are written, read or committed.
+    pub fn topics(&self) -> usize {
+        let identity = |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic));
+        self.partitions.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
+    }
 }
 
 /// Is called after the models were updated.
@@ -78,6 +89,9 @@ impl<'p> Follower<'p> {
     pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
         let (symbols, is_limited) = self.models.names.add_all(&part.names);
         self.has_too_many_names |= is_limited;
+        if let Some(topics) = part.topics.take() {
+            self.models.names.learn(topics);
+        }
         for item in part.items.drain(..) {
             match item {
                 Item::Message(mut half) => {
@@ -87,6 +101,7 @@ impl<'p> Follower<'p> {
                 }
                 Item::Event(Event::Connection(event)) => {
                     self.models.groups.connection(&event);
+                    self.models.partitions.connection(&event);
                     if self.needs.connections {
                         self.models.connections.event(&event);
                     }
@@ -105,6 +120,14 @@ impl<'p> Follower<'p> {
         }
         part.names.clear();
         part.size = 0;
+    }
+
+    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic.
+    pub fn unite_topics(&mut self) {
+        let successors = self.models.names.successors();
+        if !successors.is_empty() {
+            self.models.partitions.unite(|topic| successors.get(&topic).copied().unwrap_or(topic));
+        }
     }
 
     /// Adds the state of a connection. It may come before or after the messages of its time.
@@ -171,6 +194,9 @@ impl<'p> Observer<'p> {
 
     /// Reads a message. Its names are those of `part`.
     pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
+        if part.topics.as_ref().map_or(0, TopicNames::version) != message.topics.version() {
+            part.topics = Some(message.topics.clone());
+        }
         let mut discarded = part.discarded.take();
         let spare = discarded.as_mut().or_else(|| part.spare.last_mut().map(|half| &mut half.data));
         self.reader.read(message, &mut part.names, spare)
@@ -199,6 +225,8 @@ impl<'p> Observer<'p> {
 #[derive(Debug, Default)]
 pub struct Observations<'p> {
     names: Names,
+    /// As known at the last message.
+    topics: Option<TopicNames>,
     /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
     #[allow(clippy::vec_box, reason = "the boxes are used again")]
     spare: Vec<Box<Half<Observation<'p>>>>,

@@ -260,11 +260,6 @@ impl<'p> Observation<'p> {
         names.all(|name| name == first).then_some(first)
     }
 
-    /// All names in the message, and what they are.
-    pub fn names(&self) -> impl Iterator<Item = (Field, Symbol)> {
-        self.facts.iter().filter_map(|fact| Some((fact.field, fact.name()?)))
-    }
-
     /// Brokers don't answer Produce requests with `acks=0`.
     pub fn expects_response(&self) -> bool {
         self.key != Some(ApiKey::PRODUCE) || self.top().int(Field::Acks) != Some(0)

@@ -18,7 +18,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Damage, PacketCounters};
 use kafkascope_traffic::conversation::{self, Event, Message, MessageReader, MessageSink, ProxyCounters};
@@ -210,6 +210,8 @@ pub struct CaptureInput<'p> {
     pub catalog: &'p Catalog,
     pub options: conversation::Options,
     pub keys: KeyLog,
+    /// What is known before the first message.
+    pub topics: TopicNames,
     pub selection: Selection,
     /// Selects messages by their properties and contents.
     pub filter: Option<Matcher<'p>>,
@@ -309,7 +311,16 @@ struct Reader<'q, 'p, R: Report<'p>> {
 impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
     fn new(input: CaptureInput<'p>, report: &'q mut R, pool: &'q PoolOf<'p, R>) -> Self {
         let CaptureInput {
-            mut captures, catalog, options, keys, selection, filter, early_damage, mut on_damage, ..
+            mut captures,
+            catalog,
+            options,
+            keys,
+            topics,
+            selection,
+            filter,
+            early_damage,
+            mut on_damage,
+            ..
         } = input;
         early_damage.iter().for_each(&mut on_damage);
         let mut input_errors = early_damage.len() as u64;
@@ -330,6 +341,7 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
         session.use_names(captures.names().clone());
         session.use_overlap(captures.overlap());
         session.use_keys(keys);
+        session.use_topics(&topics);
         if needs_transports {
             session.watch();
         }

@@ -14,6 +14,19 @@ pub struct Sheet {
     pub others: Option<Vec<Cell>>,
 }
 
+impl Sheet {
+    /// Some of the columns, by their keys.
+    #[must_use]
+    pub fn select(&self, columns: &'static [Column]) -> Self {
+        let position = |wanted: &Column| self.columns.iter().position(|column| column.key == wanted.key);
+        let positions: Vec<Option<usize>> = columns.iter().map(position).collect();
+        let cells = |row: &Vec<Cell>| {
+            positions.iter().map(|at| at.and_then(|at| row.get(at)).cloned().unwrap_or(Cell::Null)).collect()
+        };
+        Self { columns, rows: self.rows.iter().map(cells).collect(), others: self.others.as_ref().map(cells) }
+    }
+}
+
 /// A column of a [`Sheet`].
 #[derive(Debug, Clone, Copy)]
 pub struct Column {
@@ -47,6 +60,8 @@ pub enum Cell {
     Null,
     Flag(bool),
     Int(i64),
+    /// A number that names something, and is pasted into commands: of a message, broker, partition or record.
+    Id(i64),
     Float(f64),
     /// A number of bytes.
     Size(u64),
@@ -133,6 +148,10 @@ impl Cell {
         number.map_or(Self::Null, |number| Self::Int(number.into()))
     }
 
+    pub fn id(number: Option<impl TryInto<i64>>) -> Self {
+        number.and_then(|number| number.try_into().ok()).map_or(Self::Null, Self::Id)
+    }
+
     pub fn count(number: u64) -> Self {
         Self::Int(i64::try_from(number).unwrap_or(i64::MAX))
     }
@@ -198,7 +217,7 @@ impl<'c> From<&'c Cell> for CellRef<'c> {
         match *cell {
             Cell::Null => Self::Null,
             Cell::Flag(flag) => Self::Flag(flag),
-            Cell::Int(number) => Self::Int(number),
+            Cell::Int(number) | Cell::Id(number) => Self::Int(number),
             Cell::Float(number) => Self::Float(number),
             Cell::Size(bytes) => Self::Size(bytes),
             Cell::Duration(nanoseconds) => Self::Duration(nanoseconds),

@@ -231,6 +231,11 @@ impl<'p> Report<'p> for Statistics<'p> {
         part.clear();
         Ok(())
     }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.follower.unite_topics();
+        Ok(())
+    }
 }
 
 impl Client {

@@ -53,8 +53,8 @@ pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
-pub use topics::{TopicId, TopicList, topic_name};
-pub use topics::{TopicNames, uuid_text};
+pub use topics::{Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
+pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use walk::{DecodeOutcome, MessageLayout};
 

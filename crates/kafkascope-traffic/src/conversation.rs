@@ -18,8 +18,7 @@
 //!   the next frame starts, decoding goes on there; otherwise the next detected frame is used and marked as inferred.
 //! - **Order**: messages are passed on in the order of their times, within a window (see `shared::order`).
 //! - **Cost**: all detection work is paid for by received bytes, so it is linear in the input (see `detect`).
-//! - **Topic ids** are learned from messages that have both id and name, and from fetched records of the metadata log
-//!   ([`TopicNames`](kafkascope_protocol::dissect::TopicNames)).
+//! - **Topic ids** get their [names](kafkascope_protocol::dissect::TopicNames) from proof (see `topics`).
 //! - **Opaque bytes** are decoded with facts from earlier messages on the connection
 //!   ([`DecodeContext`](kafkascope_protocol::dissect::DecodeContext)): the SASL mechanism, the request in an envelope,
 //!   a group's protocol type. After a gap among the requests this is forgotten.

@@ -10,3 +10,4 @@ pub mod dumps;
 mod holds;
 pub mod pcapng;
 pub mod stream;
+pub mod topic_sources;

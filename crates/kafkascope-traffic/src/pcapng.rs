@@ -57,6 +57,10 @@ const END_OF_OPTIONS: [u8; 4] = [0; 4];
 
 /// Writes a section header, optionally with a comment and the name of the writing application.
 pub fn section_header(out: &mut Vec<u8>, comment: Option<&str>, program: Option<&str>) {
+    commented_section_header(out, comment.into_iter(), program);
+}
+
+fn commented_section_header<'c>(out: &mut Vec<u8>, comments: impl Iterator<Item = &'c str>, program: Option<&str>) {
     const BYTE_ORDER: [u8; 4] = 0x1a2b_3c4d_u32.to_le_bytes();
     const VERSION: [u8; 4] = [1, 0, 0, 0];
     const UNKNOWN_LENGTH: [u8; 8] = [0xff; 8];
@@ -64,10 +68,9 @@ pub fn section_header(out: &mut Vec<u8>, comment: Option<&str>, program: Option<
         out.extend(BYTE_ORDER);
         out.extend(VERSION);
         out.extend(UNKNOWN_LENGTH);
-        for (code, text) in [(COMMENT, comment), (USER_APPLICATION, program)] {
-            if let Some(text) = text {
-                option(out, code, text.as_bytes());
-            }
+        comments.for_each(|comment| option(out, COMMENT, comment.as_bytes()));
+        if let Some(program) = program {
+            option(out, USER_APPLICATION, program.as_bytes());
         }
         out.extend(END_OF_OPTIONS);
     });

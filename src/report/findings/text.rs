@@ -92,9 +92,10 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let mut text = "Examined ".to_owned();
     units::grouped(&mut text, examined.messages);
     text.push_str(if examined.messages == 1 { " message" } else { " messages" });
+    let models = results.checker.models();
     let subjects = [
         (examined.clients.rows().len(), examined.clients.others().is_some(), "client", "clients"),
-        (examined.topics.rows().len(), examined.topics.others().is_some(), "topic", "topics"),
+        (models.topics(), models.partitions.topics.others().is_some(), "topic", "topics"),
         (examined.groups.rows().len(), examined.groups.others().is_some(), "group", "groups"),
     ];
     let subjects = subjects.iter().filter(|(count, ..)| *count > 0).map(|(count, has_more, one, many)| {

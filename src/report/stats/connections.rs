@@ -197,7 +197,7 @@ impl Tables<'_, '_> {
             Some((number, stats)) => self.traffic_of_connection(Some(&number), stats),
             // TLS may hide any number of messages.
             None => vec![
-                connection.number.map_or(Cell::Null, Cell::count),
+                Cell::id(connection.number),
                 Cell::text(&connection.client.to_string()),
                 Cell::text(&connection.broker.to_string()),
                 Cell::Names(Vec::new(), false),

@@ -5,7 +5,7 @@ use kafkascope_analysis::model::{Group, Partition, Rebalance, Topic, Volume};
 use kafkascope_analysis::observation::{Client, Place, Symbol};
 use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_analysis::stats::Links;
-use kafkascope_protocol::dissect::Codec;
+use kafkascope_protocol::dissect::{Codec, uuid_text};
 
 use super::tables::{DETAIL, Tables, column, duration, lossy, others, sheet};
 
@@ -20,6 +20,24 @@ static TOPICS: &[Column] = &[
     column("producers", "Producers", 3),
     column("consumers", "Consumers", 4),
     column("records_replicated", "Replicated", DETAIL),
+    column("bytes_in", "Bytes in", DETAIL + 1),
+    column("bytes_out", "Bytes out", DETAIL + 1),
+    column("bytes_replicated", "Bytes replicated", DETAIL + 1),
+    column("topic_id", "Id", DETAIL + 2),
+];
+
+/// In overviews, where a sum with replication would mislead.
+pub(super) static BRIEF_TOPICS: &[Column] = &[
+    column("topic", "Topic", 0),
+    column("records_produced", "Produced", 0),
+    column("records_fetched", "Fetched", 0),
+    column("bytes_in", "In", 1),
+    column("bytes_out", "Out", 1),
+    column("bytes_replicated", "Replicated", 2),
+    column("batch_bytes", "Per batch", 6),
+    column("codecs", "Codec", 7),
+    column("producers", "Producers", 3),
+    column("consumers", "Consumers", 4),
 ];
 
 static PARTITIONS: &[Column] = &[
@@ -38,6 +56,8 @@ static PARTITIONS: &[Column] = &[
     column("share_percent", "Share %", 2),
     column("lag_group", "Lag of", DETAIL),
     column("broker", "Broker", DETAIL + 1),
+    column("lag_client", "Lag of client", DETAIL),
+    column("topic_id", "Id", DETAIL + 2),
 ];
 
 static GROUPS: &[Column] = &[
@@ -67,7 +87,7 @@ static REBALANCES: &[Column] = &[
 impl Tables<'_, '_> {
     pub(super) fn topics(self) -> Sheet {
         let row = |name: Option<&Symbol>, Topic { volume, producers, consumers }: &Topic| {
-            let all = volume.total;
+            let (all, [bytes_in, bytes_out, bytes_replicated]) = (volume.total, volume.bytes.map(Cell::Size));
             vec![
                 name.map_or_else(others, |name| self.name(*name)),
                 Cell::count(volume.produced),
@@ -79,9 +99,18 @@ impl Tables<'_, '_> {
                 self.clients_of_topic(producers),
                 self.clients_of_topic(consumers),
                 Cell::count(volume.replicated),
+                bytes_in,
+                bytes_out,
+                bytes_replicated,
+                self.topic_id(name.copied()),
             ]
         };
-        sheet(TOPICS, &self.statistics.models().partitions.topics, |topic| topic.volume.total.bytes, row)
+        // What applications write and read comes before what is only replicated.
+        let weight = |topic: &Topic| {
+            let [bytes_in, bytes_out, bytes_replicated] = topic.volume.bytes;
+            (bytes_in.saturating_add(bytes_out), bytes_replicated)
+        };
+        sheet(TOPICS, &self.statistics.models().partitions.topics, weight, row)
     }
 
     /// By topic and number, so that uneven partitions stand out.
@@ -98,28 +127,35 @@ impl Tables<'_, '_> {
         }
         let row = |place: Option<Place>, partition: &Partition| {
             let Partition { volume, end_to_end, .. } = partition;
-            let committed = place.and_then(|place| lags.get(&place));
+            let committed = place.and_then(|place| lags.get(&place)).and_then(|(lag, group)| Some((*group, (*lag)?)));
+            // A consumer that has left is only of interest if nothing else is known.
+            let reader = model.slowest_reader(partition, false);
+            let reader = reader.or_else(|| model.slowest_reader(partition, true).filter(|_| committed.is_none()));
+            let reader = reader.filter(|(_, lag)| committed.is_none_or(|(_, committed)| *lag > committed));
+            let committed = committed.filter(|_| reader.is_none());
             let topic = place.and_then(|(topic, _)| model.topics.get(&topic));
             vec![
                 place.map_or_else(others, |(topic, _)| self.name(topic)),
-                Cell::int(place.map(|(_, number)| number)),
-                Cell::int(place.and_then(|place| model.leader(place))),
+                Cell::id(place.map(|(_, number)| number)),
+                Cell::id(place.and_then(|place| model.leader(place))),
                 Cell::count(volume.produced),
                 Cell::count(volume.fetched),
                 Cell::count(volume.replicated),
                 Cell::Size(volume.total.bytes),
-                Cell::int(partition.high_watermark),
-                Cell::int(partition.last_stable_offset),
-                Cell::int(committed.map_or_else(|| partition.fetch_lag(), |(lag, _)| *lag)),
+                Cell::id(partition.high_watermark),
+                Cell::id(partition.last_stable_offset),
+                Cell::int(committed.map(|(_, lag)| lag).or(reader.map(|(_, lag)| lag))),
                 duration(end_to_end.percentile(50)),
                 duration(end_to_end.percentile(99)),
                 topic.map_or(Cell::Null, |topic| share(volume, &topic.volume)),
-                committed.filter(|(lag, _)| lag.is_some()).map_or(Cell::Null, |(_, group)| self.name(*group)),
+                committed.map_or(Cell::Null, |(group, _)| self.name(group)),
                 partition.broker.map_or(Cell::Null, |broker| Cell::text(&broker.to_string())),
+                reader.and_then(|(reader, _)| reader.client_id).map_or(Cell::Null, |id| self.name(id)),
+                self.topic_id(place.map(|(topic, _)| topic)),
             ]
         };
         let mut used: Vec<(&Place, &Partition)> = model.partitions.rows().filter(|(_, known)| known.is_used).collect();
-        used.sort_by_key(|((topic, number), _)| (models.names.bytes(*topic), *number));
+        used.sort_by_key(|((topic, number), _)| (models.names.bytes(*topic), models.names.generation(*topic), *number));
         Sheet {
             columns: PARTITIONS,
             rows: used.into_iter().map(|(place, partition)| row(Some(*place), partition)).collect(),
@@ -157,13 +193,13 @@ impl Tables<'_, '_> {
                     .get(&rebalance.group)
                     .and_then(|group| group.protocol.name())
                     .map_or(Cell::Null, Cell::text),
-                Cell::Int(rebalance.generation),
+                Cell::Id(rebalance.generation),
                 Cell::Duration(rebalance.duration()),
                 rebalance.size.map_or(Cell::Null, Cell::count),
                 rebalance.cause.name().map_or(Cell::Null, Cell::text),
                 if let Some(Client::Id(id)) = rebalance.client { self.name(id) } else { Cell::Null },
                 rebalance.reason.map_or(Cell::Null, |reason| self.name(reason)),
-                Cell::count(rebalance.message),
+                Cell::id(Some(rebalance.message)),
             ]
         };
         let mut rebalances: Vec<&Rebalance> = groups.rebalances.iter().collect();
@@ -173,6 +209,11 @@ impl Tables<'_, '_> {
 
     pub(super) fn name(self, name: Symbol) -> Cell {
         Cell::text(&lossy(self.statistics.models().names.bytes(name)))
+    }
+
+    fn topic_id(self, topic: Option<Symbol>) -> Cell {
+        let id = topic.and_then(|topic| self.statistics.models().names.topic_id(topic));
+        id.map_or(Cell::Null, |id| Cell::text(&uuid_text(id)))
     }
 
     fn clients_of_topic(self, clients: &Links) -> Cell {

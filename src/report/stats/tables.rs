@@ -159,7 +159,7 @@ impl Tables<'_, '_> {
         let address =
             |address: Option<SocketAddr>| address.map_or(Cell::Null, |address| Cell::text(&address.to_string()));
         let mut row = vec![
-            number.map_or_else(others, |number| Cell::count(*number)),
+            number.map_or_else(others, |number| Cell::id(Some(*number))),
             address(connection.client.filter(|_| number.is_some())),
             address(connection.broker.filter(|_| number.is_some())),
             self.client_ids(&connection.client_ids),
@@ -280,10 +280,10 @@ fn by_traffic<K, const LIMIT: usize>(
 }
 
 /// A sheet with the rows with the highest weight first.
-pub(super) fn sheet<K, V, const LIMIT: usize>(
+pub(super) fn sheet<K, V, W: Ord, const LIMIT: usize>(
     columns: &'static [Column],
     table: &Table<K, V, LIMIT>,
-    weight: impl Fn(&V) -> u64,
+    weight: impl Fn(&V) -> W,
     row: impl Fn(Option<&K>, &V) -> Vec<Cell>,
 ) -> Sheet {
     let mut rows: Vec<(&K, &V)> = table.rows().collect();

@@ -18,6 +18,7 @@ impl App<'_, '_> {
         (self.sorting.by, self.list.messages.order) = (None, None);
         self.filter.worker.cancel();
         self.filter.progress = 0;
+        (self.filter.parsed, self.filter.again) = (filter.clone(), None);
         self.filter.text = filter.as_ref().map(|filter| filter.text.to_string());
         self.list.messages.subset = filter.is_some().then(Vec::new);
         if let Some(filter) = filter {
@@ -103,8 +104,16 @@ impl App<'_, '_> {
 
     pub(super) fn take_filter_replies(&mut self) {
         for reply in self.filter.worker.replies() {
+            if let Some(again) = &mut self.filter.again {
+                again.update(&reply.changes);
+                if reply.checked < self.filter.progress {
+                    continue;
+                }
+                self.finish_filtering_again();
+            } else {
+                self.list.messages.update(&reply.changes);
+            }
             self.filter.progress = reply.checked;
-            self.list.messages.update(&reply.changes);
             if let Some(anchor) = self.filter.anchor.filter(|anchor| *anchor <= reply.checked) {
                 self.scroll_to(anchor);
             }

@@ -69,6 +69,10 @@ impl Collector {
                 self.add(&message);
             }
         }
+        let topics = index.topics();
+        for topic in topics.changed_since(0).into_iter().take(MAX_VALUES / 2).filter_map(|id| topics.known(id)) {
+            self.seen.add("topic", topic.name.as_bytes());
+        }
         self.seen.clone()
     }
 

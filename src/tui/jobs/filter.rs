@@ -5,17 +5,21 @@ use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::matching::{self, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
 
+use super::messages::MessageList;
 use super::worker::{JobContext, Worker};
 
 /// The active filter.
 pub(crate) struct ActiveFilter {
     pub(crate) worker: Worker<Filter, Matches>,
+    pub(crate) parsed: Option<Filter>,
     /// The filter as typed.
     pub(crate) text: Option<String>,
     /// Number of messages checked.
     pub(crate) progress: u64,
     /// The message that stays selected while the list fills with matches or exchanges, until the next key.
     pub(crate) anchor: Option<u64>,
+    /// The matches so far while messages are checked again. The list stays as it is until these have caught up.
+    pub(crate) again: Option<MessageList>,
 }
 
 /// Finds all messages that match a filter, including those that arrive later.

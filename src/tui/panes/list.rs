@@ -129,6 +129,11 @@ impl ListPane {
         name
     }
 
+    /// Has the rows decoded again.
+    pub(crate) fn forget_rows(&mut self) {
+        self.rows.clear();
+    }
+
     /// Adds decoded rows. `start` is the time of the first packet.
     pub(crate) fn add(&mut self, rows: Vec<Row>, start: Option<Time>) {
         for mut row in rows {

@@ -34,6 +34,7 @@ fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamine
         catalog: &catalog,
         options: Options::default(),
         keys: KeyLog::default(),
+        topics: kafkascope_protocol::dissect::TopicNames::default(),
         selection: Selection::new(Vec::new(), None),
         filter: None,
         jobs: NonZeroUsize::MIN,

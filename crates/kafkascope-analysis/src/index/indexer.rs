@@ -6,13 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout};
+use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
 use kafkascope_traffic::stream::{ConnectionId, KeyLog};
+use kafkascope_traffic::topic_sources;
 
 use super::checker::{CheckedPage, Checker, UncheckedPage};
 use super::entry::{Endpoints, Entry, MessageType, Record};
@@ -32,6 +33,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
     pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
         let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
         session.use_names(captures.names().clone());
+        session.use_topics(&topic_sources::stored(&captures));
         session.watch();
         let mut sources = captures.sources();
         let mut state = index.state_mut();
@@ -65,6 +67,13 @@ impl<'i, 'p> Indexer<'i, 'p> {
     #[must_use]
     pub fn with_keys(mut self, keys: KeyLog) -> Self {
         self.session.use_keys(keys);
+        self
+    }
+
+    /// Starts with these names of topics, instead of those that are stored in the captures.
+    #[must_use]
+    pub fn with_topics(mut self, topics: &TopicNames) -> Self {
+        self.session.use_topics(topics);
         self
     }
 

@@ -168,6 +168,11 @@ impl<'p> MessageIndex<'p> {
         self.catalog
     }
 
+    /// The names of topics so far. They apply to all messages.
+    pub fn topics(&self) -> TopicNames {
+        self.state().topics.clone()
+    }
+
     /// Notified of every change to the index. Other threads that work for the same waiting thread can use it too.
     pub fn notifier(&self) -> &Notifier {
         &self.notifier

@@ -7,7 +7,9 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RecordsOverview;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
+use super::readers::{Reader, Readers};
 use super::spread::Spread;
 use crate::bounded::{Links, Recent, Table};
 use crate::observation::{Batch, Field, Observation, Place, Row, Symbol};
@@ -43,19 +45,31 @@ pub struct Volume {
     pub produced: u64,
     pub fetched: u64,
     pub replicated: u64,
+    /// Sizes of the produced, fetched and replicated batches.
+    pub bytes: [u64; 3],
     /// All of them.
     pub total: RecordsOverview,
 }
 
 impl Volume {
     fn add(&mut self, role: Role, records: &RecordsOverview) {
-        let count = match role {
-            Role::Produced => &mut self.produced,
-            Role::Fetched => &mut self.fetched,
-            Role::Replicated => &mut self.replicated,
+        let [bytes_in, bytes_out, bytes_replicated] = &mut self.bytes;
+        let (count, bytes) = match role {
+            Role::Produced => (&mut self.produced, bytes_in),
+            Role::Fetched => (&mut self.fetched, bytes_out),
+            Role::Replicated => (&mut self.replicated, bytes_replicated),
         };
         *count = count.saturating_add(records.records);
+        *bytes = bytes.saturating_add(records.bytes);
         self.total.add(records);
+    }
+
+    fn absorb(&mut self, other: &Self) {
+        let own = [&mut self.produced, &mut self.fetched, &mut self.replicated].into_iter().chain(&mut self.bytes);
+        for (own, more) in own.zip([other.produced, other.fetched, other.replicated].into_iter().chain(other.bytes)) {
+            *own = own.saturating_add(more);
+        }
+        self.total.add(&other.total);
     }
 }
 
@@ -89,8 +103,7 @@ pub struct Partition {
     pub last_stable_offset: Option<i64>,
     /// The offset after the last record that a broker has acknowledged.
     acknowledged: Option<i64>,
-    /// The next offset of the consumer that fetched last.
-    position: Option<i64>,
+    readers: Readers,
     /// From producing to fetching, for each record of which both was captured.
     pub end_to_end: Spread,
     /// Batches with their offsets, in order.
@@ -117,9 +130,16 @@ impl Partition {
         self.end()?.checked_sub(offset).filter(|lag| *lag >= 0)
     }
 
-    /// The lag of the consumer that fetched last.
-    pub fn fetch_lag(&self) -> Option<i64> {
-        self.lag(self.position?)
+    /// Adds what was seen of the partition under another name, from a later time on.
+    fn absorb(&mut self, later: &Self) {
+        self.is_used |= later.is_used;
+        self.volume.absorb(&later.volume);
+        self.broker = later.broker.or(self.broker);
+        self.high_watermark = self.high_watermark.max(later.high_watermark);
+        self.last_stable_offset = self.last_stable_offset.max(later.last_stable_offset);
+        self.acknowledged = self.acknowledged.max(later.acknowledged);
+        self.readers.absorb(&later.readers);
+        self.end_to_end.absorb(&later.end_to_end);
     }
 }
 
@@ -151,6 +171,8 @@ pub struct Partitions {
     uncommitted: Recent<i64, HashMap<(Symbol, Place), i64>, { 1 << 9 }>,
     /// By connection. Requests of a session only name offsets that have changed.
     fetch_offsets: Recent<(u64, Place), i64, { 1 << 17 }>,
+    /// Connections whose readers have left.
+    closed: Recent<u64, ()>,
     /// When batches were sent, by checksum. Consumers may get them before the producer learns their offsets, if it does.
     sent: Recent<(Place, u32), Time>,
     /// A buffer for the offsets in a Produce response.
@@ -185,6 +207,14 @@ impl Partitions {
     pub fn lags(&self) -> impl Iterator<Item = (Symbol, Place, Option<i64>)> {
         let lag = |place, offset| self.get(place)?.lag(offset);
         self.commits.rows().map(move |((group, place), offset)| (*group, *place, lag(*place, *offset)))
+    }
+
+    /// The consumer that is furthest behind in what it fetches, and its lag. Those that have left count only if
+    /// `may_have_left`.
+    pub fn slowest_reader(&self, partition: &Partition, may_have_left: bool) -> Option<(Reader, i64)> {
+        let readers = partition.readers.iter();
+        let readers = readers.filter(|reader| may_have_left || self.closed.get(&reader.connection).is_none());
+        readers.filter_map(|reader| Some((*reader, partition.lag(reader.position)?))).max_by_key(|(_, lag)| *lag)
     }
 
     pub fn group_lags(&self) -> HashMap<Symbol, Lag> {
@@ -227,6 +257,25 @@ impl Partitions {
         limits.into_iter().filter_map(|(is_reached, what)| is_reached.then_some(what))
     }
 
+    /// Makes one topic of those that get the same symbol.
+    pub(super) fn unite(&mut self, united: impl Fn(Symbol) -> Symbol) {
+        let place = |(topic, number): Place| (united(topic), number);
+        self.topics.rekey(&united, |topic, later| {
+            topic.volume.absorb(&later.volume);
+            topic.producers.absorb(&later.producers);
+            topic.consumers.absorb(&later.consumers);
+        });
+        self.partitions.rekey(place, |partition, later| partition.absorb(&later));
+        self.leaders.rekey(place, |leader, later| *leader = later);
+        self.commits.rekey(|(group, old)| (group, place(old)), |offset, later| *offset = later);
+    }
+
+    pub(super) fn connection(&mut self, event: &ConnectionEvent) {
+        if let (Some(connection), ConnectionEventKind::Closed { .. }) = (event.connection, event.kind) {
+            self.closed.insert(connection.0, ());
+        }
+    }
+
     pub(super) fn request(&mut self, request: &Observation<'_>) {
         match request.key {
             Some(ApiKey::PRODUCE) if request.is_match && !request.has(Field::Partition) => {
@@ -248,7 +297,7 @@ impl Partitions {
                     self.count(request, row, place, role);
                     if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
                         self.fetch_offsets.insert((request.connection, place), offset);
-                        self.advance(row, place, offset);
+                        self.advance(request, row, place, offset);
                     }
                 }
             }
@@ -315,9 +364,13 @@ impl Partitions {
         }
     }
 
-    fn advance(&mut self, row: Row<'_, '_>, place: Place, offset: i64) {
+    fn advance(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, position: i64) {
         if let Some(partition) = self.partitions.find(&place).filter(|_| row.is_selected()) {
-            partition.position = Some(offset);
+            partition.readers.advance(Reader {
+                connection: message.connection,
+                client_id: message.client_id,
+                position,
+            });
         }
     }
 
@@ -373,7 +426,7 @@ impl Partitions {
             if let Some((_, last)) = row.carried().and_then(|carried| carried.all.offsets)
                 && response.key == Some(ApiKey::FETCH)
             {
-                self.advance(row, place, last.saturating_add(1));
+                self.advance(response, row, place, last.saturating_add(1));
             }
             for batch in row.batches().iter().filter(|batch| batch.selected > 0) {
                 let produced = self.produced(place, batch);
@@ -425,6 +478,7 @@ impl Partitions {
     }
 
     fn commit(&mut self, key: (Symbol, Place), offset: i64) {
+        self.topics.row(key.1.0);
         self.partitions.row(key.1).1.is_used = true;
         *self.commits.row(key).1 = offset;
     }

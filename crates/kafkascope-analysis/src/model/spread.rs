@@ -21,6 +21,12 @@ impl Spread {
         is_new
     }
 
+    pub(super) fn absorb(&mut self, other: &Self) {
+        for (count, largest) in other.buckets.values() {
+            self.add(*largest, *count);
+        }
+    }
+
     pub fn count(&self) -> u64 {
         self.buckets.values().fold(0, |sum, (count, _)| sum.saturating_add(*count))
     }

@@ -17,6 +17,7 @@ use kafkascope_traffic::conversation::MessageKind;
 use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::FIELDS;
+use super::symbols::UNNAMED;
 use super::values;
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
 use crate::bounded::Names;
@@ -136,6 +137,9 @@ impl<'p> ObservationReader<'p> {
             enclosed::read(self.catalog, message, |field, member, found, span| {
                 let value = match found {
                     Found::Int(value) => FactValue::Int(value),
+                    Found::Name(name) if field == Field::Topic => {
+                        collector.topic(name, message.topics.generation(name, message.time))
+                    }
                     Found::Name(name) => collector.name(name),
                 };
                 collector.current = 0;
@@ -282,6 +286,10 @@ impl<'p> Collector<'_, '_, 'p> {
         FactValue::Name(Symbol(self.names.add(Some(name))))
     }
 
+    fn topic(&mut self, name: &[u8], generation: u32) -> FactValue {
+        FactValue::Name(Symbol(self.names.add_tagged(Some(name), generation)))
+    }
+
     fn records(&mut self, member: Member<'p>, records: &[u8], span: Span) {
         let overview = RecordsOverview::counted(self.catalog, records);
         if self.observation.facts.len() < MAX_FACTS {
@@ -389,10 +397,13 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             (_, Value::Int(value)) => FactValue::Int(value),
             (_, Value::Uint(value)) => FactValue::Int(i64::try_from(value).unwrap_or(i64::MAX)),
             (_, Value::Bool(value)) => FactValue::Int(value.into()),
+            (Field::Topic, Value::String(Some(name))) if !name.is_empty() => {
+                self.topic(name, self.message.topics.generation(name, self.message.time))
+            }
             (_, Value::String(Some(name))) if !name.is_empty() => self.name(name),
-            (_, Value::Uuid(id)) if id != [0; 16] => match self.message.topics.name(id) {
-                Some(name) => self.name(name.as_bytes()),
-                None => self.name(uuid_text(id).as_bytes()),
+            (_, Value::Uuid(id)) if id != [0; 16] => match self.message.topics.topic(id) {
+                Some(topic) => self.topic(topic.name.as_bytes(), topic.generation),
+                None => self.topic(uuid_text(id).as_bytes(), UNNAMED),
             },
             _ => return,
         };

@@ -3,12 +3,14 @@
 use std::fmt::Write;
 use std::net::IpAddr;
 
+use foldhash::HashMap;
 use kafkascope_base::text::display_text;
+use kafkascope_protocol::dissect::{Topic, TopicId, TopicNames, uuid_of, uuid_text};
 
 use crate::bounded::Names;
 use crate::filter::{literal, pattern_of};
 
-/// A name: a topic, a group, a client id. Equal names have the same number.
+/// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Symbol(pub(crate) u32);
 
@@ -21,6 +23,8 @@ pub enum Client {
 
 /// All names that don't fit.
 const OTHERS: Symbol = Symbol(u32::MAX);
+/// The tag of a topic id without a name. That of a topic's name is its generation.
+pub(super) const UNNAMED: u32 = u32::MAX;
 /// Maximum memory for names, in bytes.
 const MAX_SIZE: usize = 32 << 20;
 /// Maximum length of names in messages to the user, in characters.
@@ -30,23 +34,60 @@ const MAX_SHOWN: usize = 48;
 #[derive(Debug, Default)]
 pub struct Symbols {
     names: Names,
+    topics: TopicNames,
+    /// Topics that occurred by id before their name was known, which happens with pipes and live traffic.
+    late: HashMap<Symbol, Topic>,
 }
 
 impl Symbols {
     /// Adds the names of a part, and returns their new numbers. `None` if there are too many names.
     pub fn add_all(&mut self, names: &Names) -> (Vec<Symbol>, bool) {
         let mut is_limited = false;
-        let symbols = names.iter().map(|name| {
-            let known = self.names.find(name);
+        let symbols = names.iter().map(|(name, tag)| {
+            let known = self.names.find(name, tag);
             let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
             is_limited |= is_full;
-            if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add(name))) }
+            if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
         });
         (symbols.collect(), is_limited)
     }
 
+    /// Gives names to the topic ids that occurred so far.
+    pub(crate) fn learn(&mut self, topics: TopicNames) {
+        for id in topics.changed_since(self.topics.version()) {
+            let symbol = self.names.find(Some(uuid_text(id).as_bytes()), UNNAMED).map(Symbol);
+            self.late.extend(symbol.and_then(|symbol| Some((symbol, topics.known(id)?))));
+        }
+        self.topics = topics;
+    }
+
+    /// For each topic id that got its name late: the symbol that the topic has since.
+    pub(crate) fn successors(&self) -> HashMap<Symbol, Symbol> {
+        let named = |topic: &Topic| self.names.find(Some(topic.name.as_bytes()), topic.generation).map(Symbol);
+        self.late.iter().filter_map(|(symbol, topic)| Some((*symbol, named(topic)?))).collect()
+    }
+
     pub fn bytes(&self, symbol: Symbol) -> &[u8] {
-        if symbol == OTHERS { b"(other)" } else { self.names.get(symbol.0).0.unwrap_or_default() }
+        match self.late.get(&symbol) {
+            Some(topic) => topic.name.as_bytes(),
+            None if symbol == OTHERS => b"(other)",
+            None => self.names.get(symbol.0).0.unwrap_or_default(),
+        }
+    }
+
+    /// Tells topics with the same name apart. `None` if only its id is known.
+    pub fn generation(&self, topic: Symbol) -> Option<u32> {
+        Some(self.late.get(&topic).map_or_else(|| self.names.tag(topic.0), |late| late.generation))
+            .filter(|tag| *tag != UNNAMED)
+    }
+
+    /// The id of a topic, if the capture has shown it.
+    pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
+        let name = self.names.get(topic.0).0?;
+        match self.names.tag(topic.0) {
+            UNNAMED => uuid_of(name),
+            generation => self.topics.known_id(str::from_utf8(name).ok()?, generation),
+        }
     }
 
     /// The name for display: escaped, and shortened if it is long.

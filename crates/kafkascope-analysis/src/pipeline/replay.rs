@@ -4,7 +4,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_traffic::capture::{Captures, Source};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
@@ -20,6 +20,7 @@ pub struct Replay<'p> {
     decoding: DecodeOptions<'p>,
     options: conversation::Options,
     keys: KeyLog,
+    topics: TopicNames,
     selection: Selection,
     filter: Option<Filter>,
     jobs: NonZeroUsize,
@@ -34,6 +35,7 @@ impl<'p> Replay<'p> {
             decoding,
             options: input.options.clone(),
             keys: input.keys.clone(),
+            topics: input.topics.clone(),
             selection: input.selection.clone(),
             filter: input.filter.as_ref().map(|matcher| matcher.filter().clone()),
             jobs: input.jobs,
@@ -61,6 +63,7 @@ impl<'p> Replay<'p> {
             catalog: self.decoding.catalog,
             options: self.options.clone(),
             keys: self.keys.clone(),
+            topics: self.topics.clone(),
             selection,
             filter,
             jobs: self.jobs,

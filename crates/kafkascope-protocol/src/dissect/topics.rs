@@ -1,38 +1,101 @@
-//! Topic names by topic id.
+//! The identity of topics, which messages give by name, by id (KIP-516) or both.
 
-use std::sync::{Arc, PoisonError, RwLock};
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use foldhash::HashMap;
+use foldhash::HashSet;
+use kafkascope_base::time::Time;
+
+use self::table::Table;
 
 /// Topic names by topic id, as learned from messages.
 ///
 /// Clones share one table, but each sees only the names that were known when it was made: a message decoded later, on
-/// another thread, shows the same names as one decoded in capture order.
+/// another thread, shows the same names as one decoded in capture order. For other ids, it [looks ahead](LookAhead).
 #[derive(Debug, Clone, Default)]
 pub struct TopicNames {
-    table: Arc<RwLock<HashMap<TopicId, Entry>>>,
-    lists: Arc<RwLock<Vec<TopicList>>>,
-    /// Number of names learned so far.
+    shared: Arc<Shared>,
+    /// Number of changes so far.
     version: u64,
+    /// Some name has had several topics.
+    has_generations: bool,
 }
 
-#[derive(Debug)]
-struct Entry {
-    /// The version that added the name.
-    since: u64,
-    name: Arc<str>,
+#[derive(Debug, Default)]
+struct Shared {
+    table: RwLock<Table>,
+    lists: RwLock<Vec<List>>,
+    ahead: Option<Arc<Mutex<dyn LookAhead>>>,
+    /// Also shared with forks.
+    report: Arc<Mutex<Report>>,
+}
+
+/// A topic whose name is known.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Topic {
+    /// Letters, digits, `.`, `_` and `-` only.
+    pub name: Arc<str>,
+    /// Tells topics with the same name apart: those that were deleted and created again, or are in other clusters.
+    pub generation: u32,
+}
+
+/// Why an id is taken for that of a name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evidence {
+    /// The user has said so. The capture overrules it.
+    Given,
+    /// A record or a client says so. The topic may have been deleted since.
+    Stored,
+    /// The topic has this id at this time.
+    Current(Time),
+}
+
+/// Reads a capture before the messages that are being decoded, to find names that it reveals late.
+pub trait LookAhead: std::fmt::Debug + Send {
+    /// Reads on until `is_found` accepts the names so far, or nothing is left. Returns these names.
+    fn read_until(&mut self, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames;
+}
+
+/// A given name and id that the capture doesn't agree with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Contradiction {
+    /// What was given.
+    pub given: (TopicId, Arc<str>),
+    /// What the capture has: another name for the id, or another id for the name.
+    pub found: (TopicId, Arc<str>),
+}
+
+/// What the user should be told.
+#[derive(Debug, Default)]
+struct Report {
+    /// Ids that were looked up in vain.
+    unnamed: HashSet<TopicId>,
+    contradictions: Vec<Contradiction>,
+    contradicted: HashSet<TopicId>,
+    is_full: bool,
 }
 
 /// The topics of a fetch session.
 pub type TopicList = Arc<[Arc<str>]>;
 
+#[derive(Debug)]
+struct List {
+    /// Empty if the session has names.
+    ids: Box<[TopicId]>,
+    /// The names, and the version for which they were looked up.
+    names: Option<(u64, TopicList)>,
+}
+
 /// The id of a topic (KIP-516).
 pub type TopicId = [u8; 16];
 
-/// Maximum number of names. Further ones are ignored.
-const MAX_TOPICS: usize = 1 << 16;
+/// Maximum number of ids. Further ones are ignored.
+pub const MAX_TOPICS: usize = 1 << 17;
 /// The longest topic name that Kafka allows, in bytes.
 const MAX_NAME: usize = 249;
 /// Null id, as in requests that use names.
@@ -43,45 +106,193 @@ const CLUSTER_METADATA: TopicId = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 
 impl TopicNames {
     /// The name of a topic: letters, digits, `.`, `_` and `-` only.
     pub fn name(&self, id: [u8; 16]) -> Option<Arc<str>> {
+        self.topic(id).map(|topic| topic.name)
+    }
+
+    /// The topic of an id.
+    pub fn topic(&self, id: TopicId) -> Option<Topic> {
+        self.known(id).or_else(|| self.find_ahead(id))
+    }
+
+    /// Like [`TopicNames::topic`], without looking ahead.
+    pub fn known(&self, id: TopicId) -> Option<Topic> {
         if id == CLUSTER_METADATA {
-            return Some("__cluster_metadata".into());
+            return Some(Topic { name: "__cluster_metadata".into(), generation: 0 });
         }
-        if self.version == 0 {
+        if self.version == 0 { None } else { self.table().topic(id, self.version).cloned() }
+    }
+
+    #[cold]
+    fn find_ahead(&self, id: TopicId) -> Option<Topic> {
+        if id == NO_TOPIC {
             return None;
         }
-        let table = self.table.read().unwrap_or_else(PoisonError::into_inner);
-        table.get(&id).filter(|entry| entry.since <= self.version).map(|entry| entry.name.clone())
+        let found = self.look_ahead(&|names| names.known(id).is_some()).and_then(|names| names.known(id));
+        if found.is_none() {
+            let table = self.table();
+            // A later message may have named it already.
+            if table.topic(id, u64::MAX).is_none() {
+                let unnamed = &mut self.report().unnamed;
+                unnamed.extend(Some(id).filter(|_| unnamed.len() < MAX_TOPICS));
+            }
+        }
+        found
+    }
+
+    fn look_ahead(&self, is_found: &dyn Fn(&Self) -> bool) -> Option<Self> {
+        Some(self.shared.ahead.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).read_until(is_found))
+    }
+
+    /// Which [topic](Topic::generation) a message means by a name.
+    #[inline]
+    pub fn generation(&self, name: &[u8], time: Time) -> u32 {
+        let name = self.has_generations.then(|| str::from_utf8(name).ok()).flatten();
+        name.map_or(0, |name| self.table().generation(name, time, self.version))
+    }
+
+    /// The id of the topic that a message means by a name. Looking ahead for it may read the whole capture.
+    pub fn id(&self, name: &[u8], time: Time) -> Option<TopicId> {
+        let (generation, name) = (self.generation(name, time), topic_name(name)?);
+        let find = |names: &Self| names.known_id(name, generation);
+        find(self).or_else(|| find(&self.look_ahead(&|names| find(names).is_some())?))
+    }
+
+    /// The id of a topic, without looking ahead.
+    pub fn known_id(&self, name: &str, generation: u32) -> Option<TopicId> {
+        self.table().id(name, generation, self.version)
+    }
+
+    /// The ids whose topics have become known or have changed since an earlier version.
+    pub fn changed_since(&self, version: u64) -> Vec<TopicId> {
+        self.table().changes(version, self.version).to_vec()
     }
 
     /// Stores a list of topics and returns its number. All clones can look it up.
     pub fn add_list(&self, list: TopicList) -> Option<u16> {
-        let mut lists = self.lists.write().unwrap_or_else(PoisonError::into_inner);
+        self.push_list(List { ids: Box::default(), names: Some((0, list)) })
+    }
+
+    /// Like [`TopicNames::add_list`], for topics whose names may be found later.
+    pub fn add_ids(&self, ids: &[TopicId]) -> Option<u16> {
+        self.push_list(List { ids: ids.into(), names: None })
+    }
+
+    fn push_list(&self, list: List) -> Option<u16> {
+        let mut lists = write(&self.shared.lists);
         let number = u16::try_from(lists.len()).ok()?;
         lists.push(list);
         Some(number)
     }
 
-    /// Looks up a list by the number that [`TopicNames::add_list`] returned.
+    /// Looks up a list by its number. Topics without a name have the text of their id, and come last.
     pub fn list(&self, number: u16) -> Option<TopicList> {
-        self.lists.read().unwrap_or_else(PoisonError::into_inner).get(usize::from(number)).cloned()
+        let ids = match read(&self.shared.lists).get(usize::from(number))? {
+            List { ids, names: Some((version, names)) } if ids.is_empty() || *version == self.version => {
+                return Some(names.clone());
+            }
+            List { ids, .. } => ids.clone(),
+        };
+        let text = |id: &TopicId| self.name(*id).map_or_else(|| (true, uuid_text(*id).into()), |name| (false, name));
+        let mut names: Vec<(bool, Arc<str>)> = ids.iter().map(text).collect();
+        names.sort_unstable();
+        let names: TopicList = names.into_iter().map(|(_, name)| name).collect();
+        write(&self.shared.lists).get_mut(usize::from(number))?.names = Some((self.version, names.clone()));
+        Some(names)
     }
 
-    /// Number of names learned; two clones with the same number see the same names.
+    /// Number of changes; two clones with the same number see the same names.
     pub fn version(&self) -> u64 {
         self.version
     }
 
     /// Adds a name if Kafka would allow it. Topic ids are never reused, so the first name of an id stays.
     pub fn insert(&mut self, id: TopicId, name: &[u8]) {
-        let mut table = self.table.write().unwrap_or_else(PoisonError::into_inner);
-        if table.len() < MAX_TOPICS
-            && !table.contains_key(&id)
-            && let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA)
-        {
-            self.version += 1;
-            table.insert(id, Entry { since: self.version, name: name.into() });
+        self.learn(id, name, Evidence::Stored);
+    }
+
+    /// Like [`TopicNames::insert`]. The evidence decides which topic later messages mean by the name.
+    pub fn learn(&mut self, id: TopicId, name: &[u8], evidence: Evidence) {
+        let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA) else { return };
+        self.change(|table, report| table.learn(id, name, evidence, report));
+    }
+
+    /// Notes that a topic was deleted.
+    pub fn deleted(&mut self, name: &[u8]) {
+        let Some(name) = topic_name(name) else { return };
+        self.change(|table, _| table.deleted(name));
+    }
+
+    /// Notes that a topic was created.
+    pub fn created(&mut self, name: &[u8], time: Time) {
+        let Some(name) = topic_name(name) else { return };
+        self.change(|table, _| table.created(name, time));
+    }
+
+    fn change(&mut self, change: impl FnOnce(&mut Table, &mut Report)) {
+        let mut table = write(&self.shared.table);
+        change(&mut table, &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
+        (self.version, self.has_generations) = (table.version(), table.has_generations);
+    }
+
+    /// Notes that records of a topic are written or asked for, so its id isn't one of a deleted topic.
+    pub fn note_use(&self, id: TopicId) {
+        if id != NO_TOPIC && id != CLUSTER_METADATA && !self.table().is_used(id) {
+            write(&self.shared.table).note_use(id);
         }
     }
+
+    /// Whether some [used](TopicNames::note_use) id has no name yet.
+    pub fn lacks_names(&self) -> bool {
+        self.table().lacks_names()
+    }
+
+    /// A table of its own with the same names, for reading a capture from its start. Reports stay shared.
+    #[must_use]
+    pub fn fork(&self) -> Self {
+        self.fork_with(self.shared.ahead.clone())
+    }
+
+    /// A [fork](TopicNames::fork) that looks ahead for unknown ids.
+    #[must_use]
+    pub fn looking_ahead(&self, ahead: impl LookAhead + 'static) -> Self {
+        self.fork_with(Some(Arc::new(Mutex::new(ahead))))
+    }
+
+    fn fork_with(&self, ahead: Option<Arc<Mutex<dyn LookAhead>>>) -> Self {
+        let (table, report) = (RwLock::new(self.table().clone()), Arc::clone(&self.shared.report));
+        Self { shared: Arc::new(Shared { table, lists: RwLock::default(), ahead, report }), ..*self }
+    }
+
+    /// Number of ids that were looked up and still have no name.
+    pub fn unnamed(&self) -> usize {
+        self.report().unnamed.len()
+    }
+
+    /// Whether names were ignored because of [`MAX_TOPICS`].
+    pub fn is_full(&self) -> bool {
+        self.report().is_full
+    }
+
+    /// Where captures have overruled given names, once for each id.
+    pub fn contradictions(&self) -> Vec<Contradiction> {
+        self.report().contradictions.clone()
+    }
+
+    fn table(&self) -> RwLockReadGuard<'_, Table> {
+        read(&self.shared.table)
+    }
+
+    fn report(&self) -> MutexGuard<'_, Report> {
+        self.shared.report.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
+    lock.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
+    lock.write().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the name if Kafka allows it.
@@ -96,55 +307,7 @@ pub fn uuid_text(bytes: [u8; 16]) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn id(number: u32) -> TopicId {
-        let mut id = [7; 16];
-        id[..4].copy_from_slice(&number.to_be_bytes());
-        id
-    }
-
-    #[test]
-    fn clones_see_the_names_known_when_they_were_made() {
-        let mut names = TopicNames::default();
-        names.insert(NO_TOPIC, b"nothing");
-        names.insert(id(0), b"first");
-        let earlier = names.clone();
-        names.insert(id(1), b"second");
-        names.insert(id(0), b"renamed");
-        assert_eq!(names.name(id(0)).as_deref(), Some("first"));
-        assert_eq!(names.name(id(1)).as_deref(), Some("second"));
-        assert_eq!(earlier.name(id(0)).as_deref(), Some("first"));
-        assert_eq!(earlier.name(id(1)), None);
-        assert_eq!(names.name(NO_TOPIC), None);
-    }
-
-    #[test]
-    fn number_of_topics_is_limited() {
-        let mut names = TopicNames::default();
-        for number in 0..=MAX_TOPICS as u32 {
-            names.insert(id(number), b"topic");
-        }
-        assert!(names.name(id(MAX_TOPICS as u32 - 1)).is_some());
-        assert_eq!(names.name(id(MAX_TOPICS as u32)), None);
-    }
-
-    #[test]
-    fn accepts_only_legal_topic_names() {
-        // org.apache.kafka.common.internals.Topic: at most 249 of these characters.
-        assert_eq!(topic_name(b"orders.v2_eu-1"), Some("orders.v2_eu-1"));
-        assert_eq!(topic_name(&[b'x'; 249]).map(str::len), Some(249));
-        for wrong in [b"".as_slice(), b"a b", b"a\x1b[31m", "\u{e9}".as_bytes(), &[b'x'; 250], b"\xff"] {
-            assert_eq!(topic_name(wrong), None);
-        }
-    }
-
-    #[test]
-    fn knows_the_metadata_topic_by_its_fixed_id() {
-        let mut names = TopicNames::default();
-        names.insert(CLUSTER_METADATA, b"other");
-        assert_eq!(names.name(CLUSTER_METADATA).as_deref(), Some("__cluster_metadata"));
-    }
+/// The opposite of [`uuid_text`].
+pub fn uuid_of(text: &[u8]) -> Option<[u8; 16]> {
+    URL_SAFE_NO_PAD.decode(text.as_array::<22>()?).ok()?.try_into().ok()
 }

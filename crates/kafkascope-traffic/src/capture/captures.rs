@@ -63,6 +63,8 @@ struct Input {
     next: Next,
     arrival: Arrival,
     source: Source,
+    /// The regular file that it is in, possibly compressed.
+    file: Option<Arc<File>>,
 }
 
 #[derive(Clone, Copy)]
@@ -162,6 +164,24 @@ impl Captures {
             captures.add(source.clone(), Previewable::new(reader, Some(file)))?;
         }
         Ok(captures)
+    }
+
+    /// A function that opens the same captures again, for reading ahead. None unless all are complete regular files.
+    pub fn opener(&self) -> Option<impl FnOnce() -> Option<Self> + Send + use<>> {
+        let file = |input: &Input| input.file.clone().filter(|_| matches!(input.arrival, Arrival::File));
+        let files: Vec<Arc<File>> = self.inputs.iter().map(file).collect::<Option<_>>()?;
+        Some(move || {
+            let mut captures = Self::new();
+            for file in files {
+                captures.add_open_file("", file.try_clone().ok()?, Reread::No).ok()?;
+            }
+            Some(captures)
+        })
+    }
+
+    /// The comments on the captures as a whole.
+    pub fn comments(&self) -> impl Iterator<Item = &str> {
+        self.inputs.iter().flat_map(|input| input.reader.comments()).map(String::as_str)
     }
 
     /// Adds captures by path.
@@ -282,11 +302,13 @@ impl Captures {
         if self.inputs.len() >= usize::from(u16::MAX) {
             return Err(OpenError::TooMany);
         }
+        let file = reader.file();
         let reader =
             CaptureReader::new(reader).map_err(|error| OpenError::Capture { name: source.name().to_owned(), error })?;
         let reader = reader.with_names(self.names.clone(), source.name());
         let arrival = if self.stop_following.is_some() { Arrival::Live } else { Arrival::File };
-        self.inputs.push(Input { reader, alignment: Alignment::default(), next: Next::Unknown, arrival, source });
+        let (alignment, next) = (Alignment::default(), Next::Unknown);
+        self.inputs.push(Input { reader, alignment, next, arrival, source, file });
         self.order = Order::Unknown;
         Ok(())
     }

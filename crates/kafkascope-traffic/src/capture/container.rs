@@ -18,7 +18,7 @@ const MAX_MAGIC_LENGTH: usize = 4;
 const PEEK_LENGTH: usize = 64 * 1024;
 
 /// An input that may be decompressed.
-pub(super) type Input = Box<dyn Read + Send>;
+pub(crate) type Input = Box<dyn Read + Send>;
 
 /// A compression format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ fn after_skippable(rest: &[u8]) -> Option<&[u8]> {
 ///
 /// # Errors
 /// When the first bytes can't be read.
-pub(super) fn unpacked(reader: Input) -> io::Result<(Input, bool)> {
+pub(crate) fn unpacked(reader: Input) -> io::Result<(Input, bool)> {
     let (mut reader, mut found) = (reader, false);
     for _ in 0..MAX_DEPTH {
         let (start, whole) = peeked(reader)?;

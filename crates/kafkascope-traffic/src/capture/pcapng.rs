@@ -3,6 +3,7 @@
 //! Reference: draft-ietf-opsawg-pcapng.
 #![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
+use std::borrow::Cow;
 use std::io::Read;
 use std::net::IpAddr;
 use std::ops::Range;
@@ -13,7 +14,7 @@ use kafkascope_base::time::Time;
 use super::bytes::{ByteOrder, padded};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, InterfaceId, LinkType, Names};
+use super::{CaptureError, Comments, InterfaceId, LinkType, Names};
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -57,6 +58,8 @@ pub(super) struct PcapNg {
     has_skipped: bool,
     /// Where to store names, and the name of the capture itself.
     names: Option<(Names, Arc<str>)>,
+    /// Those of the first section.
+    pub(super) comments: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -101,9 +104,12 @@ impl PcapNg {
             last_time: Time::default(),
             has_skipped: false,
             names: None,
+            comments: Vec::new(),
         };
         let block = pcapng.block_header(window, 1)?.ok_or(CaptureError::Empty)?;
-        pcapng.block_body(window, &block, 1)?;
+        // Options follow the byte-order magic, the version and the length of the section.
+        let options = pcapng.block_body(window, &block, 1)?.get(16..).unwrap_or_default();
+        pcapng.comments = Comments::new(options, pcapng.order, 0).map(Cow::into_owned).collect();
         window.consume(block.length as usize);
         Ok(Some(pcapng))
     }

@@ -35,6 +35,11 @@ impl Previewable {
         Self { reader, origin: Some(file.map_or(Origin::Pipe(Vec::new()), Origin::File)) }
     }
 
+    /// The file that it reads, until there was a preview.
+    pub(super) fn file(&self) -> Option<Arc<File>> {
+        if let Some(Origin::File(file)) = &self.origin { Some(file.clone()) } else { None }
+    }
+
     /// Stops keeping data for a preview.
     pub(super) fn forgo_preview(&mut self) {
         self.origin = None;

@@ -88,6 +88,11 @@ impl<R: Read> CaptureReader<R> {
         self
     }
 
+    /// The comments on the file as a whole.
+    pub fn comments(&self) -> &[String] {
+        if let Format::PcapNg(pcapng) = &self.format { &pcapng.comments } else { &[] }
+    }
+
     pub(super) fn input(&mut self) -> &mut R {
         self.window.input()
     }

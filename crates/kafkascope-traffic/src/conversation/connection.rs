@@ -19,6 +19,7 @@ use super::in_flight::{InFlightRequest, InFlightRequests};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
+use super::topics::Lesson;
 use crate::holds::Hold;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
@@ -624,7 +625,10 @@ impl KafkaConnection {
         // Topic names are learned only from complete messages whose API is certain.
         if frame.gap == 0 && (fit.layout.side == Side::Request || request.is_some()) {
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
-            shared.topic_learner.learn(&mut shared.topics, shared.catalog, &fit.layout, frame.bytes, may_be_log);
+            let (connection, broker) = (self.connection.id, self.connection.sender(self.client.opposite()).ip());
+            let lesson =
+                Lesson { layout: &fit.layout, frame: frame.bytes, time: frame.time, connection, broker, may_be_log };
+            shared.topic_learner.learn(&mut shared.topics, shared.catalog, &lesson);
         }
         let exchange =
             (fit.layout.side == Side::Response).then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_protocol::dissect::{
-    Member, MessageLayout, Span, TopicList, TopicNames, Value, Visitor, dissect, topic_name,
+    Member, MessageLayout, Span, TopicId, TopicNames, Value, Visitor, dissect, topic_name,
 };
 use kafkascope_protocol::protocol::Catalog;
 
@@ -19,19 +19,26 @@ pub(super) struct FetchSessions {
     /// Partitions in all sessions.
     partitions: usize,
     /// Numbers of the lists in [`TopicNames`].
-    lists: HashMap<TopicList, u16>,
+    lists: HashMap<Box<[Key]>, u16>,
+}
+
+/// A topic as the requests of a session give it. The name of an id may be found later.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Key {
+    Name(Arc<str>),
+    Id(TopicId),
 }
 
 #[derive(Debug, Default)]
 struct Session {
     epoch: i64,
-    topics: BTreeMap<Arc<str>, BTreeSet<i64>>,
+    topics: BTreeMap<Key, BTreeSet<i64>>,
     partitions: usize,
 }
 
 /// Limits for all sessions together. Beyond them, requests only have the topics that they name.
 const MAX_PARTITIONS: usize = 1 << 17;
-const MAX_LISTS: usize = 1 << 10;
+const MAX_LISTS: usize = 1 << 12;
 /// Sessions with more topics aren't listed.
 const MAX_TOPICS: usize = 128;
 
@@ -80,12 +87,18 @@ impl FetchSessions {
     /// Stores a session. Returns the number of its list of topics, if it has more than were `given` in the request.
     fn insert(&mut self, connection: ConnectionId, session: Session, names: &TopicNames, given: usize) -> Option<u16> {
         let is_listed = (given + 1..=MAX_TOPICS).contains(&session.topics.len());
-        let list: Option<TopicList> = is_listed.then(|| session.topics.keys().cloned().collect());
+        let list: Option<Box<[Key]>> = is_listed.then(|| session.topics.keys().cloned().collect());
         self.partitions += session.partitions;
         self.sessions.insert(connection, session);
         let list = list?;
         if !self.lists.contains_key(&list) && self.lists.len() < MAX_LISTS {
-            self.lists.insert(list.clone(), names.add_list(list.clone())?);
+            let id = |key: &Key| if let Key::Id(id) = key { Some(*id) } else { None };
+            let name = |key: &Key| if let Key::Name(name) = key { Some(name.clone()) } else { None };
+            let number = match list.iter().map(id).collect::<Option<Vec<_>>>() {
+                Some(ids) => names.add_ids(&ids),
+                None => names.add_list(list.iter().map(name).collect::<Option<_>>()?),
+            };
+            self.lists.insert(list.clone(), number?);
         }
         self.lists.get(&list).copied()
     }
@@ -107,8 +120,8 @@ struct Changes<'n> {
     names: &'n TopicNames,
     max_partitions: usize,
     is_in_session: bool,
-    /// The topic of the next partitions, if its name is known.
-    topic: Option<Arc<str>>,
+    /// The topic of the next partitions.
+    topic: Option<Key>,
     /// Number of topics with added or changed partitions.
     named: usize,
     catalog: &'n Catalog,
@@ -123,6 +136,11 @@ impl<'p> Visitor<'p> for Changes<'_> {
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         self.has_metadata_log |= is_metadata_log(self.catalog, member, value);
+        if let (Value::Uuid(id), Some("FetchRequest.Topics.TopicId")) =
+            (value, member.field().map(|field| &*field.path))
+        {
+            self.names.note_use(id);
+        }
         let session = &mut self.session;
         match (member.field().map(|field| &*field.name), value, &self.topic) {
             (Some("ReplicaId"), Value::Int(replica), _) => self.replica = Some(replica),
@@ -135,8 +153,8 @@ impl<'p> Visitor<'p> for Changes<'_> {
             }
             (Some("Topic" | "TopicId"), ..) if self.is_in_session => {
                 self.topic = match value {
-                    Value::String(Some(name)) => topic_name(name).map(Arc::from),
-                    Value::Uuid(id) => self.names.name(id),
+                    Value::String(Some(name)) => topic_name(name).map(|name| Key::Name(name.into())),
+                    Value::Uuid(id) => Some(Key::Id(id)),
                     _ => None,
                 };
                 let is_fetched = member.field().is_some_and(|field| field.path.starts_with("FetchRequest.Topics."));

@@ -120,6 +120,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.tls_stage().sink_mut().use_names(names);
     }
 
+    /// Starts with the names of topics that are known from elsewhere. Call this before the first packet.
+    pub fn use_topics(&mut self, topics: &TopicNames) {
+        self.shared().topics = topics.fork();
+    }
+
     /// Prepares for captures with packets in common, see [`Captures::overlap`](crate::capture::Captures::overlap).
     pub fn use_overlap(&mut self, overlap: Option<Overlap>) {
         self.packets.overlap = overlap;

@@ -1,58 +1,145 @@
 //! Learns topic names by topic id.
 //!
-//! Newer versions of Fetch, Produce and others identify topics by id alone (KIP-516). Messages that contain both id and
-//! name ([`Plan::has_topic_ids`]) and fetched records of the metadata log provide
-//! the names.
+//! Newer versions of Fetch, Produce and others identify topics by id alone (KIP-516). Names come only from proof:
+//!
+//! - messages that contain both id and name ([`Plan::has_topic_ids`]), and records of the metadata log: `pairs`;
+//! - the same batch under a name and under an id: `batches`;
+//! - the records that coordinators write: `coordinators`.
+
+mod batches;
+mod coordinators;
+mod pairs;
+#[cfg(test)]
+mod tests;
 
 use std::hash::BuildHasher;
+use std::net::IpAddr;
 
 use foldhash::quality::RandomState;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value, Visitor,
-    dissect, value_of,
+    DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value, Visitor, dissect,
 };
-use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Side, Struct, TopicField, TopicFormat, Type};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, FieldRole, Meaning, Plan, Side, TopicFormat};
 
-/// Learns from messages that contain both id and name of a topic.
+use self::batches::Batches;
+use self::coordinators::Coordinators;
+use self::pairs::Pairs;
+use crate::stream::ConnectionId;
+
+/// Learns from the messages of a capture, in order.
 #[derive(Debug)]
 pub(super) struct TopicLearner {
     hasher: RandomState,
     /// Hashes of recent responses: brokers send the same metadata repeatedly.
     learned: [u64; 64],
+    /// Number of messages with records so far.
+    with_records: u64,
+    batches: Batches,
+    coordinators: Coordinators,
 }
+
+/// A complete message whose API is certain.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Lesson<'a, 'p> {
+    pub(super) layout: &'a MessageLayout<'p>,
+    pub(super) frame: &'a [u8],
+    pub(super) time: Time,
+    pub(super) connection: ConnectionId,
+    pub(super) broker: IpAddr,
+    /// A response that may contain records of the metadata log, see [`names_metadata_log`].
+    pub(super) may_be_log: bool,
+}
+
+/// The records of a partition in a message.
+#[derive(Debug, Clone, Copy)]
+struct Carried<'a> {
+    topic: TopicRef<'a>,
+    partition: i64,
+    records: &'a [u8],
+}
+
+/// A topic as a message gives it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TopicRef<'a> {
+    Name(&'a [u8]),
+    Id(TopicId),
+}
+
+/// Records are examined while an id lacks its name, and in the first messages, which may come before its first use.
+const FIRST_MESSAGES: u64 = 1 << 12;
+/// Otherwise, one of this many messages is searched for new ids.
+const SAMPLE: u64 = 61;
+
+const UPDATE_METADATA: ApiKey = ApiKey(6);
+const CREATE_TOPICS: ApiKey = ApiKey(19);
+const DELETE_TOPICS: ApiKey = ApiKey(20);
+const DESCRIBE_TOPIC_PARTITIONS: ApiKey = ApiKey(75);
 
 impl Default for TopicLearner {
     fn default() -> Self {
-        Self { hasher: RandomState::default(), learned: [0; 64] }
+        let (batches, coordinators) = Default::default();
+        Self { hasher: RandomState::default(), learned: [0; 64], with_records: 0, batches, coordinators }
     }
 }
 
 impl TopicLearner {
-    /// Set `may_be_log` for responses that may contain records of the metadata log, see [`names_metadata_log`].
-    pub(super) fn learn<'p>(
-        &mut self,
-        names: &mut TopicNames,
-        catalog: &'p Catalog,
-        layout: &MessageLayout<'p>,
-        frame: &[u8],
-        may_be_log: bool,
-    ) {
-        let Some(plan) = layout.body else { return };
+    pub(super) fn learn<'p>(&mut self, names: &mut TopicNames, catalog: &'p Catalog, lesson: &Lesson<'_, 'p>) {
+        let Lesson { layout, frame, time, .. } = *lesson;
+        let Some((plan, key)) = layout.body.and_then(|plan| Some((plan, ApiKey(plan.api_key?)))) else { return };
+        if plan.has_records() {
+            self.records(names, catalog, lesson);
+            return;
+        }
+        self.coordinators.message(names, key, lesson);
         let is_response = layout.side == Side::Response;
-        let is_log = may_be_log && plan.has_records() && names_metadata_log(catalog, layout, frame);
-        if !is_log && !plan.has_topic_ids() {
+        if key == CREATE_TOPICS && is_response {
+            pairs::successes(layout, frame, |name| names.created(name, time));
+        }
+        if plan.has_topic_ids() && (!is_response || self.is_new(plan, frame)) {
+            let evidence = match (key, is_response) {
+                (ApiKey::METADATA | DESCRIBE_TOPIC_PARTITIONS | CREATE_TOPICS, true) | (UPDATE_METADATA, false) => {
+                    Evidence::Current(time)
+                }
+                _ => Evidence::Stored,
+            };
+            dissect(layout, frame, &mut Pairs::new(names, frame, evidence, None));
+        }
+        if key == DELETE_TOPICS && is_response {
+            pairs::successes(layout, frame, |name| names.deleted(name));
+        }
+    }
+
+    fn records<'p>(&mut self, names: &mut TopicNames, catalog: &'p Catalog, lesson: &Lesson<'_, 'p>) {
+        let Lesson { layout, frame, .. } = *lesson;
+        if lesson.may_be_log && names_metadata_log(catalog, layout, frame) {
+            if layout.body.is_some_and(|plan| self.is_new(plan, frame)) {
+                // Brokers do not compress the metadata log.
+                let decoding = DecodeOptions { max_inflate: Some(0), ..DecodeOptions::new(catalog) };
+                dissect(layout, frame, &mut Pairs::new(names, frame, Evidence::Stored, Some(decoding)));
+            }
             return;
         }
-        if is_response && !self.is_new(plan, frame) {
+        self.with_records += 1;
+        let is_wanted = self.with_records <= FIRST_MESSAGES || names.lacks_names();
+        if !is_wanted && !self.with_records.is_multiple_of(SAMPLE) {
             return;
         }
-        // Brokers do not compress the metadata log.
-        let decoding = is_log.then_some(DecodeOptions { max_inflate: Some(0), ..DecodeOptions::new(catalog) });
-        dissect(
-            layout,
-            frame,
-            &mut Learner { names, frame, open: Vec::new(), decoding, is_whole: true, interest: Interest::All },
-        );
+        let mut partitions = Partitions { frame, topic: None, partition: -1, found: Vec::new() };
+        if !dissect(layout, frame, &mut partitions).is_exact() {
+            return;
+        }
+        for carried in partitions.found.chunk_by(|one, next| one.topic == next.topic).filter_map(<[_]>::first) {
+            if let TopicRef::Id(id) = carried.topic {
+                names.note_use(id);
+            }
+        }
+        if is_wanted || names.lacks_names() {
+            self.batches.message(names, lesson, &partitions.found);
+            if layout.side == Side::Response {
+                partitions.found.iter().for_each(|carried| self.coordinators.records(names, catalog, lesson, carried));
+            }
+        }
     }
 
     /// Adds a response, compared without its correlation id, and returns whether it is new.
@@ -61,6 +148,42 @@ impl TopicLearner {
         let hash = self.hasher.hash_one((std::ptr::from_ref(plan).addr(), frame.get(BODY..)));
         let slot = hash as usize % self.learned.len();
         self.learned.get_mut(slot).is_some_and(|known| std::mem::replace(known, hash) != hash)
+    }
+}
+
+/// Collects the partitions that have records.
+struct Partitions<'a> {
+    frame: &'a [u8],
+    topic: Option<TopicRef<'a>>,
+    partition: i64,
+    found: Vec<Carried<'a>>,
+}
+
+/// The contents of a string or byte array that is at `span`, after their length.
+fn contents(frame: &[u8], span: Span, length: usize) -> &[u8] {
+    let end = span.end() as usize;
+    frame.get(end.saturating_sub(length)..end).unwrap_or_default()
+}
+
+impl<'p> Visitor<'p> for Partitions<'_> {
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    #[inline]
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        match (member.field().and_then(|field| field.meaning), value) {
+            (Some(Meaning::Topic), Value::String(name)) => {
+                self.topic = name.map(|name| TopicRef::Name(contents(self.frame, span, name.len())));
+            }
+            (Some(Meaning::TopicId), Value::Uuid(id)) => self.topic = Some(TopicRef::Id(id)),
+            (Some(Meaning::Partition), Value::Int(partition)) => self.partition = partition,
+            (_, Value::Records(Some(records @ [_, ..]))) => {
+                let (partition, records) = (self.partition, contents(self.frame, span, records.len()));
+                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records }));
+            }
+            _ => {}
+        }
     }
 }
 
@@ -114,101 +237,4 @@ pub(super) fn is_metadata_log(catalog: &Catalog, member: Member<'_>, value: Valu
         _ => None,
     };
     format == Some(TopicFormat::Metadata("metadata"))
-}
-
-/// Collects ids and names.
-struct Learner<'n, 'p> {
-    names: &'n mut TopicNames,
-    frame: &'n [u8],
-    /// How to decode records, if they contain topics.
-    decoding: Option<DecodeOptions<'p>>,
-    /// Whether the current batch has a valid checksum.
-    is_whole: bool,
-    /// Id and name in each enclosing struct that names a topic.
-    open: Vec<TopicFields>,
-    interest: Interest,
-}
-
-#[derive(Debug, Default)]
-struct TopicFields {
-    id: Option<TopicId>,
-    name: Option<(Type, Span)>,
-}
-
-/// The struct of a scope, if it has one.
-fn struct_of(scope: Scope<'_>) -> Option<&Struct> {
-    match scope {
-        Scope::Body(plan) | Scope::Payload(_, plan) => Some(plan.top()),
-        Scope::Struct(_, of) => Some(of),
-        _ => None,
-    }
-}
-
-impl<'p> Visitor<'p> for Learner<'_, 'p> {
-    #[inline]
-    fn options(&self) -> Option<DecodeOptions<'p>> {
-        self.decoding
-    }
-
-    fn batch(&mut self, facts: BatchInfo) {
-        self.is_whole = facts.crc_valid;
-    }
-
-    #[inline]
-    fn enter(&mut self, scope: Scope<'p>, _: u32) {
-        self.interest = topic_interest(scope);
-        if struct_of(scope).is_some_and(|of| of.has_topic_id) {
-            self.open.push(TopicFields::default());
-        }
-    }
-
-    #[inline]
-    fn interest(&self) -> Interest {
-        self.interest
-    }
-
-    #[inline]
-    fn leave(&mut self, scope: Scope<'p>, _: u32) {
-        if struct_of(scope).is_none_or(|of| !of.has_topic_id) {
-            return;
-        }
-        if let Some(TopicFields { id: Some(id), name: Some((ty, span)) }) = self.open.pop() {
-            let bytes = self.frame.get(span.start as usize..span.end() as usize).unwrap_or_default();
-            if let Some(Value::String(Some(name))) = value_of(ty, bytes).filter(|_| self.is_whole) {
-                self.names.insert(id, name);
-            }
-        }
-    }
-
-    #[inline]
-    fn value(&mut self, place: Member<'p>, value: Value<'_>, span: Span) {
-        let Member::Field(field) = place else { return };
-        let Some(topic) = field.topic else { return };
-        let Some(fields) = self.open.last_mut() else { return };
-        match (topic, value) {
-            (TopicField::Id, Value::Uuid(id)) => fields.id = Some(id),
-            // Decompressed data is in another buffer than the frame.
-            (TopicField::Name, _) if span.buffer == 0 => fields.name = Some((field.ty, span)),
-            _ => {}
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn responses_that_differ_only_in_correlation_id_are_learned_once() {
-        let catalog = Catalog::builtin();
-        let plan = catalog.plan("MetadataResponse", 12).unwrap();
-        let mut learner = TopicLearner::default();
-        // Size, correlation id, body.
-        let mut is_new =
-            |correlation: u8, body: &[u8]| learner.is_new(plan, &[&[0, 0, 0, 9, 0, 0, 0, correlation], body].concat());
-        assert!(is_new(1, b"orders"));
-        assert!(!is_new(2, b"orders"));
-        assert!(is_new(3, b"parcel"));
-        assert!(!is_new(4, b"parcel"));
-    }
 }

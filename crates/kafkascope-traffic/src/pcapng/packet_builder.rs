@@ -4,7 +4,7 @@ use foldhash::{HashMap, HashMapExt};
 use kafkascope_protocol::protocol::Side;
 
 use super::generated_tcp::opposite;
-use super::{GeneratedTcp, Resolution, interface, section_header};
+use super::{GeneratedTcp, Resolution, commented_section_header, interface};
 use crate::capture::LinkType;
 use crate::conversation::{ConnectionEvent, ConnectionEventKind, Message};
 use crate::stream::ConnectionId;
@@ -31,9 +31,15 @@ pub struct PacketBuilder {
 impl PacketBuilder {
     /// Creates a writer and writes the file header.
     pub fn new(out: &mut Vec<u8>) -> Self {
+        Self::with_comments(out, &[])
+    }
+
+    /// Like [`PacketBuilder::new`], with more comments on the file.
+    pub fn with_comments(out: &mut Vec<u8>, comments: &[String]) -> Self {
         let comment = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps and payloads are \
                        from the original capture, other header fields aren't.";
-        section_header(out, Some(comment), Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
+        let comments = std::iter::once(comment).chain(comments.iter().map(String::as_str));
+        commented_section_header(out, comments, Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         interface(out, LinkType::RAW, Resolution::Nanoseconds);
         Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false }
     }

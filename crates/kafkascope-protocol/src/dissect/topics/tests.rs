@@ -1,0 +1,146 @@
+use super::*;
+
+fn id(number: u32) -> TopicId {
+    let mut id = [7; 16];
+    id[..4].copy_from_slice(&number.to_be_bytes());
+    id
+}
+
+fn at(seconds: i64) -> Time {
+    Time::from_nanoseconds(seconds * Time::SECOND)
+}
+
+fn generation(names: &TopicNames, number: u32) -> u32 {
+    names.topic(id(number)).unwrap().generation
+}
+
+#[test]
+fn clones_see_the_names_known_when_they_were_made() {
+    let mut names = TopicNames::default();
+    names.insert(NO_TOPIC, b"nothing");
+    names.insert(id(0), b"first");
+    let earlier = names.clone();
+    names.insert(id(1), b"second");
+    names.insert(id(0), b"renamed");
+    assert_eq!(names.name(id(0)).as_deref(), Some("first"));
+    assert_eq!(names.name(id(1)).as_deref(), Some("second"));
+    assert_eq!(earlier.name(id(0)).as_deref(), Some("first"));
+    assert_eq!(earlier.name(id(1)), None);
+    assert_eq!(names.name(NO_TOPIC), None);
+    assert_eq!(names.changed_since(earlier.version()), [id(1)]);
+    assert_eq!(names.unnamed(), 0);
+}
+
+#[test]
+fn number_of_topics_is_limited() {
+    let mut names = TopicNames::default();
+    for number in 0..MAX_TOPICS as u32 {
+        names.insert(id(number), b"topic");
+    }
+    assert!(!names.is_full());
+    names.insert(id(MAX_TOPICS as u32), b"topic");
+    assert!(names.name(id(MAX_TOPICS as u32 - 1)).is_some());
+    assert_eq!(names.name(id(MAX_TOPICS as u32)), None);
+    assert!(names.is_full());
+}
+
+#[test]
+fn accepts_only_legal_topic_names() {
+    // org.apache.kafka.common.internals.Topic: at most 249 of these characters.
+    assert_eq!(topic_name(b"orders.v2_eu-1"), Some("orders.v2_eu-1"));
+    assert_eq!(topic_name(&[b'x'; 249]).map(str::len), Some(249));
+    for wrong in [b"".as_slice(), b"a b", b"a\x1b[31m", "\u{e9}".as_bytes(), &[b'x'; 250], b"\xff"] {
+        assert_eq!(topic_name(wrong), None);
+    }
+}
+
+#[test]
+fn knows_the_metadata_topic_by_its_fixed_id() {
+    let mut names = TopicNames::default();
+    names.insert(CLUSTER_METADATA, b"other");
+    assert_eq!(names.name(CLUSTER_METADATA).as_deref(), Some("__cluster_metadata"));
+    // org.apache.kafka.common.Uuid.METADATA_TOPIC_ID
+    assert_eq!(uuid_of(b"AAAAAAAAAAAAAAAAAAAAAQ"), Some(CLUSTER_METADATA));
+    assert_eq!(uuid_of(b"AAAAAAAAAAAAAAAAAAAAA"), None);
+}
+
+#[test]
+fn a_new_id_makes_a_second_topic_with_the_name() {
+    let mut names = TopicNames::default();
+    names.learn(id(1), b"orders", Evidence::Current(at(5)));
+    names.learn(id(2), b"orders", Evidence::Current(at(10)));
+    // A broker that lags behind, and an old record.
+    names.learn(id(1), b"orders", Evidence::Current(at(11)));
+    names.learn(id(0), b"orders", Evidence::Stored);
+    assert_eq!([0, 9, 10, 20].map(|time| names.id(b"orders", at(time)).unwrap()), [1, 1, 2, 2].map(id));
+    assert_eq!([1, 2, 0].map(|number| generation(&names, number)), [0, 1, 2]);
+}
+
+#[test]
+fn deletion_and_creation_make_a_second_topic_without_ids() {
+    let mut names = TopicNames::default();
+    names.created(b"orders", at(1));
+    names.deleted(b"orders");
+    assert_eq!(names.generation(b"orders", at(9)), 0);
+    names.created(b"orders", at(5));
+    names.learn(id(1), b"orders", Evidence::Current(at(6)));
+    assert_eq!([4, 5].map(|time| names.id(b"orders", at(time))), [None, Some(id(1))]);
+}
+
+#[test]
+fn an_old_record_does_not_split_a_topic() {
+    let mut names = TopicNames::default();
+    names.learn(id(1), b"orders", Evidence::Stored);
+    names.learn(id(2), b"orders", Evidence::Current(at(10)));
+    assert_eq!(names.id(b"orders", at(0)), Some(id(2)));
+    assert_ne!(generation(&names, 1), generation(&names, 2));
+    assert_eq!(names.contradictions(), []);
+}
+
+#[test]
+fn the_capture_overrules_given_names() {
+    let mut names = TopicNames::default();
+    for (number, name) in [(1, "wrong"), (2, "stale"), (3, "recreated"), (4, "right")] {
+        names.learn(id(number), name.as_bytes(), Evidence::Given);
+    }
+    names.note_use(id(3));
+    for (number, name) in [(1, "orders"), (12, "stale"), (13, "recreated"), (4, "right"), (11, "wrong")] {
+        names.learn(id(number), name.as_bytes(), Evidence::Current(at(10)));
+    }
+    assert_eq!(names.name(id(1)).as_deref(), Some("orders"));
+    let ids = ["wrong", "stale", "recreated"].map(|name| [0, 10].map(|time| names.id(name.as_bytes(), at(time))));
+    assert_eq!(ids, [[11, 11], [12, 12], [3, 13]].map(|pair| pair.map(|number| Some(id(number)))));
+    let contradictions = [
+        Contradiction { given: (id(1), "wrong".into()), found: (id(1), "orders".into()) },
+        Contradiction { given: (id(2), "stale".into()), found: (id(12), "stale".into()) },
+    ];
+    assert_eq!(names.contradictions(), contradictions);
+}
+
+#[test]
+fn looks_ahead_only_for_unknown_ids_and_only_as_far_as_needed() {
+    #[derive(Debug)]
+    struct Later(TopicNames, Arc<Mutex<u32>>);
+
+    impl LookAhead for Later {
+        fn read_until(&mut self, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
+            let mut read = self.1.lock().unwrap();
+            while *read < 9 && !is_found(&self.0) {
+                *read += 1;
+                self.0.insert(id(*read), format!("topic-{read}").as_bytes());
+            }
+            self.0.clone()
+        }
+    }
+
+    let (mut seed, read) = (TopicNames::default(), Arc::new(Mutex::new(0)));
+    seed.learn(id(0), b"given", Evidence::Given);
+    let names = seed.looking_ahead(Later(seed.fork(), read.clone()));
+    let look_up = |number| (names.name(id(number)).map(|name| name.to_string()), *read.lock().unwrap());
+    assert_eq!(look_up(0), (Some("given".to_owned()), 0));
+    assert_eq!(look_up(3), (Some("topic-3".to_owned()), 3));
+    assert_eq!(look_up(20), (None, 9));
+    assert_eq!(seed.unnamed(), 1);
+    let list = names.add_ids(&[id(20), id(3), id(0)]).unwrap();
+    assert_eq!(names.list(list).unwrap().join(" "), format!("given topic-3 {}", uuid_text(id(20))));
+}

@@ -1,0 +1,38 @@
+//! Names of topics in the comments of a pcapng file, where other programs show them and leave them intact.
+
+use std::sync::Arc;
+
+use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames, uuid_of, uuid_text};
+
+use crate::capture::Captures;
+
+/// The first line of such a comment. Each other line has an id, a space and a name.
+const TITLE: &str = "Kafka topics:";
+/// A comment has at most 65,535 bytes, and a line 273.
+const LINES: usize = 200;
+
+/// The comments that store names.
+pub fn comments(pairs: &[(TopicId, Arc<str>)]) -> Vec<String> {
+    let comment = |pairs: &[(TopicId, Arc<str>)]| {
+        let mut text = TITLE.to_owned();
+        for (id, name) in pairs {
+            text.extend(["\n", &uuid_text(*id), " ", name]);
+        }
+        text
+    };
+    pairs.chunks(LINES).map(comment).collect()
+}
+
+/// The names that are stored in captures.
+pub fn stored(captures: &Captures) -> TopicNames {
+    let mut names = TopicNames::default();
+    let lines = captures.comments().filter_map(|comment| comment.strip_prefix(TITLE)).flat_map(str::lines);
+    for (id, name) in lines.filter_map(|line| line.split_once(' ')) {
+        if let Some(id) = uuid_of(id.as_bytes()) {
+            // The first id of a name keeps its place, as if it was given, but the user can't overrule it.
+            names.learn(id, name.as_bytes(), Evidence::Given);
+            names.learn(id, name.as_bytes(), Evidence::Stored);
+        }
+    }
+    names
+}

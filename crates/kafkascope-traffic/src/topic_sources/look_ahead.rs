@@ -1,0 +1,139 @@
+//! Reads files a second time, only for the names of topics.
+//!
+//! That reader learns the same names in the same order as the main one will, so what it finds doesn't depend on when it
+//! is asked, or by which thread. It doesn't start before an id without a name is to be shown or compared.
+
+use std::fmt;
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{Evidence, LookAhead, TopicNames};
+use kafkascope_protocol::protocol::Catalog;
+
+use crate::capture::Captures;
+use crate::conversation::{Message, MessageReader, MessageSink, Options};
+use crate::stream::KeyLog;
+
+/// Bytes at the start of the captures that are searched, so that the first line of a huge one doesn't take minutes.
+pub const MAX_AHEAD: u64 = 4 << 30;
+/// Bytes at the start that are compared with given names before these are used.
+const VERIFIED: u64 = 8 << 20;
+
+/// Returns names that look ahead in the captures, unless these are still arriving. `known` are the given ones.
+pub fn looking_ahead(
+    known: &TopicNames,
+    captures: &Captures,
+    catalog: &'static Catalog,
+    options: &Options,
+    keys: &KeyLog,
+) -> TopicNames {
+    let Some(open) = captures.opener() else { return known.clone() };
+    let settings = Settings { catalog, options: options.clone(), keys: keys.clone() };
+    let mut known = known.fork();
+    if known.version() > 0
+        && let Some(captures) = captures.opener().and_then(|open| open())
+    {
+        NameReader::new(captures, settings.clone(), &known).read(VERIFIED, &|_| false);
+        for contradiction in known.contradictions().iter().filter(|it| it.given.0 == it.found.0) {
+            known.learn(contradiction.found.0, contradiction.found.1.as_bytes(), Evidence::Stored);
+        }
+    }
+    let names = known.fork();
+    let start = Box::new(move || Some(NameReader::new(open()?, settings, &names)));
+    known.looking_ahead(Ahead { start: Some(start), reader: None, names: known.fork() })
+}
+
+struct Ahead {
+    start: Option<Box<dyn FnOnce() -> Option<NameReader> + Send>>,
+    reader: Option<NameReader>,
+    names: TopicNames,
+}
+
+impl fmt::Debug for Ahead {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Ahead").finish_non_exhaustive()
+    }
+}
+
+impl LookAhead for Ahead {
+    fn read_until(&mut self, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
+        if let Some(start) = self.start.take() {
+            self.reader = start();
+        }
+        if let Some(reader) = &mut self.reader {
+            self.names = reader.read(MAX_AHEAD, is_found);
+            if reader.is_finished {
+                self.reader = None;
+            }
+        }
+        self.names.clone()
+    }
+}
+
+/// How captures are read.
+#[derive(Clone)]
+pub(super) struct Settings {
+    pub(super) catalog: &'static Catalog,
+    pub(super) options: Options,
+    pub(super) keys: KeyLog,
+}
+
+/// Reads captures for the names of their topics.
+pub(super) struct NameReader {
+    captures: Captures,
+    messages: MessageReader<'static, LastTime>,
+    is_finished: bool,
+}
+
+/// Of messages, it keeps only the latest time.
+struct LastTime(Time);
+
+impl MessageSink<'_> for LastTime {
+    fn message(&mut self, message: &Message<'_, '_>) {
+        self.0 = self.0.max(message.time);
+    }
+}
+
+impl NameReader {
+    pub(super) fn new(mut captures: Captures, settings: Settings, known: &TopicNames) -> Self {
+        let mut messages = MessageReader::new(settings.catalog, settings.options, LastTime(Time::default()));
+        messages.use_topics(known);
+        messages.use_overlap(captures.overlap());
+        messages.use_keys(settings.keys);
+        if captures.may_have_secrets() {
+            messages.expect_keys();
+        }
+        Self { captures, messages, is_finished: false }
+    }
+
+    /// Reads on until the names are accepted, the captures end, or `limit` bytes of them are read.
+    pub(super) fn read(&mut self, limit: u64, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
+        let mut tried = None;
+        while !self.is_finished {
+            let names = self.messages.topics();
+            if tried.replace(names.version()) != Some(names.version()) && is_found(names) {
+                break;
+            }
+            match &self.captures.next() {
+                Ok(Some(packet)) => self.messages.packet(packet),
+                Ok(None) => self.finish(),
+                // The main reader reports it.
+                Err(_) => {}
+            }
+            self.is_finished |= self.captures.offset() > limit;
+        }
+        self.messages.topics().clone()
+    }
+
+    fn finish(&mut self) {
+        for secrets in self.captures.last_secrets() {
+            self.messages.learn(secrets);
+        }
+        self.messages.finish();
+        self.is_finished = true;
+    }
+
+    /// The time of the last message so far.
+    pub(super) fn time(&mut self) -> Time {
+        self.messages.sink().0
+    }
+}

@@ -1,0 +1,92 @@
+//! The names of topics: those of `--topics` and the settings, and what to tell the user about them.
+
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use anyhow::Context;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, uuid_text};
+use kafkascope_traffic::capture::Captures;
+use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::topic_sources::{self, Pairs};
+
+use super::args::Common;
+use super::common;
+use crate::config::ConfigError;
+use crate::config::topics::paths;
+use crate::config::values::Setting;
+
+/// The names in all paths, those of the command line first. They are read once, because a path may be a pipe.
+pub(super) fn given(common: &Common, keys: &KeyLog) -> anyhow::Result<&'static Pairs> {
+    static GIVEN: OnceLock<Pairs> = OnceLock::new();
+    if let Some(given) = GIVEN.get() {
+        return Ok(given);
+    }
+    let configured = configured(common)?.into_iter().map(|path| (path.value, format!("{}: ", path.place)));
+    let (mut given, mut names) = (Pairs::new(), TopicNames::default());
+    for (path, place) in common.capture.topics.iter().map(|path| (path.clone(), String::new())).chain(configured) {
+        let pairs = topic_sources::read(&path, common::catalog(common)?, &common.capture.conversation(), keys);
+        let pairs = pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))?;
+        if let others @ [(id, name), ..] = topic_sources::give(&mut names, &pairs).as_slice() {
+            let (path, first, more) = (path.display(), names.name(*id).unwrap_or_default(), more(others.len()));
+            let id = uuid_text(*id);
+            common::note(&format!("{path} calls topic {id} {name}, but {first} was given first{more}"), common);
+        }
+        given.extend(pairs);
+    }
+    Ok(GIVEN.get_or_init(|| given))
+}
+
+/// The paths in the settings. An unreadable file is reported by the commands that need it for more.
+fn configured(common: &Common) -> Result<Vec<Setting<PathBuf>>, ConfigError> {
+    match paths(common.config.as_deref(), |name| std::env::var_os(name)) {
+        Err(ConfigError::Unreadable { .. }) => Ok(Vec::new()),
+        loaded => loaded,
+    }
+}
+
+/// The files that names are taken from. Invalid settings are reported where they are used.
+pub(super) fn inputs(common: &Common) -> impl Iterator<Item = PathBuf> {
+    let configured = configured(common).unwrap_or_default().into_iter().map(|path| path.value);
+    common.capture.topics.iter().cloned().chain(configured)
+}
+
+/// The names that are stored in captures, and the given ones.
+pub(super) fn known(given: &Pairs, captures: &Captures) -> TopicNames {
+    let mut names = topic_sources::stored(captures);
+    topic_sources::give(&mut names, given);
+    names
+}
+
+/// Says where given names are wrong, and how to get those that are missing.
+pub(super) fn report(names: &TopicNames, common: &Common) {
+    let (renamed, replaced): (Vec<_>, Vec<_>) =
+        names.contradictions().into_iter().partition(|both| both.given.0 == both.found.0);
+    if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
+        let (id, more) = (uuid_text(*id), more(renamed.len()));
+        let text = format!("--topics contradicts the capture, which wins: topic {id} is {found}, not {given}{more}");
+        common::note(&text, common);
+    }
+    if let Some(Contradiction { given: (given, name), found: (found, _) }) = replaced.first() {
+        let (given, found, more) = (uuid_text(*given), uuid_text(*found), more(replaced.len()));
+        let text = format!(
+            "--topics contradicts the capture, which wins: {name} has the id {found}, not {given}{more}; is it from \
+             another cluster, or from before the topic was created again?"
+        );
+        common::note(&text, common);
+    }
+    if names.is_full() {
+        common::note(&format!("too many topics: only the first {MAX_TOPICS} have names"), common);
+    } else if let count @ 1.. = names.unnamed() {
+        let topics = counted(count as u64, "topic is", "topics are");
+        let text = format!(
+            "{topics} only known by id; for names, save the output of `kafka-topics --describe` and add --topics FILE"
+        );
+        common::note(&text, common);
+    }
+}
+
+/// What follows the first of several cases.
+fn more(cases: usize) -> String {
+    if cases > 1 { format!(" (and {} more)", cases - 1) } else { String::new() }
+}
