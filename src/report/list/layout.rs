@@ -95,8 +95,8 @@ pub(crate) struct Widths {
 impl Widths {
     /// For terminals.
     pub(crate) const NARROW: Self = Self { columns: [4, 8, 9, 6, 12, 3, 4, 6, 8], address: 6 };
-    /// For files and pipes. The column of the client always has the same width there.
-    pub(crate) const PIPE: Self = Self { columns: [5, 10, usize::MAX, 6, 25, 3, 4, 5, 8], address: 6 };
+    /// For files and pipes.
+    pub(crate) const PIPE: Self = Self { columns: [5, 10, 25, 6, 25, 3, 4, 5, 8], address: 6 };
 
     pub(crate) fn get(&self, column: Column) -> usize {
         self.columns.get(column as usize).copied().unwrap_or(0)
@@ -147,12 +147,20 @@ impl Widths {
 
 /// Width that the summary gets if the text columns can be narrowed for it.
 const MIN_SUMMARY: usize = 30;
-/// In files and pipes, the summary starts before column 100 if addresses aren't too long.
+/// In files and pipes, the summary starts before column 100 if clients and addresses aren't too long.
 const MAX_BEFORE_SUMMARY: usize = 97;
-/// Width of the client column in files and pipes, unless an address needs more.
-const CLIENT_IN_PIPE: usize = 25;
+/// Width for client ids in files and pipes. A longer one only shifts its own line.
+const CLIENT_ID_IN_PIPE: usize = 32;
+/// On terminals, a client's address is shown beside its id if that leaves this width for the id. Else its port is.
+const CLIENT_ID_BESIDE_ADDRESS: usize = 16;
 /// Width of the client column on small terminals: `producer-1 :51522`.
 const MIN_CLIENT: usize = 17;
+/// Width of a port with its colon.
+const PORT: usize = 6;
+/// On narrower terminals, a client with a long address is shown without its id, which takes more room.
+const MIN_WINDOW_FOR_IDS: usize = 100;
+/// Width of terminals whose summary keeps [`MIN_SUMMARY`] without narrowing the client column.
+const WIDE: usize = 120;
 /// A client id that doesn't fit is truncated to no less than this, or left out.
 const MIN_CLIENT_ID: usize = 8;
 /// Space between two notes of the summary.
@@ -164,18 +172,26 @@ pub(crate) struct Layout {
     widths: Widths,
     /// Texts that are too long are truncated. In files and pipes, they take the space after them instead.
     truncates: bool,
+    /// Width of the client column from which on it has whole addresses.
+    with_address: usize,
 }
 
 impl Layout {
     /// Lays out the columns in a window (None: of any width). Which columns are shown depends on the window alone, not
     /// on their content.
     pub(crate) fn new(window: Option<usize>, widths: &Widths, is_shown: impl Fn(Column) -> bool) -> Self {
-        let mut layout = Self { widths: *widths, truncates: window.is_some() };
-        if let Some(client) = layout.widths.get_mut(Column::Client) {
-            let max = window.map_or(CLIENT_IN_PIPE, |window| (window / 6).max(MIN_CLIENT));
-            let has_room = window.is_none() || *client <= max || widths.address + MIN_CLIENT_ID < max;
-            *client = if has_room { (*client).min(max).max(widths.address) } else { widths.address };
-        }
+        let (client, has_hosts) = (widths.get(Column::Client), widths.address > PORT);
+        let prefers_hosts = has_hosts && window.is_some_and(|window| window < MIN_WINDOW_FOR_IDS);
+        let with_address = if prefers_hosts { 0 } else { client.min(widths.address + 1 + CLIENT_ID_BESIDE_ADDRESS) };
+        let mut layout = Self { widths: *widths, truncates: window.is_some(), with_address };
+        let max_client = match window {
+            Some(_) if prefers_hosts && client > MIN_CLIENT => widths.address,
+            // A wide window has room for both.
+            Some(window) if has_hosts && with_address <= window / 4 => with_address.max(window / 5).max(MIN_CLIENT),
+            Some(window) => (window / 6).max(MIN_CLIENT),
+            None => widths.address + 1 + CLIENT_ID_IN_PIPE,
+        };
+        layout.set_width(Column::Client, client.min(max_client));
         for ((column, ..), width) in Column::ALL.into_iter().zip(&mut layout.widths.columns) {
             if !is_shown(column) || window.is_some_and(|window| window < column.min_window()) {
                 *width = 0;
@@ -184,11 +200,15 @@ impl Layout {
         let (mut excess, min_widths) = match window {
             Some(window) => {
                 let summary = MIN_SUMMARY.max(window * 3 / 10);
-                let has_id = widths.address + MIN_CLIENT_ID < MIN_CLIENT;
-                let min_client = if has_id { MIN_CLIENT } else { widths.address.min(15) };
+                let min_client = match window {
+                    _ if prefers_hosts => widths.address.min(15),
+                    // Long addresses of brokers must not take all that tells clients apart.
+                    WIDE.. if has_hosts => window / 6,
+                    _ => MIN_CLIENT,
+                };
                 ((layout.total() + summary).saturating_sub(window), [14, 13, min_client])
             }
-            None => (layout.total().saturating_sub(MAX_BEFORE_SUMMARY), [12, usize::MAX, widths.address]),
+            None => (layout.total().saturating_sub(MAX_BEFORE_SUMMARY), [12, usize::MAX, usize::MAX]),
         };
         for (column, min) in [Column::Api, Column::Broker, Column::Client].into_iter().zip(min_widths) {
             if let Some(width) = layout.widths.get_mut(column) {
@@ -319,13 +339,23 @@ impl Layout {
         columns + spare + room.saturating_sub(columns + later + summary.iter().sum::<usize>())
     }
 
-    /// Draws the client's id, if there is room for it, and its address.
+    /// Draws the client's id and address. Where there isn't room for both, the port stands for the address.
     fn client(&self, canvas: &mut impl Canvas, row: &Row) {
         let columns = self.widths.get(Column::Client);
         if columns == 0 {
             return;
         }
-        let (id, address) = row.client();
+        let (id, mut address) = row.client();
+        if !self.truncates {
+            canvas.put(id, Ink::Plain);
+            canvas.blanks(columns.saturating_sub(width(id) + width(address)).max(usize::from(!id.is_empty())));
+            canvas.put(address, Ink::Plain);
+            canvas.blanks(1);
+            return;
+        }
+        if columns < self.with_address && !id.is_empty() {
+            address = address.rfind(':').and_then(|colon| address.get(colon..)).unwrap_or(address);
+        }
         let address = end(address, columns);
         let room = columns - width(&address).min(columns);
         let id_room = room.saturating_sub(1);
