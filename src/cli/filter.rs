@@ -62,11 +62,13 @@ pub(super) fn fields() -> String {
     let fields: Vec<String> = FIELDS.iter().map(|info| format!("{:<15} {}", info.name, info.about)).collect();
     let more = "\
 Name any other field by the end of its path in the JSON output: records.key, minBytes.
+The value of a header is records.headers.NAME. Conditions bind: topic=a partition=4 is partition 4 of a.
 
 Examples:
   api=Produce latency>100ms
   error and not topic in {orders, payments}
   client_id=\"billing-*\"
+  records.headers.trace-id=4bf92f35 not replicated
 ";
     fields.join("\n") + "\n\n" + more
 }

@@ -85,26 +85,41 @@ fn parser() -> clap::Command {
 fn show_options(command: clap::Command) -> clap::Command {
     const AFTER_OWN: usize = 100;
     let (unused, reads_captures) = (unused_options(command.get_name()), reads_captures(command.get_name()));
-    let mut order = AFTER_OWN..;
+    let (mut order, name) = (AFTER_OWN.., command.get_name().to_owned());
     command.mut_args(|option| {
         if !option.is_global_set() {
             return option;
         }
         let is_unused = unused.iter().any(|id| option.get_id() == id);
         let option = option.hide(is_unused).display_order(order.next());
+        let option = match own_help(&name, option.get_id().as_str()) {
+            Some(help) => option.help(help),
+            None => option,
+        };
         // Few options need no headings.
         if reads_captures { option } else { option.help_heading(None) }
     })
+}
+
+/// The help of a common option whose meaning depends on the command.
+fn own_help(command: &str, option: &str) -> Option<&'static str> {
+    match (command, option) {
+        ("records", "count") => Some("Stop after COUNT records"),
+        ("records", "filter") => Some("Only records that match FILTER: 'topic=orders records.key=user-42'"),
+        ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
+        ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),
+        _ => None,
+    }
 }
 
 /// The ids of options in [`Common`] without an effect on a command.
 pub(super) fn unused_options(command: &str) -> Vec<String> {
     let unused: &[&str] = match command {
         "open" => &["count", "jobs", "output", "summary", "verbose"],
-        "live" => &["read", "follow", "verbose"],
-        "proxy" => &["read", "follow", "verbose", "keylog", "check_checksums"],
+        "live" => &["read", "follow"],
+        "proxy" => &["read", "follow", "keylog", "check_checksums"],
         "list" => &["max_inflate", "verbose"],
-        "records" => &["color", "names", "verbose"],
+        "records" => &["color", "names"],
         "stats" | "check" => &["time", "verbose"],
         "slice" => &["color", "follow", "names", "show_secrets", "time", "verbose"],
         "show" | "explain" => &["color", "time"],

@@ -216,7 +216,9 @@ impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
             FaultSummary { faulty: data.row.is_faulty, limited: false }
         };
         let mut link = self.links.read(message);
-        link.conditions = self.filter.as_mut().map(|filter| filter.all(message)).unwrap_or_default();
+        if let Some(filter) = &mut self.filter {
+            (link.conditions, link.elements) = filter.all(message);
+        }
         let size = data.row.size() + data.cells.size();
         part.size += size_of::<Item<Half<Summarized>>>() + size;
         let half = Half { link, data, size };
@@ -255,12 +257,18 @@ impl Writer {
     }
 
     fn item(&mut self, out: &mut Vec<u8>, item: &Listed<Summarized>) {
+        match item {
+            Listed::Comment(text) => {
+                self.header(out);
+                self.table.comment(out, text);
+            }
+            Listed::Exchange(exchange) => self.exchange(out, exchange),
+        }
+    }
+
+    fn header(&mut self, out: &mut Vec<u8>) {
         if !std::mem::replace(&mut self.has_header, true) {
             self.table.header(out);
-        }
-        match item {
-            Listed::Comment(text) => self.table.comment(out, text),
-            Listed::Exchange(exchange) => self.exchange(out, exchange),
         }
     }
 
@@ -269,6 +277,7 @@ impl Writer {
         let Some(Summarized { row, .. }) = exchange.request().or(response) else { return };
         let time = self.table.time(row);
         self.table.fit(row, &time);
+        self.header(out);
         let notes = [exchange.request(), response].map(|half| half.map_or("", |half| half.row.get(Cell::Notes)));
         let notes = join(notes);
         let mark = if notes.is_empty() { " " } else { "!" };

@@ -8,13 +8,15 @@ use clap::ValueEnum;
 use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
-use kafkascope_analysis::sheet::Contents;
-use kafkascope_base::text::{display_text, escaped, sanitize};
+use kafkascope_analysis::row::MAX_CLIENT_ID;
+use kafkascope_analysis::sheet::{Contents, Header};
+use kafkascope_base::text::{display_text, escaped, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
 use kafkascope_traffic::conversation::Message;
+use serde_json::value::RawValue;
 
 use super::format::FormatOptions;
 use super::rows;
@@ -184,13 +186,19 @@ const KEY: usize = 10;
 const MIN_CONTENTS: usize = 16;
 
 impl RecordsRenderer<'_, '_> {
+    /// The width that lines are shortened to.
+    fn window(&self) -> Option<usize> {
+        self.options.width.filter(|_| !self.options.verbose)
+    }
+
     /// Time, role and client.
     fn line_start(&self, message: &Message<'_, '_>, rows: Rows<'_>) -> String {
         let FormatOptions { time, ref zone, decoding, .. } = *self.options;
         // Records have no previous message.
         let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
         let id = message.client_id().map(|id| id.text(decoding.show_secrets)).filter(|id| !id.is_empty());
-        let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), 4 * CLIENT).into_owned());
+        let max = if self.window().is_some() { 4 * CLIENT } else { MAX_CLIENT_ID };
+        let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), max).into_owned());
         let role = rows.history.map_or("", |history| history.role.name());
         format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone))
     }
@@ -201,6 +209,9 @@ impl RecordsRenderer<'_, '_> {
         let place = format!("{topic}[{}]@{}", known(batch.partition.map(Into::into)), known(record.offset));
         let mut line = format!("{line_start}{place:<PLACE$}  ");
         // Writing to a string can't fail.
+        if self.options.verbose {
+            let _ = write!(line, "{}  ", self.timestamp(record.timestamp));
+        }
         if let Some(control) = record.control {
             let _ = write!(
                 line,
@@ -208,15 +219,30 @@ impl RecordsRenderer<'_, '_> {
                 code_name(self.options.decoding.catalog, "ControlRecordType", control.into())
             );
         } else {
-            let room = |line: &str| {
-                self.options.width.map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)))
-            };
+            if self.options.verbose {
+                let _ = write!(line, "[{}]  ", headers(&record.headers));
+            }
+            let room =
+                |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
             let key = shown(&record.key, record.key_decoded.value.as_ref());
             let _ = write!(line, "{:<KEY$}  ", start(&key, (room(&line) / 3).max(MIN_CONTENTS)));
             let value = shown(&record.value, record.value_decoded.value.as_ref());
             line.push_str(&start(&value, room(&line).max(MIN_CONTENTS)));
         }
         line + notes
+    }
+
+    /// The timestamp of a record, given in milliseconds. A number that can't be a time stays one.
+    fn timestamp(&self, milliseconds: i64) -> String {
+        let Some(time) = milliseconds.checked_mul(Time::MILLISECOND).filter(|time| *time >= 0) else {
+            return milliseconds.to_string();
+        };
+        let mut text = String::new();
+        self.options.zone.write(&mut text, Time::default().after(time));
+        text.split_once('.').map_or_else(
+            || text.clone(),
+            |(seconds, rest)| format!("{seconds}.{}{}", rest.get(..3).unwrap_or(rest), rest.get(9..).unwrap_or("")),
+        )
     }
 
     /// What else is known about a record, in parentheses.
@@ -226,7 +252,9 @@ impl RecordsRenderer<'_, '_> {
             units::latency(&mut text, message.time.since(produced));
             text + " later"
         });
+        let internal = record.value_decoded.schema.as_ref().or(record.key_decoded.schema.as_ref());
         let notes = [
+            internal.filter(|_| record.is_internal).cloned(),
             later,
             (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
             batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),
@@ -243,7 +271,10 @@ impl RecordsRenderer<'_, '_> {
 
 /// A key or value in one line.
 fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
-    let plain = |text: &str| if matches!(text, "" | "null") { format!("\"{text}\"") } else { escaped(text) };
+    let plain = |text: &str| match text {
+        "" | "null" => format!("\"{text}\""),
+        _ => json_as_written(text).unwrap_or_else(|| escaped(text)),
+    };
     match (contents, decoded) {
         (_, Some(DecodedValue::Json(json))) => json.clone(),
         (Contents::Null, _) => "null".to_owned(),
@@ -252,8 +283,54 @@ fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
     }
 }
 
+/// A JSON object or array with its own quotes and backslashes. Only what is unsafe on a terminal is escaped.
+fn json_as_written(text: &str) -> Option<String> {
+    if !text.trim_ascii_start().starts_with(['{', '[']) || serde_json::from_str::<&RawValue>(text).is_err() {
+        return None;
+    }
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            // In valid JSON, these are between tokens, and all other unsafe characters are in strings.
+            '\n' => shown.push_str("\\n"),
+            '\r' => shown.push_str("\\r"),
+            '\t' => shown.push_str("\\t"),
+            _ if is_unsafe(character) => {
+                for unit in character.encode_utf16(&mut [0; 2]) {
+                    // Writing to a string can't fail.
+                    let _ = write!(shown, "\\u{unit:04x}");
+                }
+            }
+            _ => shown.push(character),
+        }
+    }
+    Some(shown)
+}
+
+fn headers(headers: &[Header]) -> String {
+    let header = |Header { key, value }: &Header| format!("{}={}", escaped(key), shown(value, None));
+    headers.iter().map(header).collect::<Vec<_>>().join(", ")
+}
+
 /// Why a key or value isn't decoded, or that it could be.
 fn decoding_note(part: &str, decoded: &Decoded) -> Option<String> {
     let likely = || Some(format!("probably schema {}", decoded.schema.as_ref()?.strip_suffix('?')?));
     decoded.note.as_deref().map(sanitize).or_else(likely).map(|note| format!("{part}: {note}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shows_only_valid_json_as_written() {
+        for (text, expected) in [
+            (r#"{"a": "b\"\\\n", "c":1.50}"#, r#"{"a": "b\"\\\n", "c":1.50}"#),
+            ("[\n\t\"\u{9b}\u{202e}\x7f\u{e0041}\"]", r#"[\n\t"\u009b\u202e\u007f\udb40\udc41"]"#),
+            ("{\"a\":\"\x1b[2J\"}", r#"{\"a\":\"\x1b[2J\"}"#),
+            (r"[INFO] C:\new", r"[INFO] C:\\new"),
+        ] {
+            assert_eq!(shown(&Contents::Text(text.to_owned()), None), expected);
+        }
+    }
 }

@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod answers;
+mod binding;
 mod check;
 #[path = "../common/mod.rs"]
 mod common;

@@ -100,3 +100,61 @@ fn legacy_records_have_the_offsets_that_consumers_see() {
         assert!(of("produced").len() > 3 && of("produced") == of("fetched"), "{name}");
     }
 }
+
+#[test]
+fn decodes_internal_topics_like_export() {
+    fn collect(value: &Value, found: &mut Vec<[Value; 2]>) {
+        match value {
+            Value::Object(record) if record.contains_key("_key") => {
+                found.push(["_key", "_value"].map(|part| value[part].clone()));
+            }
+            Value::Object(members) => members.values().for_each(|member| collect(member, found)),
+            Value::Array(elements) => elements.iter().for_each(|element| collect(element, found)),
+            _ => {}
+        }
+    }
+    let capture = project_path("tests/data/filters/internal-topics.pcap.gz");
+    let run = |arguments: &[&str]| -> Vec<Value> {
+        let text = stdout(&[arguments, &[capture.to_str().unwrap()]].concat());
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    };
+    let mut expected = Vec::new();
+    collect(&Value::Array(run(&["export"])), &mut expected);
+    // Markers are no data.
+    expected.retain(|[key, _]| key.as_object().unwrap().keys().ne(["type"]));
+    let parse = |cell: &Value| cell.as_str().map_or(Value::Null, |text| serde_json::from_str(text).unwrap());
+    let rows = run(&["records", "--format", "ndjson"]);
+    let decoded = rows.iter().map(|row| ["key_decoded", "value_decoded"].map(|column| parse(&row[column])));
+    assert!(expected.len() > 10);
+    assert_eq!(decoded.filter(|[key, _]| !key.is_null()).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn withholds_secrets_in_the_metadata_log() {
+    let capture = project_path("tests/data/defects/config-secrets.pcapng");
+    let run = |more: &[&str]| stdout(&[&["records", capture.to_str().unwrap()], more].concat());
+    assert!(run(&["--show-secrets"]).contains("\"value\":\"CANARY"));
+    for format in ["text", "ndjson", "value"] {
+        let text = run(&["--format", format]);
+        assert!(text.contains("resourceName") && !text.contains("CANARY"), "{format}");
+    }
+}
+
+#[test]
+fn shows_timestamps_and_headers() {
+    let capture = project_path("captures/tour.pcapng");
+    let line = stdout(&[
+        "records",
+        "-v",
+        "-c",
+        "1",
+        "--time-zone",
+        "+01:00",
+        "-f",
+        "records.key=key-0",
+        capture.to_str().unwrap(),
+    ]);
+    // The producer has set 1700000000000.
+    let expected = r#"2023-11-14T23:13:20.000+01:00  [trace=t-0, ümläut="\x00\x01\xff", empty="", nul=null]  key-0"#;
+    assert!(line.contains(expected), "{line}");
+}

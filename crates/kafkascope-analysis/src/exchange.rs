@@ -18,6 +18,7 @@ use kafkascope_traffic::conversation::{Event, Unanswered};
 
 pub use self::filter::ExchangeFilter;
 pub use self::in_order::{InOrder, Listed};
+pub(crate) use self::link::has_acks_0;
 pub use self::link::{Link, LinkReader};
 pub use self::resends::Resend;
 use self::resends::{Fate, Resends};

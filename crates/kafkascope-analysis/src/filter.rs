@@ -1,12 +1,15 @@
 //! The filter language: selects messages by their properties and contents.
 //!
 //! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are bits, so that they can be
-//! evaluated in stages, and the results for a request can be combined with those for its response.
+//! evaluated in stages, and the results for a request can be combined with those for its response. Where these
+//! bits don't decide, because conditions have to be met by the same topic, partition or record, `binding` does.
 
+mod binding;
 mod condition;
 mod connections;
 mod contents;
 mod datum;
+mod elements;
 mod error;
 mod evaluation;
 mod field;
@@ -14,13 +17,17 @@ mod matcher;
 mod parser;
 mod rows;
 mod time;
+mod topic;
 mod value;
 mod words;
 
 pub(crate) use connections::ConnectionConditions;
 pub(crate) use contents::Contents;
+pub use elements::{Elements, Tree};
 pub use error::FilterError;
-pub use field::{FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_known as is_known_path};
+pub use field::{
+    FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_header_name, is_known as is_known_path,
+};
 pub use matcher::Matcher;
 pub use parser::{SPECIAL, literal, pattern_of, quote};
 pub use rows::{RowBits, RowFilter, RowValues};
@@ -29,6 +36,7 @@ pub use value::{Pattern, Value};
 
 use kafkascope_protocol::protocol::Catalog;
 
+use self::binding::Binding;
 use crate::zone::Zone;
 
 /// A parsed filter.
@@ -40,6 +48,7 @@ pub struct Filter {
     pub conditions: Vec<Condition>,
     /// Conditions on fields in records and payloads, as bits.
     in_contents: u64,
+    binding: Binding,
     /// Words that are searched for as text, although something else may have been meant.
     searched: Vec<String>,
     /// Time zone of times of day.
@@ -85,6 +94,14 @@ pub struct Conditions {
     pub(crate) met: u64,
 }
 
+/// What is known about a message before it is decoded.
+#[derive(Debug, Default)]
+pub(crate) struct Known {
+    pub(crate) conditions: Conditions,
+    /// For a response: where its request meets the bound conditions that it inherits.
+    pub(crate) request: Option<Box<Elements>>,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Expression {
     /// Position of a condition.
@@ -113,6 +130,7 @@ impl Filter {
         self.conditions.extend(other.conditions);
         self.in_contents |= other.in_contents << first;
         self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
+        self.binding = Binding::new(&self.expression, &self.conditions);
         self
     }
 
@@ -151,13 +169,44 @@ impl Filter {
 
     /// Selects conditions, as bits.
     pub fn bits(&self, is_selected: impl Fn(&Condition) -> bool) -> u64 {
-        let selected = self.conditions.iter().enumerate().filter(|(_, condition)| is_selected(condition));
-        selected.fold(0, |bits, (number, _)| bits | 1 << number)
+        bits(&self.conditions, is_selected)
     }
 
-    /// Whether a message matches. `None` if that depends on conditions that weren't evaluated yet.
+    /// Whether a message matches. `None` if that depends on conditions that weren't evaluated yet, or on which of its
+    /// elements meet them.
     pub(crate) fn evaluate(&self, conditions: Conditions) -> Option<bool> {
-        self.expression.evaluate(conditions)
+        self.expression.evaluate(self.binding.loosen(conditions))
+    }
+
+    /// Whether a message or exchange matches, given all conditions and the elements that meet them.
+    pub(crate) fn matches<'e>(&self, conditions: Conditions, elements: impl IntoIterator<Item = &'e Elements>) -> bool {
+        self.evaluate(conditions)
+            .unwrap_or_else(|| self.binding.matches(&self.tree(conditions.met, self.binding.bound, elements)))
+    }
+
+    /// Whether all conditions were evaluated.
+    pub(crate) fn is_complete(&self, conditions: Conditions) -> bool {
+        conditions.evaluated.trailing_ones() as usize >= self.conditions.len()
+    }
+
+    /// Merges the elements for which the conditions in `placed` were evaluated. Others in `met` apply to all of them.
+    fn tree<'e>(&self, met: u64, placed: u64, elements: impl IntoIterator<Item = &'e Elements>) -> Tree {
+        let mut tree = Tree::new(elements, self.binding.topics);
+        self.binding.finish(&mut tree, &self.conditions, met, placed);
+        tree
+    }
+}
+
+fn bits(conditions: &[Condition], is_selected: impl Fn(&Condition) -> bool) -> u64 {
+    let selected = conditions.iter().enumerate().filter(|(_, condition)| is_selected(condition));
+    selected.fold(0, |bits, (number, _)| bits | 1 << number)
+}
+
+impl Conditions {
+    /// Forgets the results of some conditions.
+    #[inline]
+    fn without(self, open: u64) -> Self {
+        Self { evaluated: self.evaluated & !open, met: self.met & !open }
     }
 }
 

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{
-    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, PlainRecord,
-    SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, Part,
+    PlainRecord, SchemaValue, Scope, Span, TopicId, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
-use kafkascope_protocol::render::json;
+use kafkascope_protocol::render::json::{self, JsonWriter};
 use kafkascope_protocol::values::Tally;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 use kafkascope_traffic::conversation::Message;
@@ -20,6 +20,8 @@ use crate::sheet::{Contents, Header};
 #[derive(Debug, Default)]
 pub struct Batch {
     pub topic: Option<Arc<str>>,
+    /// Set if the message has it.
+    pub topic_id: Option<TopicId>,
     pub partition: Option<i32>,
     pub info: Option<BatchInfo>,
     /// Number of records found.
@@ -49,9 +51,11 @@ pub struct Record {
     pub faults: u64,
     pub key_decoded: Decoded,
     pub value_decoded: Decoded,
+    /// The key or value has one of Kafka's own schemas.
+    pub is_internal: bool,
 }
 
-/// A key or value in the user's format or schema.
+/// A key or value in the user's format or schema, or in that of an internal topic.
 #[derive(Debug, Default)]
 pub struct Decoded {
     /// As far as it could be decoded.
@@ -100,13 +104,14 @@ pub fn read<'m, 'p>(
         return FaultSummary::default();
     }
     let options = options.with_topics(message.topics);
+    let mut json = Vec::new();
     let mut reader = Reader {
         message,
         options,
         history,
         selection: Selection {
             filter: Some(filter).filter(|filter| !filter.accepts_all()),
-            contents: filter.contents(options, message.topics),
+            contents: filter.contents(options),
             outside_of_batch: 0,
             outside_of_record: 0,
             has_selected: false,
@@ -120,6 +125,8 @@ pub fn read<'m, 'p>(
         faults: FaultSummary::default(),
         decoding,
         tallies: Vec::new(),
+        json: JsonWriter::new(options, &mut json),
+        internal: None,
     };
     dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
     reader.faults
@@ -143,6 +150,17 @@ struct Reader<'r, 'm, 'p> {
     decoding: Decoding,
     /// Count the problems of the current record, if it is selected.
     tallies: Vec<&'p Tally>,
+    /// Receives the fields of [`Reader::internal`].
+    json: JsonWriter<'r, 'p>,
+    internal: Option<Internal>,
+}
+
+/// The key or value of an internal topic that is being decoded.
+#[derive(Clone, Copy)]
+struct Internal {
+    part: RecordPart,
+    /// Faults of the record before it.
+    faults: u64,
 }
 
 /// Evaluates the filter while the records are read.
@@ -164,14 +182,17 @@ impl Selection<'_, '_> {
     /// Decides on a record, or a batch without any, and forgets the conditions that it has met.
     fn accepts(&mut self, batch: &Batch, offset: Option<i64>, outside: u64) -> bool {
         let contents = self.contents.as_mut().map_or(0, |contents| std::mem::replace(contents.met(), outside));
+        let headers = self.contents.as_mut().map(filter::Contents::take_elements);
         self.filter.is_none_or(|filter| {
             filter.accepts(&RowValues {
                 topic: batch.topic.as_deref().map(str::as_bytes),
+                topic_id: batch.topic_id,
                 partition: batch.partition.map(Into::into),
                 offsets: offset.map(|offset| (offset, offset)),
                 codec: batch.info.map(|info| info.codec().0.into()),
                 producer: batch.producer_id,
                 contents,
+                headers: headers.as_ref(),
             })
         })
     }
@@ -227,6 +248,32 @@ impl<'p> Reader<'_, '_, 'p> {
         self.tallies.extend(problem.map(|problem| problem.tally()));
     }
 
+    /// Starts to write a payload as JSON, if it is the key or value of a record, or else a scope in one.
+    fn enter_internal(&mut self, scope: Scope<'p>, start: u32) {
+        if self.internal.is_some() {
+            self.json.enter(scope, start);
+        } else if let Scope::Payload(member, plan) = scope
+            && let Some(part) = self.record_part(member)
+            && self.decoding == Decoding::Wanted
+            && self.record.control.is_none()
+        {
+            self.internal = Some(Internal { part, faults: self.record.faults });
+            self.json.enter(Scope::Body(plan), start);
+        }
+    }
+
+    fn leave_internal(&mut self, scope: Scope<'p>, end: u32) {
+        let Some(Internal { part, faults }) = self.internal else { return };
+        let (Scope::Payload(_, plan), 2) = (scope, self.depth) else { return self.json.leave(scope, end) };
+        self.json.leave(Scope::Body(plan), end);
+        let (value, is_partial) = (self.json.take_body().map(DecodedValue::Json), self.record.faults > faults);
+        (self.internal, self.record.is_internal) = (None, true);
+        if let Some(decoded) = self.decoded(Some(part)) {
+            let note = is_partial.then(|| format!("not a valid {}", plan.name));
+            *decoded = Decoded { value, is_partial, schema: Some(plan.name.to_string()), note };
+        }
+    }
+
     /// Starts a record. Its key and value are still those of the last one.
     #[inline]
     fn start_record(&mut self, offset: i64, timestamp: i64) {
@@ -241,7 +288,7 @@ impl<'p> Reader<'_, '_, 'p> {
             _ => base_offset.map(|base| base.saturating_add_unsigned(records)),
         };
         record.control = info.filter(|info| info.is_control()).map(|_| -1);
-        (record.timestamp, record.faults) = (timestamp, 0);
+        (record.timestamp, record.faults, record.is_internal) = (timestamp, 0, false);
         (record.key_decoded, record.value_decoded) = Default::default();
         record.headers.clear();
         self.tallies.clear();
@@ -307,7 +354,9 @@ impl<'p> Reader<'_, '_, 'p> {
     /// A field outside of batches.
     fn message_field(&mut self, field: &Field, value: Value<'_>) {
         match (field.meaning, value) {
-            (Some(Meaning::TopicId), Value::Uuid(id)) => self.batch.topic = Some(topic_name(self.message.topics, id)),
+            (Some(Meaning::TopicId), Value::Uuid(id)) => {
+                (self.batch.topic, self.batch.topic_id) = (Some(topic_name(self.message.topics, id)), Some(id));
+            }
             (Some(Meaning::Topic), Value::String(Some(name))) => {
                 self.batch.topic = Some(String::from_utf8_lossy(name).into());
             }
@@ -322,12 +371,14 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         self.selection.contents.iter_mut().for_each(|contents| contents.enter(scope, start));
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
             self.in_batch = true;
-            let (topic, partition) = (self.batch.topic.take(), self.batch.partition);
+            let (topic, topic_id, partition) = (self.batch.topic.take(), self.batch.topic_id, self.batch.partition);
             let history = self.history.and_then(|history| history.batch(start)).copied().unwrap_or_default();
-            self.batch = Batch { topic, partition, start, base_offset: history.offset, history, ..Batch::default() };
+            let base_offset = history.offset;
+            self.batch = Batch { topic, topic_id, partition, start, base_offset, history, ..Batch::default() };
             (self.selection.outside_of_batch, self.selection.has_selected) = (self.selection.met(), false);
         }
         if self.depth > 0 {
+            self.enter_internal(scope, start);
             self.depth += 1;
             if self.depth == 2 {
                 self.in_headers = matches!(scope, Scope::Array(..));
@@ -338,6 +389,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn leave(&mut self, scope: Scope<'p>, end: u32) {
         self.selection.contents.iter_mut().for_each(|contents| contents.leave(scope, end));
         if self.depth > 0 {
+            self.leave_internal(scope, end);
             self.depth -= 1;
             if self.depth == 0 {
                 self.end_record();
@@ -397,6 +449,9 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         self.selection.contents.iter_mut().for_each(|contents| contents.value(member, value, span));
+        if self.internal.is_some() {
+            return self.json.value(member, value, span);
+        }
         self.field(member, value);
         if let Value::Bytes(bytes) = value {
             self.guess_schema(|reader| reader.record_part(member), bytes);
@@ -422,6 +477,20 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         self.selection.contents.iter_mut().for_each(|contents| contents.payload(member, plain));
         if let (Member::Field(field), 2) = (member, self.depth) {
             self.contents(field, plain, 1);
+        } else if self.internal.is_some() {
+            self.json.payload(member, plain);
+        }
+    }
+
+    fn part(&mut self, part: Part<'_>, span: Span) {
+        if self.internal.is_some() {
+            self.json.part(part, span);
+        }
+    }
+
+    fn withheld(&mut self, part: Part<'static>, span: Span) {
+        if self.internal.is_some() {
+            self.json.withheld(part, span);
         }
     }
 

@@ -170,7 +170,7 @@ impl Row {
 /// Connections whose endpoints are cached as text.
 const MAX_ENDPOINTS: usize = 4096;
 /// Maximum length of a client id, in characters.
-const MAX_CLIENT_ID: usize = 256;
+pub const MAX_CLIENT_ID: usize = 256;
 /// Bytes allocated for the text of a row; most are shorter.
 const TYPICAL_ROW: usize = 192;
 

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use foldhash::HashMap;
 use kafkascope_analysis::filter::entity_field;
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
+use kafkascope_analysis::records::topic_name;
 use kafkascope_base::text::is_unsafe;
-use kafkascope_protocol::dissect::{Member, Scope, Span, Value, Visitor, dissect};
+use kafkascope_protocol::dissect::{Member, Scope, Span, TopicId, TopicNames, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Field, Side};
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
@@ -80,12 +81,14 @@ impl Collector {
         self.seen.add("client_id", message.client_id().unwrap_or_default().get(false).unwrap_or_default());
         self.seen.add("client", message.client.ip().to_string().as_bytes());
         self.seen.add("broker", message.broker.to_string().as_bytes());
-        dissect::<dyn Visitor>(&message.layout, message.frame, &mut ValueVisitor { seen: &mut self.seen, array: None });
+        let mut visitor = ValueVisitor { seen: &mut self.seen, topics: message.topics, array: None };
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut visitor);
     }
 }
 
 struct ValueVisitor<'s, 'p> {
     seen: &'s mut SeenValues,
+    topics: &'s TopicNames,
     /// The array that was entered last.
     array: Option<&'p Field>,
 }
@@ -101,6 +104,7 @@ impl<'p> Visitor<'p> for ValueVisitor<'_, 'p> {
         let Some(name) = member.field().or(self.array).and_then(entity_field) else { return };
         match value {
             Value::String(Some(text)) => self.seen.add(name, text),
+            Value::Uuid(id) if id != TopicId::default() => self.seen.add(name, topic_name(self.topics, id).as_bytes()),
             Value::Int(number @ 0..) => self.seen.add(name, number.to_string().as_bytes()),
             _ => {}
         }

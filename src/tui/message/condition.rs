@@ -1,8 +1,8 @@
 //! Filter conditions for selected messages and fields.
 
-use kafkascope_analysis::filter::{entity_field, find_field, literal, pattern_of, quote};
+use kafkascope_analysis::filter::{entity_field, find_field, is_header_name, literal, pattern_of, quote};
 use kafkascope_base::text::is_unsafe;
-use kafkascope_protocol::dissect::{NodeKind, Value, uuid_text, value_of};
+use kafkascope_protocol::dissect::{NodeKind, TopicId, Value, uuid_text, value_of};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Type};
 use kafkascope_traffic::conversation::Message;
 
@@ -72,19 +72,38 @@ impl Condition {
         if let Some(error) = number.filter(|number| *number != 0 && field.is_some_and(|field| field.is_error_code)) {
             return Ok(Self::new("error", &code(error).unwrap_or(value)));
         }
+        if path == "records.headers.value"
+            && let Some(field) = header_field(message, node)
+        {
+            return Ok(Self::new(&field, &value));
+        }
+        // Messages that can name a topic in two ways leave one of them empty.
+        let is_empty = matches!(message.value(node), Some(Value::String(Some([]))))
+            || message.value(node) == Some(Value::Uuid(TopicId::default()));
         let name = match path.as_str() {
             "header.requestApiKey" => return Ok(Self::new("api", &code_of_api(number, catalog).unwrap_or(value))),
             "header.requestApiVersion" => "version",
             "header.correlationId" => "correlation_id",
             "header.clientId" => "client_id",
-            path => field.and_then(entity_field).unwrap_or_else(|| match path.strip_prefix("body.") {
-                Some(inner) if find_field(inner).is_none() => inner,
-                // Without the prefix, it would be another field.
-                _ => path,
-            }),
+            path => {
+                field.and_then(entity_field).filter(|_| !is_empty).unwrap_or_else(|| match path.strip_prefix("body.") {
+                    Some(inner) if find_field(inner).is_none() => inner,
+                    // Without the prefix, it would be another field.
+                    _ => path,
+                })
+            }
         };
         Ok(Self::new(name, &value))
     }
+}
+
+/// The filter field for the header that has this value, if its name can be typed.
+fn header_field(message: &DecodedMessage<'_>, value: u32) -> Option<String> {
+    let mut members = message.tree.children(message.parent(value)? as usize).map(|member| member as u32);
+    let key = members.find(|member| message.name(*member) == "key" && !message.is_secret(*member))?;
+    let name = str::from_utf8(message.bytes(key)).ok()?;
+    let field = format!("records.headers.{name}");
+    (is_header_name(name) && literal(&field) == field && !name.contains(is_unsafe)).then_some(field)
 }
 
 fn code_of_api(key: Option<i64>, catalog: &Catalog) -> Option<String> {

@@ -38,18 +38,20 @@ impl<'f> ExchangeFilter<'f> {
 
     /// Whether a request matches by itself, before its outcome is known.
     pub fn matches_already(&self, request: &Link) -> bool {
-        self.filter.evaluate(request.conditions) == Some(true)
+        let Link { conditions, elements, .. } = request;
+        self.filter.evaluate(*conditions) == Some(true)
+            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, [elements])
     }
 
     pub fn matches<T>(&self, exchange: &Exchange<T>) -> bool {
-        self.filter.evaluate(self.conditions(exchange)) == Some(true)
+        self.filter.matches(self.conditions(exchange), exchange.halves().map(|half| &half.link.elements))
     }
 
     /// Whether one message of an exchange matches: conditions on its type and number apply to it alone.
     pub fn matches_half<T>(&self, exchange: &Exchange<T>, half: &Link) -> bool {
         let both = self.conditions(exchange);
         let met = both.met & !self.separate | half.conditions.met & self.separate;
-        self.filter.evaluate(Conditions { met, ..both }) == Some(true)
+        self.filter.matches(Conditions { met, ..both }, exchange.halves().map(|half| &half.link.elements))
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {

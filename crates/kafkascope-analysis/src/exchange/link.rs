@@ -12,7 +12,7 @@ use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 
 use crate::bounded::Names;
-use crate::filter::Conditions;
+use crate::filter::{Conditions, Elements};
 use crate::observation::{BatchIdentity, Field, Observation};
 
 /// A message, as far as it relates to others.
@@ -29,6 +29,8 @@ pub struct Link {
     pub expects_response: bool,
     /// The conditions of the filter that it meets.
     pub conditions: Conditions,
+    /// Where it meets them.
+    pub elements: Elements,
     /// It rejects a batch.
     pub(super) has_error: bool,
     /// The batches that may be sent again.
@@ -46,6 +48,7 @@ impl Link {
             request: message.request.map(|request| request.request),
             expects_response,
             conditions: Conditions::default(),
+            elements: Elements::default(),
             has_error: false,
             batches: Vec::new(),
         }
@@ -73,7 +76,7 @@ impl Link {
     }
 
     pub(super) fn size(&self) -> usize {
-        size_of_val(&*self.batches)
+        size_of_val(&*self.batches) + self.elements.size()
     }
 }
 
@@ -115,9 +118,7 @@ impl<'p> LinkReader<'p> {
 
     pub fn read(&mut self, message: &Message<'_, 'p>) -> Link {
         let plan = message.layout.body.filter(|_| message.key() == Some(ApiKey::PRODUCE));
-        let has_acks_0 = plan.is_some()
-            && message.side() == Side::Request
-            && leading_ints(&message.layout, message.frame, ["Acks"]) == [Some(0)];
+        let has_acks_0 = has_acks_0(message);
         let link = Link::new(message, !has_acks_0);
         // Producers with acks=0 never retry.
         let Some(plan) = plan.filter(|_| self.finds_resends && !has_acks_0) else { return link };
@@ -127,6 +128,14 @@ impl<'p> LinkReader<'p> {
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut selector);
         selector.consumer.link
     }
+}
+
+/// Whether a message is a request that brokers don't answer.
+pub(crate) fn has_acks_0(message: &Message<'_, '_>) -> bool {
+    message.key() == Some(ApiKey::PRODUCE)
+        && message.side() == Side::Request
+        && message.layout.body.is_some()
+        && leading_ints(&message.layout, message.frame, ["Acks"]) == [Some(0)]
 }
 
 fn select(plan: &Plan) -> Selection<'_, Target> {

@@ -6,7 +6,7 @@ use kafkascope_traffic::stream::ConnectionId;
 
 use super::link::BatchId;
 use super::*;
-use crate::filter::{Conditions, Filter};
+use crate::filter::{Conditions, Elements, Filter};
 use crate::zone::Zone;
 
 /// Messages are a millisecond apart.
@@ -20,6 +20,7 @@ fn link(number: u64, side: Side, request: Option<u64>) -> Link {
         request,
         expects_response: true,
         conditions: Conditions::default(),
+        elements: Elements::default(),
         has_error: false,
         batches: Vec::new(),
     }

@@ -2,28 +2,34 @@
 
 use arrayvec::ArrayVec;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Fault, FaultKind, Member, SchemaValue, Scope, Span, Value, Visitor, sasl_name,
+    DecodeOptions, Fault, FaultKind, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor, sasl_name,
 };
 use kafkascope_protocol::protocol::{self, Plan, Type};
 use kafkascope_protocol::render::datum;
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
-use super::datum::{DatumMatcher, Target};
+use super::datum::{DatumMatcher, Target, accepts_text};
+use super::elements::{Elements, Kind};
 use super::evaluation::Evaluation;
-use super::{Condition, Field};
+use super::{Condition, Field, Operator};
 
 /// Maximum depth of nested fields; the decoder has the same.
 const MAX_DEPTH: usize = 64;
 
 /// Decodes a whole message. Stops as soon as all wanted conditions are met.
+#[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
 pub(crate) struct Contents<'m, 'p> {
     pub(super) evaluation: Evaluation<'m, 'p>,
     /// Keys of the enclosing fields, as in JSON output.
     keys: ArrayVec<&'p str, MAX_DEPTH>,
     /// Headers are not part of any path.
     in_header: bool,
+    in_batch: bool,
     in_legacy_record: bool,
+    has_named_headers: bool,
+    /// Conditions on the value of the current header of a record, by its name.
+    on_header: u64,
     /// The latest payload and array.
     payload: Option<&'p Plan>,
     array: Option<&'p protocol::Field>,
@@ -35,10 +41,13 @@ impl<'m, 'p> Contents<'m, 'p> {
     pub(super) fn new(evaluation: Evaluation<'m, 'p>) -> Self {
         Self {
             targets: Target::all(&evaluation),
+            has_named_headers: evaluation.conditions.iter().any(|one| matches!(one.field, Field::Header(_))),
             evaluation,
             keys: ArrayVec::new(),
             in_header: false,
+            in_batch: false,
             in_legacy_record: false,
+            on_header: 0,
             payload: None,
             array: None,
         }
@@ -49,13 +58,49 @@ impl<'m, 'p> Contents<'m, 'p> {
         &mut self.evaluation.met
     }
 
+    /// Takes the elements that were found since the last call.
+    pub(crate) fn take_elements(&mut self) -> Elements {
+        std::mem::take(&mut self.evaluation.elements)
+    }
+
     /// Calls a function for each wanted condition.
     fn each(&mut self, mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, &[&'p str], u8, &'m Condition)) {
-        let conditions = self.evaluation.conditions;
-        for (number, condition) in (0..).zip(conditions) {
-            if self.evaluation.wanted & !self.evaluation.met & 1 << number != 0 {
-                evaluate(&mut self.evaluation, &self.keys, number, condition);
+        each(&mut self.evaluation, |evaluation, number, condition| evaluate(evaluation, &self.keys, number, condition));
+    }
+
+    /// The element that a scope is, if any. What is in a key or value belongs to its record.
+    fn element(&self, scope: &Scope<'p>) -> Option<Kind> {
+        match scope {
+            _ if self.evaluation.placed == 0 => None,
+            Scope::Batch(Member::Element(_, position), _, Nesting::TopLevel) => Some(Kind::Batch(*position)),
+            Scope::Batch(..) | Scope::LegacyRecord => Some(Kind::Item),
+            Scope::Struct(Member::Element(..), _) if self.in_batch => {
+                matches!(*self.keys, [.., "records"] | [.., "records", "headers"]).then_some(Kind::Item)
             }
+            Scope::Body(_) | Scope::Struct(..) | Scope::Payload(..) if !self.in_batch => Some(Kind::Struct),
+            _ => None,
+        }
+    }
+
+    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header.
+    fn header_part(&mut self, key: &str, value: Value<'_>) {
+        let named = std::mem::take(&mut self.on_header);
+        let conditions = self.evaluation.conditions;
+        if let ("key", Value::Bytes(Some(name))) = (key, value) {
+            let is_named =
+                |condition: &Condition| matches!(&condition.field, Field::Header(own) if own.as_bytes() == name);
+            self.on_header = super::bits(conditions, is_named);
+        } else if key == "value" && named != 0 {
+            // They are about the record, so that several of them can be met together. Nothing follows in the header.
+            self.evaluation.end();
+            self.each(|evaluation, _, number, _| {
+                evaluation.note(number, named & 1 << number != 0, |condition| match value {
+                    Value::Bytes(Some(bytes)) => accepts_text(condition, bytes),
+                    Value::Bytes(None) if condition.accepts_null() => true,
+                    _ => condition.operator == Operator::Exists,
+                });
+            });
+            self.evaluation.begin(Kind::Item);
         }
     }
 
@@ -84,19 +129,37 @@ impl<'m, 'p> Contents<'m, 'p> {
             return;
         }
         let place = self.payload.zip(member.field().or(self.array));
-        self.each(|evaluation, keys, number, condition| match (&condition.field, value) {
-            (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
-                evaluation.note_any(number, member, value);
-            }
-            (Field::Topic | Field::Partition, _) if let Some(place) = place => {
-                evaluation.note_in_payload(number, place, member, value);
-            }
-            (Field::User, Value::String(Some(name))) if key == Some("username") => {
-                let name = if member.ty() == Type::SaslName { sasl_name(name) } else { name.into() };
-                evaluation.note(number, !name.is_empty(), |condition| condition.accepts_text(&name));
-            }
-            _ => {}
-        });
+        let meaning = member.field().or(self.array).and_then(|field| field.meaning).filter(|_| !self.in_batch);
+        // Without a key, the value of a field is the length of its array.
+        let meaning = meaning.filter(|_| key.is_some() || member.field().is_none());
+        let keys = &self.keys;
+        let evaluate =
+            |evaluation: &mut Evaluation<'m, 'p>, number, condition: &Condition| match (&condition.field, value) {
+                (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
+                    evaluation.note_any(number, member, value);
+                }
+                (Field::Topic | Field::Partition, _) if let Some(place) = place => {
+                    evaluation.note_in_payload(number, place, member, value);
+                }
+                (Field::User, Value::String(Some(name))) if key == Some("username") => {
+                    let name = if member.ty() == Type::SaslName { sasl_name(name) } else { name.into() };
+                    evaluation.note(number, !name.is_empty(), |condition| condition.accepts_text(&name));
+                }
+                _ => {}
+            };
+        self.evaluation.at_place((member, meaning), value, |evaluation| each(evaluation, evaluate));
+    }
+}
+
+/// Calls a function for each condition that is still wanted.
+fn each<'m, 'p>(
+    evaluation: &mut Evaluation<'m, 'p>,
+    mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, u8, &'m Condition),
+) {
+    for (number, condition) in (0..).zip(evaluation.conditions) {
+        if evaluation.open() & 1 << number != 0 {
+            evaluate(evaluation, number, condition);
+        }
     }
 }
 
@@ -114,7 +177,11 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         self.in_header |= matches!(scope, Scope::Header(..));
         self.in_legacy_record |= matches!(scope, Scope::LegacyRecord);
+        if let Some(kind) = self.element(&scope) {
+            self.evaluation.begin(kind);
+        }
         match scope {
+            Scope::Batch(..) => self.in_batch = true,
             Scope::Payload(_, plan) => self.payload = Some(plan),
             Scope::Array(member, ..) => self.array = member.field(),
             _ => {}
@@ -123,10 +190,10 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             // Paths that are too long can't match.
             let _ = self.keys.try_push(key);
         }
-        if let Scope::Array(member, _, Some(count)) = scope
-            && count > 0
-        {
-            self.value_of(None, member, Value::Int(count.into()));
+        match scope {
+            Scope::Array(member, _, Some(count @ 1..)) => self.value_of(None, member, Value::Int(count.into())),
+            Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct),
+            _ => {}
         }
     }
 
@@ -136,12 +203,20 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         if key(&scope).is_some() {
             self.keys.pop();
         }
+        if self.element(&scope).is_some() {
+            self.evaluation.end();
+        }
+        self.in_batch &= !matches!(scope, Scope::Batch(_, _, Nesting::TopLevel));
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         let field = member.field();
         if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
-            self.value_of(field.map(protocol::Field::key), member, value);
+            let key = field.map(protocol::Field::key);
+            self.value_of(key, member, value);
+            if let (true, Some(key), [.., "records", "headers"]) = (self.has_named_headers, key, &*self.keys) {
+                self.header_part(key, value);
+            }
         }
         if let Value::Bytes(Some(bytes)) = value {
             self.plain_part(member, bytes);
@@ -161,7 +236,9 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         for (key, value) in [("offset", offset), ("timestamp", timestamp)] {
             self.each(|evaluation, keys, number, condition| {
                 let is_named = |path: &FieldPath| path.is_end_of(keys.iter().copied().chain([key]));
-                if matches!(&condition.field, Field::Path(path) if is_named(path)) {
+                if matches!(&condition.field, Field::Path(path) if is_named(path))
+                    || condition.field == Field::Offset && key == "offset"
+                {
                     evaluation.note(number, true, |condition| condition.accepts_number(value));
                 }
             });
@@ -177,7 +254,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn is_full(&self) -> bool {
-        self.evaluation.wanted & !self.evaluation.met == 0
+        self.evaluation.open() == 0
     }
 
     fn fault(&mut self, fault: &Fault) {

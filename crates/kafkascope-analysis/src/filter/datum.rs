@@ -170,7 +170,7 @@ fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
 }
 
 /// Texts that are numbers are ordered as such, and others by their bytes, which suits dates and times.
-fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
+pub(super) fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
     if condition.operator.is_ordering() && Decimal::parse(text).is_some() {
         return accepts_digits(condition, text);
     }

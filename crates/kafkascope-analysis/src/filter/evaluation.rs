@@ -2,12 +2,14 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Member, RecordsOverview, Span, TopicNames, Value, producer_ids, uuid_text,
+    BatchInfo, DecodeOptions, Member, RecordsOverview, Span, TopicId, Value, producer_ids, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan, Type};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
 use super::Condition;
+use super::elements::{Elements, Kind};
+use super::topic::{Topic, Topics};
 use crate::filter;
 
 /// The fields of a message version that conditions refer to.
@@ -26,6 +28,8 @@ pub(super) struct Program<'p> {
 pub(super) struct Target {
     condition: u8,
     role: Role,
+    /// Set if the value may say which topic or partition its struct is about.
+    meaning: Option<Meaning>,
 }
 
 /// How a value is compared.
@@ -35,10 +39,14 @@ enum Role {
     Any,
     /// Text; empty if absent.
     Text,
-    /// Topic id, compared by name.
-    TopicId,
+    /// The name or id of a topic.
+    Topic,
+    /// A topic or partition, read only to know where other values are.
+    Place,
     /// A number; -1 if absent.
     Number,
+    /// The offset from which a client wants to read. No record in the message has to have it.
+    FetchOffset,
     Acks,
     /// An error code; 0 if absent.
     Error,
@@ -54,14 +62,15 @@ enum Role {
 }
 
 impl<'p> Program<'p> {
-    pub(super) fn new(plan: &'p Plan, conditions: &[Condition]) -> Self {
+    /// Also selects what tells the elements apart that meet the conditions in `placed`.
+    pub(super) fn new(plan: &'p Plan, conditions: &[Condition], placed: u64) -> Self {
         let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
         let has_contents = plan.has_records() || has_payloads;
         let (mut selection, mut selected) = (Selection::new(plan), 0);
         FieldPath::for_each(plan, |path, field, ty| {
             for (number, condition) in (0..).zip(conditions) {
                 let role = role(&condition.field, plan, field, ty, &path.keys);
-                let target = role.map(|role| Target { condition: number, role });
+                let target = role.map(|role| Target { condition: number, role, meaning: field.meaning });
                 if target.and_then(|target| selection.select(ScopeId::TOP, path, target)).is_some() {
                     selected |= 1 << number;
                 }
@@ -69,10 +78,24 @@ impl<'p> Program<'p> {
         });
         for (number, condition) in (0..).zip(conditions) {
             if condition.field == filter::Field::Error
-                && selection.select_errors(Target { condition: number, role: Role::Error })
+                && selection.select_errors(Target { condition: number, role: Role::Error, meaning: None })
             {
                 selected |= 1 << number;
             }
+        }
+        if selected & placed != 0 {
+            let on_topics = super::bits(conditions, |condition| condition.field == filter::Field::Topic);
+            let needs_partitions = selected & placed & !on_topics != 0;
+            FieldPath::for_each(plan, |path, field, _| {
+                let is_needed = match field.meaning {
+                    Some(Meaning::Partition) => needs_partitions,
+                    meaning => matches!(meaning, Some(Meaning::Topic | Meaning::TopicId)),
+                };
+                if is_needed && !path.elements {
+                    let target = Target { condition: 0, role: Role::Place, meaning: field.meaning };
+                    selection.select(ScopeId::TOP, path, target);
+                }
+            });
         }
         Self { selection, selected, has_contents, has_payloads }
     }
@@ -91,8 +114,7 @@ fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Bo
     let is_coordinator_key = plan.name.starts_with("FindCoordinator") && matches!(key, "key" | "coordinatorKeys");
     match wanted {
         Wanted::Path(path) => is(path.is_end_of(keys.iter().map(|key| &**key)), Role::Any),
-        Wanted::Topic if means(Meaning::TopicId) => Some(Role::TopicId),
-        Wanted::Topic => is(means(Meaning::Topic), Role::Text),
+        Wanted::Topic => is(means(Meaning::Topic) || means(Meaning::TopicId), Role::Topic),
         Wanted::Partition => is(means(Meaning::Partition), Role::Number),
         Wanted::Group => is(means(Meaning::Group) || is_coordinator_key, Role::Text),
         Wanted::Member => is(means(Meaning::Member), Role::Text),
@@ -103,10 +125,10 @@ fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Bo
         Wanted::Codec => is(has_records, Role::Codecs),
         Wanted::Records => is(has_records, Role::RecordCount),
         Wanted::Offset if has_records => Some(Role::Offsets),
-        Wanted::Offset => {
-            let is_offset = matches!(key, "offset" | "fetchOffset" | "committedOffset" | "baseOffset");
-            is(is_offset && ty == Type::Int64, Role::Number)
-        }
+        Wanted::Offset if ty == Type::Int64 => match key {
+            "fetchOffset" => Some(Role::FetchOffset),
+            _ => is(matches!(key, "offset" | "committedOffset" | "baseOffset"), Role::Number),
+        },
         Wanted::Throttle => is(key == "throttleTimeMs" && keys.len() == 1, Role::Milliseconds),
         Wanted::Software if &*plan.name == "ApiVersionsRequest" => match key {
             "clientSoftwareName" => Some(Role::SoftwareName),
@@ -117,15 +139,29 @@ fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Bo
     }
 }
 
+/// The topic that a value identifies. Messages that can have both a name and an id leave one of them empty.
+fn topic_in(value: Value<'_>) -> Option<Topic<'_>> {
+    match value {
+        Value::String(Some(name @ [_, ..])) => Some(Topic::Name(name)),
+        Value::Uuid(id) if id != TopicId::default() => Some(Topic::Id(id)),
+        _ => None,
+    }
+}
+
 /// Evaluates conditions on a message. Sets of conditions are bits.
 #[derive(Debug)]
 pub(super) struct Evaluation<'m, 'p> {
     pub(super) conditions: &'m [Condition],
     pub(super) decoding: DecodeOptions<'p>,
-    pub(super) topics: &'m TopicNames,
+    topics: Topics<'m>,
     /// Conditions to evaluate.
     pub(super) wanted: u64,
     pub(super) met: u64,
+    /// The wanted conditions that are evaluated for each element, not only until one meets them.
+    pub(super) placed: u64,
+    pub(super) elements: Elements,
+    /// Conditions on offsets that are left to the evaluation of each record.
+    pub(super) by_record: u64,
     /// Conditions whose field the message has.
     pub(super) present: u64,
     /// Number of records, if there are any records fields.
@@ -140,8 +176,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     pub(super) fn new(
         conditions: &'m [Condition],
         decoding: DecodeOptions<'p>,
-        topics: &'m TopicNames,
+        topics: Topics<'m>,
         wanted: u64,
+        placed: u64,
     ) -> Self {
         Self {
             conditions,
@@ -149,11 +186,75 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             topics,
             wanted,
             met: 0,
+            placed: placed & wanted,
+            elements: Elements::default(),
+            by_record: 0,
             present: 0,
             records: None,
             counting: None,
             software: Vec::new(),
         }
+    }
+
+    /// The conditions that still have to be evaluated.
+    #[inline]
+    pub(super) fn open(&self) -> u64 {
+        self.wanted & !self.met | self.placed
+    }
+
+    /// An element starts.
+    #[inline]
+    pub(super) fn begin(&mut self, kind: Kind) {
+        if self.placed != 0 {
+            self.elements.enter(kind);
+        }
+    }
+
+    #[inline]
+    pub(super) fn end(&mut self) {
+        if self.placed != 0 {
+            self.elements.leave();
+        }
+    }
+
+    /// Evaluates conditions on a value, which may name the topic or partition of its struct. In an array of topics or
+    /// partitions, each value is an element by itself.
+    pub(super) fn at_place(
+        &mut self,
+        (member, meaning): (Member<'_>, Option<Meaning>),
+        value: Value<'_>,
+        evaluate: impl FnOnce(&mut Self),
+    ) {
+        let is_place =
+            self.placed != 0 && matches!(meaning, Some(Meaning::Topic | Meaning::TopicId | Meaning::Partition));
+        let is_element = is_place && member.field().is_none();
+        if is_element {
+            self.begin(Kind::Struct);
+        }
+        match value {
+            _ if !is_place => {}
+            Value::Int(partition) => self.elements.set_partition(partition),
+            _ => topic_in(value).into_iter().for_each(|topic| self.elements.set_topic(self.topics.key(topic))),
+        }
+        evaluate(self);
+        if is_element {
+            self.end();
+        }
+    }
+
+    /// Evaluates conditions on a topic that the message doesn't name.
+    pub(super) fn note_session_topic(&mut self, on_topics: u64, shown: &[u8]) {
+        let (topics, topic) = (self.topics, Topic::Name(shown));
+        self.begin(Kind::Struct);
+        let mut open = on_topics & self.open();
+        while open != 0 {
+            self.note(open.trailing_zeros() as u8, true, |condition| topics.accepts(condition, topic));
+            open &= open - 1;
+        }
+        if self.placed != 0 {
+            self.elements.set_topic(topics.key(topic));
+        }
+        self.end();
     }
 
     /// Evaluates conditions that depend on all values of a field.
@@ -169,18 +270,21 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     /// Evaluates a condition on a value. Values such as -1 can mean that the field is absent.
     pub(super) fn note(&mut self, number: u8, is_present: bool, accepts: impl FnOnce(&Condition) -> bool) {
         let bit = 1 << number;
-        if !is_present || self.wanted & !self.met & bit == 0 {
+        if !is_present || self.open() & bit == 0 {
             return;
         }
         self.present |= bit;
         if self.conditions.get(usize::from(number)).is_some_and(accepts) {
             self.met |= bit;
+            if self.placed & bit != 0 {
+                self.elements.add_met(bit);
+            }
         }
     }
 
     /// Evaluates a condition on a field that the filter names by its path.
     pub(super) fn note_any(&mut self, number: u8, member: Member<'_>, value: Value<'_>) {
-        let (decoding, topics) = (self.decoding, self.topics);
+        let (decoding, topics) = (self.decoding, self.topics.names);
         let is_null =
             matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct);
         let wants_null = || self.conditions.get(usize::from(number)).is_some_and(Condition::accepts_null);
@@ -218,9 +322,30 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     ) {
         let condition = self.conditions.get(usize::from(number));
         if let Some(role) = condition.and_then(|condition| role(&condition.field, plan, field, member.ty(), &[])) {
-            let span = Span { buffer: 0, start: 0, len: 0 };
-            self.field(&Target { condition: number, role }, member, FieldValue::Value(value), span);
+            self.value(number, role, member, value);
         }
+    }
+
+    /// Evaluates a bound condition on each batch.
+    fn batches(&mut self, number: u8, role: Role, records: &[u8]) {
+        let mut next = None;
+        for (position, (_, batch)) in (0..).zip(BatchInfo::batches(records)) {
+            self.begin(Kind::Batch(position));
+            if role != Role::Offsets {
+                self.records(number, role, batch);
+            } else if let Some((first, last)) = RecordsOverview::of(batch).offsets {
+                // A compressed legacy message only has its last offset.
+                let first = next.replace(last.saturating_add(1)).map_or(first, |next| first.min(next));
+                self.note_offsets(number, first, last);
+            }
+            self.end();
+        }
+    }
+
+    fn note_offsets(&mut self, number: u8, first: i64, last: i64) {
+        self.begin(Kind::Offsets);
+        self.note(number, true, |condition| condition.accepts_range(first, last));
+        self.end();
     }
 
     fn records(&mut self, number: u8, role: Role, records: &[u8]) {
@@ -236,10 +361,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             (Role::RecordCount, _) if *self.counting.get_or_insert(number) == number => {
                 let count = RecordsOverview::counted(self.decoding.catalog, records).records;
                 self.records = Some(self.records.unwrap_or(0).saturating_add(count));
+                self.elements.add_records(count);
             }
-            (Role::Offsets, Some((first, last))) => {
-                self.note(number, true, |condition| condition.accepts_range(first, last));
-            }
+            (Role::Offsets, Some((first, last))) => self.note_offsets(number, first, last),
             (Role::Codecs, _) => {
                 for codec in overview.codecs() {
                     self.note(number, true, |condition| condition.accepts_number(codec.0.into()));
@@ -248,33 +372,18 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             _ => {}
         }
     }
-}
 
-impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
-    fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
-        let Target { condition: number, role } = *target;
-        if self.wanted & !self.met & 1 << number == 0 {
-            return;
-        }
-        let value = match value {
-            FieldValue::Value(value) => value,
-            FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
-            FieldValue::Array(count) => {
-                let count = i64::from(count.unwrap_or(0));
-                self.note(number, role == Role::Any && count > 0, |condition| condition.accepts_number(count));
-                return;
-            }
-        };
+    fn value(&mut self, number: u8, role: Role, member: Member<'p>, value: Value<'_>) {
         match (role, value) {
             (Role::Any, value) => self.note_any(number, member, value),
             (Role::Text, Value::String(Some(text))) => {
                 self.note(number, !text.is_empty(), |condition| condition.accepts_text(text));
             }
-            (Role::TopicId, Value::Uuid(id)) => {
-                if let Some(name) = self.topics.name(id) {
-                    self.note(number, true, |condition| condition.accepts_text(name.as_bytes()));
-                }
+            (Role::Topic, value) if let Some(topic) = topic_in(value) => {
+                let topics = self.topics;
+                self.note(number, true, |condition| topics.accepts(condition, topic));
             }
+            (Role::FetchOffset, Value::Int(offset @ 0..)) => self.note_offsets(number, offset, offset),
             (Role::Number, Value::Int(value)) => {
                 self.note(number, value >= 0, |condition| condition.accepts_number(value));
             }
@@ -292,9 +401,46 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
                 let text = [&self.software, &b" "[..], version].concat();
                 self.note(number, !version.is_empty(), |condition| condition.accepts_text(&text));
             }
+            (Role::Offsets, _) if self.by_record & 1 << number != 0 => {}
+            (Role::ProducerIds | Role::Codecs | Role::Offsets, Value::Records(Some(records)))
+                if self.placed & 1 << number != 0 =>
+            {
+                self.batches(number, role, records);
+            }
             (_, Value::Records(Some(records))) => self.records(number, role, records),
             _ => {}
         }
+    }
+}
+
+impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
+    fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
+        let Target { condition: number, role, meaning } = *target;
+        if self.open() & 1 << number == 0 && role != Role::Place {
+            return;
+        }
+        let value = match value {
+            FieldValue::Value(value) => value,
+            FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
+            FieldValue::Array(count) => {
+                let count = i64::from(count.unwrap_or(0));
+                self.note(number, role == Role::Any && count > 0, |condition| condition.accepts_number(count));
+                return;
+            }
+        };
+        // Other fields have a target for their place.
+        let meaning = meaning.filter(|_| role == Role::Place || member.field().is_none());
+        self.at_place((member, meaning), value, |evaluation| evaluation.value(number, role, member, value));
+    }
+
+    #[inline]
+    fn enter(&mut self, _: ScopeId, _: Option<u32>) {
+        self.begin(Kind::Struct);
+    }
+
+    #[inline]
+    fn leave(&mut self, _: ScopeId) {
+        self.end();
     }
 
     fn options(&self) -> Option<DecodeOptions<'p>> {

@@ -30,6 +30,7 @@ pub enum Field {
     Software,
     User,
     Tls,
+    Replicated,
     Latency,
     Throttle,
     Queued,
@@ -54,6 +55,8 @@ pub enum Field {
     Gap,
     Guessed,
     Assumed,
+    /// The value of a record's header with this name.
+    Header(Box<str>),
     /// A field of the message itself, by the end of its JSON path.
     Path(FieldPath),
 }
@@ -71,6 +74,8 @@ pub enum FieldType {
     /// A point in time or a time of day.
     Time,
     Text,
+    /// The name or id of a topic.
+    Topic,
     /// `request` or `response`.
     Side,
     /// A name or key.
@@ -138,6 +143,7 @@ pub static FIELDS: &[FieldInfo] = {
         info("software", Field::Software, FieldType::Text, Connection, "client library and version"),
         info("user", Field::User, FieldType::Text, Connection, "user that authenticated with SASL"),
         info("tls", Field::Tls, FieldType::Flag, Envelope, "decrypted with a key log"),
+        info("replicated", Field::Replicated, FieldType::Flag, Envelope, "part of the replication between brokers"),
         info("latency", Field::Latency, FieldType::Duration, Envelope, "time from request to response"),
         info("queued", Field::Queued, FieldType::Duration, Envelope, "part of it until the previous response"),
         info("waited", Field::Waited, FieldType::Duration, Envelope, "part of it spent waiting for data or members"),
@@ -147,7 +153,7 @@ pub static FIELDS: &[FieldInfo] = {
         info("throttle", Field::Throttle, FieldType::Duration, Body, "time that the broker asks the client to pause"),
         info("unanswered", Field::Unanswered, FieldType::Flag, Exchange, "request without a response"),
         info("resent", Field::Resent, FieldType::Flag, Exchange, "request with batches that were sent before"),
-        info("topic", Field::Topic, FieldType::Text, Subject, "topic name"),
+        info("topic", Field::Topic, FieldType::Topic, Subject, "topic, by name or id"),
         info("partition", Field::Partition, FieldType::Number, Subject, "partition number"),
         info("group", Field::Group, FieldType::Text, Subject, "consumer, share or streams group"),
         info("member", Field::Member, FieldType::Text, Subject, "member id or static instance id"),
@@ -181,12 +187,17 @@ fn aliases() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// Returns the name of the filter field for a message field that names a topic, group, transaction or producer.
 pub fn entity_field(field: &protocol::Field) -> Option<&'static str> {
     match field.meaning? {
-        Meaning::Topic => Some("topic"),
+        Meaning::Topic | Meaning::TopicId => Some("topic"),
         Meaning::Group => Some("group"),
         Meaning::Transaction => Some("transaction"),
         Meaning::Producer => Some("producer_id"),
         _ => None,
     }
+}
+
+/// Whether `records.headers.NAME` is about the header with this name, not about the keys or values of all headers.
+pub fn is_header_name(name: &str) -> bool {
+    !["", "key", "value"].iter().any(|own| name.eq_ignore_ascii_case(own))
 }
 
 impl Field {
@@ -199,6 +210,7 @@ impl fmt::Display for Field {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Path(path) => f.write_str(&path.keys.join(".")),
+            Self::Header(name) => write!(f, "records.headers.{name}"),
             _ => f.write_str(FIELDS.iter().find(|info| info.field == *self).map_or("text", |info| info.name)),
         }
     }

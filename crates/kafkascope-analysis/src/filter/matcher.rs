@@ -10,7 +10,8 @@ use kafkascope_traffic::conversation::{AnsweredRequest, Message};
 
 use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
-use super::{Condition, Conditions, Field, Filter, Operator, RowBits, Source};
+use super::topic::Topics;
+use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, Source, Tree};
 use crate::row::RowBuilder;
 
 /// Evaluates a filter on one thread.
@@ -18,8 +19,8 @@ use crate::row::RowBuilder;
 pub struct Matcher<'p> {
     filter: Arc<Filter>,
     decoding: DecodeOptions<'p>,
-    /// Which fields to read.
-    programs: PlanMap<'p, Program<'p>>,
+    /// Which fields to read: for a message as a whole, and for each of its elements.
+    programs: [PlanMap<'p, Program<'p>>; 2],
     rows: RowBuilder<'p>,
     /// Conditions by the stage that evaluates them, as bits.
     stages: Stages,
@@ -34,6 +35,9 @@ struct Stages {
     body: u64,
     /// The conditions in `body` that may need more than the fields of the message's schema, such as records.
     contents: u64,
+    /// The conditions in `body` on topics, and those on topics or partitions.
+    topics: u64,
+    places: u64,
     line: u64,
 }
 
@@ -50,7 +54,6 @@ pub(super) struct Findings {
 impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
-        let is_path = |condition: &Condition| matches!(condition.field, Field::Path(_));
         let line = filter.conditions_on(&Field::Line);
         let body = filter.conditions_from(Source::Subject)
             | filter.conditions_from(Source::Body)
@@ -59,13 +62,15 @@ impl<'p> Matcher<'p> {
             envelope: filter.conditions_from(Source::Envelope),
             body: body & !line,
             contents: filter.bits(|condition| matches!(condition.field, Field::Fault | Field::User))
-                | filter.bits(is_path) & filter.in_contents,
+                | filter.in_contents,
+            topics: filter.conditions_on(&Field::Topic),
+            places: filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition)),
             line,
         };
         Self {
             filter,
             decoding,
-            programs: PlanMap::default(),
+            programs: Default::default(),
             rows: RowBuilder::new(decoding.catalog),
             stages,
             findings: Arc::default(),
@@ -130,6 +135,7 @@ impl<'p> Matcher<'p> {
             Field::Transfer => time(AnsweredRequest::transfer),
             Field::RoundTrip => time(AnsweredRequest::round_trip),
             Field::Tls => message.tls.is_some(),
+            Field::Replicated => message.is_replication(),
             Field::Gap => message.missing > 0 || message.follows_gap(),
             Field::Guessed => message.inferred,
             Field::Assumed => message.assumed_version.is_some(),
@@ -137,17 +143,28 @@ impl<'p> Matcher<'p> {
         }
     }
 
-    /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those in `known`,
-    /// and decodes only fields that the filter names.
-    pub fn matches(&mut self, message: &Message<'_, 'p>, mut known: Conditions) -> bool {
+    /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those that
+    /// were before, and decodes only fields that the filter names.
+    pub(crate) fn matches(
+        &mut self,
+        message: &Message<'_, 'p>,
+        mut conditions: Conditions,
+        request: Option<&Elements>,
+    ) -> bool {
+        let mut result = self.filter.evaluate(conditions);
         for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
-            if self.filter.evaluate(known).is_some() {
-                break;
+            if result.is_none() && stage & !conditions.evaluated != 0 {
+                conditions = conditions | self.evaluate(message, stage & !conditions.evaluated);
+                result = self.filter.evaluate(conditions);
             }
-            known = known | self.evaluate(message, stage & !known.evaluated);
         }
-        self.skip(known);
-        let matches = self.filter.evaluate(known) == Some(true);
+        self.skip(conditions);
+        let matches = result.unwrap_or_else(|| {
+            let binding = &self.filter.binding;
+            let (_, own) = self.with_elements(message, binding.bound & conditions.met | binding.counts);
+            let elements = [&own].into_iter().chain(request);
+            self.filter.is_complete(conditions) && self.filter.matches(conditions, elements)
+        });
         if matches {
             self.note_match();
         }
@@ -164,13 +181,20 @@ impl<'p> Matcher<'p> {
     /// Evaluates the conditions that the rows of a message have in common, unless none of them can match.
     pub(crate) fn for_rows(&mut self, message: &Message<'_, 'p>, mut known: Conditions, rows: RowBits) -> Conditions {
         for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
-            if self.filter.evaluate(rows.loosen(known)) == Some(false) {
+            if self.filter.expression.evaluate(rows.loosen(known)) == Some(false) {
                 break;
             }
             known = known | self.evaluate(message, stage & !known.evaluated & !rows.contents);
         }
         self.skip(known);
         known
+    }
+
+    /// Where a message meets the conditions that its rows take from their partitions. `None` if it meets none.
+    pub(crate) fn partitions(&mut self, message: &Message<'_, 'p>, known: Conditions, rows: RowBits) -> Option<Tree> {
+        let wanted = Some(rows.around & known.met).filter(|wanted| *wanted != 0)?;
+        let (_, elements) = self.with_elements(message, wanted);
+        Some(self.filter.tree(wanted, wanted, [&elements]))
     }
 
     /// Notes that only the conditions in `known` are evaluated for a message.
@@ -180,19 +204,29 @@ impl<'p> Matcher<'p> {
 
     /// Evaluates all conditions that can be evaluated on a single message, for combining them with those of the other
     /// half of its exchange.
-    pub fn all(&mut self, message: &Message<'_, 'p>) -> Conditions {
+    pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
         let Stages { envelope, body, line, .. } = self.stages;
-        self.evaluate(message, envelope | body | line)
+        self.with_elements(message, envelope | body | line)
+    }
+
+    /// Evaluates the wanted conditions, and finds the elements that meet those of them that are bound.
+    pub(crate) fn with_elements(&mut self, message: &Message<'_, 'p>, wanted: u64) -> (Conditions, Elements) {
+        let mut elements = Elements::default();
+        (self.evaluate_placed(message, wanted, (wanted & self.filter.binding.bound, &mut elements)), elements)
     }
 
     /// Evaluates the wanted conditions.
     pub(crate) fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: u64) -> Conditions {
+        self.evaluate_placed(message, wanted, (0, &mut Elements::default()))
+    }
+
+    fn evaluate_placed(&mut self, message: &Message<'_, 'p>, wanted: u64, placed: (u64, &mut Elements)) -> Conditions {
         let mut met = 0;
         if wanted & self.stages.envelope != 0 {
             met |= self.envelope(message).met & wanted;
         }
         if wanted & self.stages.body != 0 {
-            met |= self.decode(message, wanted & self.stages.body);
+            met |= self.decode(message, wanted & self.stages.body, placed);
         }
         if wanted & self.stages.line != 0 {
             let line = self.rows.row(message).searchable();
@@ -202,41 +236,49 @@ impl<'p> Matcher<'p> {
         Conditions { evaluated: wanted, met }
     }
 
-    /// Returns those of the wanted conditions that the body meets.
-    fn decode(&mut self, message: &Message<'_, 'p>, wanted: u64) -> u64 {
-        let Self { filter, decoding, programs, stages, .. } = self;
-        let mut evaluation = Evaluation::new(&filter.conditions, *decoding, message.topics, wanted);
+    /// Returns those of the wanted conditions that the body meets. Adds the elements that meet those in `placed`.
+    fn decode(&mut self, message: &Message<'_, 'p>, wanted: u64, (placed, elements): (u64, &mut Elements)) -> u64 {
+        let Self { filter, decoding, programs: [whole, each], stages, .. } = self;
+        let topics = Topics::of(message);
+        let mut evaluation = Evaluation::new(&filter.conditions, *decoding, topics, wanted, placed);
         let mut contents = stages.contents & wanted;
         if let Some(plan) = message.layout.body {
-            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions));
+            let (programs, bound) = if placed == 0 { (whole, 0) } else { (each, filter.binding.bound) };
+            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions, bound));
+            if !program.has_contents {
+                contents &= !filter.in_contents;
+            }
+            if contents & placed != 0 && plan.has_records() {
+                evaluation.by_record = placed & filter.binding.offsets;
+                contents |= evaluation.by_record;
+            }
+            if program.has_payloads {
+                contents |= wanted & stages.places;
+            }
             if program.selected & wanted != 0 {
                 let mut selector = Selector::new(&program.selection, message.frame, evaluation);
                 dissect(&message.layout, message.frame, &mut selector);
                 evaluation = selector.consumer;
                 evaluation.finish();
             }
-            if !program.has_contents {
-                contents &= !filter.in_contents;
-            }
-            if program.has_payloads {
-                contents |=
-                    wanted & filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition));
-            }
         }
-        if let Some(topics) = message.session_topics() {
-            for (number, _) in (0..).zip(&filter.conditions).filter(|(_, condition)| condition.field == Field::Topic) {
-                evaluation
-                    .note(number, true, |condition| topics.iter().any(|name| condition.accepts_text(name.as_bytes())));
-            }
+        if stages.topics & evaluation.open() != 0
+            && let Some(session) = message.session_topics()
+        {
+            session.iter().for_each(|topic| evaluation.note_session_topic(stages.topics, topic.as_bytes()));
         }
         let (mut met, mut present) = (evaluation.met, evaluation.present);
-        if contents & !met != 0 {
+        contents &= evaluation.open();
+        *elements = evaluation.elements;
+        if contents != 0 {
             let decoding = decoding.with_topics(message.topics);
-            let evaluation = Evaluation::new(&filter.conditions, decoding, message.topics, contents & !met);
+            let mut evaluation = Evaluation::new(&filter.conditions, decoding, topics, contents, placed);
+            evaluation.elements = std::mem::take(elements);
             let mut contents = Contents::new(evaluation);
             dissect::<dyn Visitor>(&message.layout, message.frame, &mut contents);
             met |= contents.evaluation.met;
             present |= contents.evaluation.present;
+            *elements = contents.take_elements();
         }
         self.add_findings(present, 0);
         met

@@ -22,6 +22,7 @@ use nom::combinator::{map, opt, success, value};
 use nom::sequence::delimited;
 use nom::{IResult, Parser as _};
 
+use super::binding::Binding;
 use super::field::{self, Field, FieldType};
 use super::value::{Names, Pattern, Value, convert};
 use super::words::{self, After, is_lookalike};
@@ -99,14 +100,17 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
     }
     let mut filter = Filter {
         text: text.into(),
+        binding: Binding::new(&expression, &parser.conditions),
         expression,
         conditions: parser.conditions,
         in_contents: 0,
         searched: parser.searched,
         zone: zone.clone(),
     };
-    filter.in_contents =
-        filter.bits(|condition| matches!(&condition.field, Field::Path(path) if field::is_in_contents(path, catalog)));
+    filter.in_contents = filter.bits(|condition| match &condition.field {
+        Field::Path(path) => field::is_in_contents(path, catalog),
+        field => matches!(field, Field::Header(_)),
+    });
     Ok(filter)
 }
 
@@ -360,7 +364,7 @@ impl<'t> Parser<'t> {
         self.after = if operator.is_ordering() { After::Other } else { After::Value(name) };
         if comparison == Comparison::In && self.accept(&Token::OpenSet) {
             loop {
-                values.extend(self.value(ty, operator)?);
+                values.extend(self.value(name, ty, operator)?);
                 if self.accept(&Token::CloseSet) {
                     break;
                 }
@@ -377,7 +381,7 @@ impl<'t> Parser<'t> {
                 _ => return Err(self.error_at(self.place(self.next - 1), "expected true or false".to_owned())),
             }
         } else {
-            values = self.value(ty, operator)?;
+            values = self.value(name, ty, operator)?;
         }
         let is_zero = |value: &Value| matches!(value, Value::Number(0));
         if field == Field::Error && operator == Operator::Equal && values.iter().any(is_zero) {
@@ -400,7 +404,7 @@ impl<'t> Parser<'t> {
         Ok(if is_negated { Expression::Not(Box::new(condition)) } else { condition })
     }
 
-    fn value(&mut self, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
+    fn value(&mut self, name: &str, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
         let mut literal = self.literal()?;
         let units = match ty {
             FieldType::Size => Some(SIZES),
@@ -427,7 +431,13 @@ impl<'t> Parser<'t> {
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
-        convert(&literal, ty, operator, self.names).map_err(|message| self.error_at(self.place(self.next - 1), message))
+        convert(&literal, ty, operator, self.names).map_err(|mut message| {
+            // The name is Kafka's, but those who look for records mean something else.
+            if name.eq_ignore_ascii_case("key") {
+                message += "; for the key of a record, use records.key";
+            }
+            self.error_at(self.place(self.next - 1), message)
+        })
     }
 
     /// The text of a value.
@@ -445,9 +455,13 @@ impl<'t> Parser<'t> {
         if let Some(info) = field::find(name) {
             return Ok((info.field.clone(), info.ty));
         }
-        if let Some(path) = self.path(name) {
-            let ty = field::type_of(&path, self.names.catalog);
-            return Ok((Field::Path(path), ty));
+        match self.path(name) {
+            Some(Field::Path(path)) => {
+                let ty = field::type_of(&path, self.names.catalog);
+                return Ok((Field::Path(path), ty));
+            }
+            Some(header) => return Ok((header, FieldType::Datum)),
+            None => {}
         }
         let mut hint = String::new();
         let last = name.rsplit('.').next().unwrap_or(name);
@@ -461,8 +475,13 @@ impl<'t> Parser<'t> {
     }
 
     /// Parses the JSON path of a field that some message has.
-    fn path(&self, name: &str) -> Option<FieldPath> {
-        self.path_in_record(name).or_else(|| self.path_in_message(name))
+    fn path(&self, name: &str) -> Option<Field> {
+        if let Some(header) = name.strip_prefix("records.headers.")
+            && field::is_header_name(header)
+        {
+            return Some(Field::Header(header.into()));
+        }
+        self.path_in_record(name).or_else(|| self.path_in_message(name)).map(Field::Path)
     }
 
     /// Parses a path into the key or value of a record. Their names are the user's, so any of them is accepted.
@@ -520,10 +539,10 @@ impl<'t> Parser<'t> {
             _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())
                 && word.starts_with(|letter: char| !letter.is_uppercase())
                 && field::find(word).is_none()
-                && let Some(path) = self.path(word) =>
+                && let Some(field) = self.path(word) =>
             {
                 self.after = After::Field(word);
-                Condition { field: Field::Path(path), operator: Operator::Exists, values: Vec::new() }
+                Condition { field, operator: Operator::Exists, values: Vec::new() }
             }
             _ => match (field::find(&lower), self.names.catalog.api_by_name(word)) {
                 (Some(info), _) => {
@@ -590,7 +609,10 @@ impl FieldType {
                 )
             }
             _ => {
-                matches!(self, Self::Text | Self::Api | Self::Code(_) | Self::Integer | Self::Any | Self::Datum)
+                matches!(
+                    self,
+                    Self::Text | Self::Topic | Self::Api | Self::Code(_) | Self::Integer | Self::Any | Self::Datum
+                )
             }
         }
     }

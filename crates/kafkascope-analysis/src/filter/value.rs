@@ -5,12 +5,14 @@ use std::net::{IpAddr, SocketAddr};
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::TopicId;
 use kafkascope_protocol::protocol::Catalog;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::Operator;
 use super::field::FieldType;
 use super::time::TimeRange;
+use super::topic::parse_id;
 use crate::zone::Zone;
 
 /// A value, converted to the type of its field.
@@ -20,6 +22,8 @@ pub enum Value {
     Number(i64),
     Time(TimeRange),
     Text(Pattern),
+    /// Follows the same literal as text, because a name can look like an id.
+    TopicId(TopicId),
     Address(AddressRange),
     /// For fields whose type depends on the message: the value as text, and as a number if it is one.
     Any(Pattern, Option<i64>),
@@ -112,6 +116,10 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
     let number = || integer(text).map(Value::Number);
     match ty {
         FieldType::Text => Ok(vec![Value::Text(Pattern::parse(text, operator, false)?)]),
+        FieldType::Topic => {
+            let id = parse_id(text).filter(|_| operator == Operator::Equal).map(Value::TopicId);
+            Ok([Value::Text(Pattern::parse(text, operator, false)?)].into_iter().chain(id).collect())
+        }
         FieldType::Any if operator.is_ordering() && integer(text).is_none() => Err("expected a number".to_owned()),
         FieldType::Any | FieldType::Datum => {
             Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))])

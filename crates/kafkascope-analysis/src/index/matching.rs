@@ -216,7 +216,7 @@ impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
         part: &mut Vec<Link>,
         _: &mut dyn FnMut(&mut Vec<Link>),
     ) -> FaultSummary {
-        let mut conditions = self.matcher.all(message);
+        let (mut conditions, elements) = self.matcher.all(message);
         // The list also shows these.
         let filter = self.matcher.filter();
         if filter.conditions_on(&Field::Line) & !conditions.met != 0 {
@@ -224,7 +224,7 @@ impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
             conditions.met |= filter.bits(|condition| condition.field == Field::Line && condition.is_in(&text));
         }
         let mut link = self.links.read(message);
-        link.conditions = conditions;
+        (link.conditions, link.elements) = (conditions, elements);
         part.push(link);
         FaultSummary::default()
     }

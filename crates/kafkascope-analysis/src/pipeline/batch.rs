@@ -6,7 +6,7 @@ use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuffer};
 
-use crate::filter::Conditions;
+use crate::filter::Known;
 use crate::history::History;
 
 /// Bytes after which a batch is full.
@@ -44,7 +44,7 @@ pub(super) struct Stored<'p> {
     topics: usize,
     names: usize,
     /// The conditions of the filter that were already evaluated.
-    pub(super) known: Conditions,
+    pub(super) known: Known,
     pub(super) history: Option<Box<History>>,
 }
 
@@ -54,7 +54,7 @@ impl<'p> Batch<'p> {
         &mut self,
         message: &Message<'_, 'p>,
         buffer: Option<&SharedBuffer>,
-        known: Conditions,
+        known: Known,
         history: Option<Box<History>>,
     ) {
         if !self.names.last().is_some_and(Names::is_current) {

@@ -14,7 +14,7 @@ use kafkascope_traffic::stream::Transport;
 use super::batch::Batch;
 use super::filtering::Tracker;
 use super::{LARGE, Part, Renderer, Report, Rows, Selection, Summary, UNKNOWN_PROTOCOL, Unit};
-use crate::filter::{Conditions, Matcher, RowBits, RowFilter};
+use crate::filter::{Known, Matcher, RowBits, RowFilter};
 use crate::history::{Historian, History, Patience};
 use crate::pool::{Pool, Turn};
 
@@ -61,19 +61,24 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        (known, history): (Conditions, Option<&History>),
+        (known, history): (&Known, Option<&History>),
         part: &mut R::Part,
         flush: &mut dyn FnMut(&mut R::Part),
     ) -> FaultSummary {
         if self.unit == Unit::Messages {
-            let is_match = self.filter.as_mut().is_none_or(|filter| filter.matches(message, known));
+            let Known { conditions, request } = known;
+            let is_match =
+                self.filter.as_mut().is_none_or(|filter| filter.matches(message, *conditions, request.as_deref()));
             return if is_match { self.renderer.message(message, part, flush) } else { FaultSummary::default() };
         }
         let mut rows = Rows { is_match: true, filter: RowFilter::default(), history };
+        let partitions;
         if let Some(filter) = &mut self.filter {
-            let known = filter.for_rows(message, known, self.bits);
-            rows.is_match = self.unit != Unit::Records && filter.matches(message, known);
-            rows.filter = RowFilter::new(filter.filter(), self.bits, known);
+            let conditions = filter.for_rows(message, known.conditions, self.bits);
+            rows.is_match = self.unit != Unit::Records && filter.matches(message, conditions, known.request.as_deref());
+            partitions = filter.partitions(message, conditions, self.bits);
+            rows.filter =
+                RowFilter::new(filter.filter(), self.bits, message, conditions).with_partitions(partitions.as_ref());
         }
         self.renderer.rows(message, rows, part, flush)
     }
@@ -102,7 +107,7 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
             match item {
                 Item::Message(stored) => {
                     let Some(message) = &batch.message(stored) else { continue };
-                    let known = (stored.known, stored.history.as_deref());
+                    let known = (&stored.known, stored.history.as_deref());
                     let tally = self.message(message, known, &mut result.part, &mut flush);
                     result.count(tally);
                 }
@@ -129,7 +134,7 @@ pub(super) struct Collector<'q, 'p, R: Report<'p>> {
     is_incomplete: bool,
     pub(super) selection: Selection,
     filter: Option<Tracker<'p>>,
-    historian: Option<Box<Historian<'p, Conditions>>>,
+    historian: Option<Box<Historian<'p, Known>>>,
     pool: &'q PoolOf<'p, R>,
     batch: Batch<'p>,
     /// The buffer that the next frames may be in.
@@ -165,7 +170,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
             error: None,
             is_incomplete: false,
             selection,
-            filter: filter.map(Tracker::new),
+            filter: filter.map(|filter| Tracker::new(filter, unit != Unit::Records)),
             historian: needs_history.then(|| Box::new(Historian::new(catalog))),
             pool,
             batch: Batch::default(),
@@ -257,7 +262,8 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
             match item {
                 Item::Message(mut kept) => {
                     let history = Box::new(std::mem::take(&mut kept.history));
-                    self.render(&kept.message(), kept.buffer(), kept.note, Some(history));
+                    let known = std::mem::take(&mut kept.note);
+                    self.render(&kept.message(), kept.buffer(), known, Some(history));
                 }
                 Item::Event(event) => self.render_event(event),
                 Item::Comment(_) => {}
@@ -267,7 +273,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
 
     /// Returns the conditions that are known so far, unless the report has no use for a message.
     #[inline]
-    fn select(&mut self, message: &Message<'_, 'p>) -> Option<Conditions> {
+    fn select(&mut self, message: &Message<'_, 'p>) -> Option<Known> {
         let is_selected = self.selection.includes(message.index);
         let Worker { unit, bits, .. } = self.worker;
         let has_use = unit != Unit::Records || message.layout.body.is_some_and(Plan::has_records);
@@ -275,20 +281,24 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
             if is_selected {
                 self.selection.count();
             }
-            return (is_selected && has_use).then(Conditions::default);
+            return (is_selected && has_use).then(Known::default);
         };
         // Responses may need what the filter finds out about requests that aren't selected.
         let known = tracker.message(message);
-        let matcher = &mut tracker.matcher;
+        let (matcher, conditions) = (&mut tracker.matcher, known.conditions);
         let is_needed = match unit {
-            Unit::Partitions { .. } => matcher.filter().is_in_range(known),
-            _ => matcher.filter().evaluate(bits.loosen(known)) != Some(false),
+            Unit::Partitions { .. } => matcher.filter().is_in_range(conditions),
+            _ => matcher.filter().evaluate(bits.loosen(conditions)) != Some(false),
         };
         if !is_needed {
-            matcher.skip(known);
+            matcher.skip(conditions);
         }
         // Messages must be counted in order.
-        if is_selected && is_needed && self.selection.is_counted() && matcher.matches(message, known) {
+        if is_selected
+            && is_needed
+            && self.selection.is_counted()
+            && matcher.matches(message, conditions, known.request.as_deref())
+        {
             self.selection.count();
         }
         (is_selected && is_needed && has_use).then_some(known)
@@ -300,7 +310,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         &mut self,
         message: &Message<'_, 'p>,
         buffer: Option<&SharedBuffer>,
-        known: Conditions,
+        known: Known,
         history: Option<Box<History>>,
     ) {
         if self.has_workers {
@@ -320,7 +330,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
                 *error = report.merge(part).err();
             }
         };
-        let tally = self.worker.message(message, (known, history.as_deref()), &mut rendered.part, &mut flush);
+        let tally = self.worker.message(message, (&known, history.as_deref()), &mut rendered.part, &mut flush);
         rendered.count(tally);
         if self.has_workers || self.is_incomplete || self.rendered.part.size() >= LARGE {
             self.settle();
@@ -403,6 +413,9 @@ impl<'p, R: Report<'p>> MessageSink<'p> for Collector<'_, 'p, R> {
     }
 
     fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        if let Some(tracker) = &mut self.filter {
+            tracker.unanswered(request);
+        }
         self.event(Event::Unanswered(request, reason, time));
     }
 

@@ -173,7 +173,7 @@ impl<'p> Renderer<'p> for StatsRenderer<'p> {
             let mut rows = rows;
             if !rows.filter.has_filter() {
                 // The messages of an index were selected before.
-                rows.filter = RowFilter::new(filter, RowBits::new(filter), Conditions::default());
+                rows.filter = RowFilter::new(filter, RowBits::new(filter), message, Conditions::default());
             }
             self.select(message, rows, &mut observation, &part.observations);
         }

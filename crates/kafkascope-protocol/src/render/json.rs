@@ -92,6 +92,14 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         self
     }
 
+    /// Takes the object of a body that has just ended and is all that was written.
+    pub fn take_body(&mut self) -> Option<String> {
+        let body = self.out.strip_prefix(b"\"body\":").and_then(|rest| rest.strip_suffix(b","));
+        let body = body.map(|body| String::from_utf8_lossy(body).into_owned());
+        self.out.clear();
+        body
+    }
+
     /// Returns the faults of the message.
     pub fn into_faults(self) -> Vec<Fault> {
         self.faults
