@@ -77,6 +77,7 @@ fn messages(filter: &str, capture: &str) -> Vec<Message> {
 }
 
 type Conditions<'c> = [(&'static str, &'c str); 2];
+type Expected<'e> = &'e dyn Fn(&Value) -> bool;
 
 fn having(messages: &[Message], conditions: &[(&str, &str)]) -> BTreeSet<u64> {
     let meets = |row: &Row| conditions.iter().all(|(field, value)| row.get(field).is_some_and(|own| own == value));
@@ -152,7 +153,7 @@ fn headers_of_records_match_by_name() {
             .map(|one| one["value"].clone())
     };
     let is = |name, value: &'static str| move |record: &Value| header(record, name).is_some_and(|own| own == value);
-    let cases: [(&str, &dyn Fn(&Value) -> bool); 7] = [
+    let cases: [(&str, Expected<'_>); 7] = [
         ("records.headers.trace=t-3", &is("trace", "t-3")),
         ("records.headers.key=trace records.headers.value=t-3", &is("trace", "t-3")),
         ("records.headers.key=empty records.headers.value=t-0", &|_| false),
