@@ -84,11 +84,13 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let saved = counted(numbers.len() as u64, "message", "messages");
     let report = format!("saved {saved}; {}", withheld.describe(arguments.redact));
     if options.summary == SummaryFormat::Json {
-        let Withheld { secrets, repeated, contents, names, truncated, unrecognized } = withheld;
+        let Withheld { secrets, undecoded, repeated, contents, names, truncated, unrecognized } = withheld;
         let summary = serde_json::json!({
             "messages": index.len(),
             "saved": numbers.len(),
-            "withheld": { "secrets": secrets, "copies": repeated, "contents": contents, "names": names },
+            "withheld": {
+                "secrets": secrets, "undecoded": undecoded, "copies": repeated, "contents": contents, "names": names,
+            },
             "truncated": truncated.len(),
             "unrecognized": unrecognized,
         });

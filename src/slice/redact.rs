@@ -37,7 +37,9 @@ pub(crate) enum Level {
 pub(crate) struct Withheld {
     /// Passwords, tokens and sensitive configurations.
     pub(crate) secrets: u64,
-    /// Occurrences of these in other places, such as a password in a topic name.
+    /// Parts of messages that can't be decoded, and may therefore contain secrets.
+    pub(crate) undecoded: u64,
+    /// Occurrences of secrets in other places, such as a password in a topic name.
     pub(crate) repeated: u64,
     /// Keys, values and headers of records.
     pub(crate) contents: u64,
@@ -66,6 +68,7 @@ impl Withheld {
         let counts = [
             (self.secrets, "secret", "secrets"),
             (self.repeated, "secret in another place", "secrets in other places"),
+            (self.undecoded, "undecoded part", "undecoded parts"),
             (self.contents, "key, value or header", "keys, values and headers"),
             (self.names, "name", "names"),
         ];
@@ -180,10 +183,11 @@ impl<'p> Redactor<'p> {
             return edited;
         }
         // The producer may have compressed a batch better than we can. Without its records, it fits.
-        let Withheld { secrets, repeated, contents, .. } = self.withheld;
+        let Withheld { secrets, undecoded, repeated, contents, .. } = self.withheld;
         self.level = Level::Records;
         let without_records = Editor::new(self, options, false).run(layout, frame);
         (self.level, self.withheld.secrets, self.withheld.repeated) = (Level::Secrets, secrets, repeated);
+        self.withheld.undecoded = undecoded;
         if without_records.1.is_none() {
             return without_records;
         }
@@ -491,7 +495,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             Part::Partial(_) => self.mask_partial_batch(span),
             _ => {
                 let is_masked = self.mask(span, span.len);
-                self.redactor.withheld.secrets += u64::from(is_masked);
+                self.redactor.withheld.undecoded += u64::from(is_masked);
             }
         }
     }

@@ -29,7 +29,7 @@ fn expected(messages: &[Json]) -> BTreeMap<i64, Vec<String>> {
         let texts = exchanges.entry(request.unwrap_or(number)).or_default();
         texts.extend(message.at("api").text().map(|api| format!(" {api} ")));
         if message.at("type").text() == Some("response") && request.is_none() {
-            texts.push("request not seen".to_owned());
+            texts.push("requested before the capture".to_owned());
         }
         if message.at("body").at("acks").int() == Some(0) {
             texts.push("→ no response requested".to_owned());

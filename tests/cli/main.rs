@@ -29,6 +29,7 @@ mod list;
 #[cfg(unix)]
 mod live;
 mod manual;
+mod midstream;
 mod order;
 #[cfg(unix)]
 mod proxy;

@@ -1,6 +1,6 @@
 //! Checks all captures in a folder: `captures/`, or the one in `KAFKASCOPE_CAPTURES`.
 //!
-//! Each capture is a separate test. CONTRIBUTING.md lists the files with expected results.
+//! Each capture has its own tests. CONTRIBUTING.md lists the files with expected results.
 #![cfg(test)]
 #![allow(clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
@@ -12,6 +12,7 @@ mod fuzz;
 mod golden;
 mod invariants;
 mod locations;
+mod midstream;
 mod record_counts;
 mod requests;
 mod shortcuts;
@@ -44,12 +45,18 @@ fn main() -> ExitCode {
     let test = |path: PathBuf| {
         let name = path.strip_prefix(&folder).unwrap_or(&path).display().to_string();
         let totals = Arc::clone(&totals);
-        Trial::test(name, move || {
+        let copy = path.clone();
+        let later = Trial::test(format!("{name} started later"), move || {
+            midstream::check(&copy);
+            Ok(())
+        });
+        let whole = Trial::test(name, move || {
             check(&path, is_own, &totals);
             Ok(())
-        })
+        });
+        [whole, later]
     };
-    let mut tests: Vec<Trial> = captures.into_iter().map(test).collect();
+    let mut tests: Vec<Trial> = captures.into_iter().flat_map(test).collect();
     if is_own {
         tests.extend(fuzz::tests());
     }

@@ -339,14 +339,16 @@ impl Examined {
         self.asked += u64::from(message.is_request() && message.expects_response());
         self.answered += u64::from(message.answers.is_some());
         let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
-        self.undecoded += u64::from(!message.is_decoded || is_faulty);
+        self.undecoded += u64::from((!message.is_decoded && !message.is_at_edge) || is_faulty);
         self.errors += u64::from(message.has(Field::Error));
         self.areas.add(message.key.and_then(Area::of).unwrap_or(Area::Connections));
         // Some responses are only passed on when their connection ends.
         let (first, last) = self.times.unwrap_or((message.time, message.time));
         self.times = Some((first.min(message.time), last.max(message.time)));
-        let Activity(times) = self.clients.row(message.sender()).1;
-        *times = Some((times.map_or(message.time, |(first, _)| first), message.time));
+        if !message.has_unknown_client {
+            let Activity(times) = self.clients.row(message.sender()).1;
+            *times = Some((times.map_or(message.time, |(first, _)| first), message.time));
+        }
         for group in message.rows_with(Field::Group).filter_map(|(_, group)| group.name()) {
             self.groups.row(group);
         }

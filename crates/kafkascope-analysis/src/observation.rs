@@ -42,10 +42,15 @@ pub struct Observation<'p> {
     pub version: i16,
     /// A request in a version that Kafka 4 doesn't support any more.
     pub is_removed: bool,
-    /// Bytes are missing, or the start was inferred, or the version is unknown. Absent values mean nothing then.
+    /// Bytes in it or messages before it are missing, or its start or version is uncertain. Absent values mean nothing
+    /// then.
     pub is_incomplete: bool,
     /// Its layout is known, and all of its bytes were captured.
     pub is_decoded: bool,
+    /// Its request was sent before the capture began, or the capture ended while it was sent.
+    pub is_at_edge: bool,
+    /// A response whose client id is unknown, as opposed to null.
+    pub has_unknown_client: bool,
     /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).
     pub is_replication: bool,
     pub has_corrupt_batch: bool,

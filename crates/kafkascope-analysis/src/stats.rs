@@ -152,16 +152,18 @@ impl<'p> Statistics<'p> {
             row.traffic += traffic;
             let (broker, row) = self.brokers.row(flow.broker);
             row.traffic += traffic;
-            let (client, row) = self.clients.named(part.names.get(key.client));
-            row.traffic += traffic;
-            row.add_address(flow.client.ip());
-            row.add_version(self.decoding.catalog, key, traffic.requests > 0);
             let (connection, row) = self.connections.row(key.connection);
             rows.push((api, broker, connection));
             row.traffic += traffic;
             row.client = Some(flow.client);
             row.broker = Some(flow.broker);
-            row.client_ids.add(client);
+            if let Some(client) = key.client {
+                let (client, known) = self.clients.named(part.names.get(client));
+                known.traffic += traffic;
+                known.add_address(flow.client.ip());
+                known.add_version(self.decoding.catalog, key, traffic.requests > 0);
+                row.client_ids.add(client);
+            }
         }
         for (flow, answered) in &part.answers {
             if let Some((api, broker, connection)) = rows.get(*flow as usize) {
@@ -215,12 +217,13 @@ impl<'p> Report<'p> for Statistics<'p> {
             }
         }
         for (key, count) in &part.errors {
-            let client = self.clients.named(part.names.get(key.client)).0;
             let api = self.apis.row(self.api_name(key.api)).0;
             let error = self.errors.row(key.code).1;
             error.responses += count;
             error.apis.add(api);
-            error.clients.add(client);
+            if let Some(client) = key.client {
+                error.clients.add(self.clients.named(part.names.get(client)).0);
+            }
         }
         self.follower.merge(&mut part.observations, &mut ());
         for (number, more) in &part.intervals {
@@ -290,7 +293,7 @@ mod tests {
     #[test]
     fn order_of_apis_is_that_of_their_first_message() {
         let catalog = Catalog::builtin();
-        let flow = |key| FlowKey { connection: 1, client: 0, api: Api::Key(key), version: 2 };
+        let flow = |key| FlowKey { connection: 1, client: Some(0), api: Api::Key(key), version: 2 };
         let mut client = Client::default();
         for (key, is_requested) in [(1, false), (3, true), (1, true)] {
             client.add_version(&catalog, &flow(key), is_requested);

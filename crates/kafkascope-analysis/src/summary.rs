@@ -16,7 +16,7 @@ use std::sync::LazyLock;
 
 use foldhash::HashMap;
 use kafkascope_base::units::{self, byte_count};
-use kafkascope_protocol::dissect::{Fault, FaultKind, Part, Span, Visitor, dissect};
+use kafkascope_protocol::dissect::{Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 use kafkascope_protocol::wire::WireErrorKind;
@@ -94,6 +94,7 @@ impl<'p> Summarizer<'p> {
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
         }
         truncate(&mut self.text, MAX_SUMMARY);
+        remarks(&mut self.text, message);
         let anomalies = &self.collected.anomalies;
         notes(&mut self.notes, message, anomalies);
         Summary { errors: &self.errors, text: &self.text, notes: &self.notes, is_faulty: anomalies.faults > 0 }
@@ -175,6 +176,24 @@ impl Visitor<'_> for Anomalies {
     }
 }
 
+/// Adds what the capture lacks around a message that is sound itself, and therefore gets no note.
+fn remarks(text: &mut String, message: &Message<'_, '_>) {
+    if !message.inferred && message.layout.marks == Marks::NONE {
+        return;
+    }
+    let is_earlier = message.answers_earlier_request();
+    for (applies, remark) in [
+        (is_earlier, "requested before the capture"),
+        (is_earlier && message.layout.marks.has(Marks::UNKNOWN_VERSION), "version guessed"),
+        (message.inferred && message.follows_gap(), "after a gap"),
+        (message.is_cut_by_end(), "cut by the end of the capture"),
+    ] {
+        if applies {
+            text.extend([if text.is_empty() { "" } else { ", " }, remark]);
+        }
+    }
+}
+
 /// Writes what is wrong or uncertain about a message, most important first.
 fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
     let mut note = |text: std::fmt::Arguments<'_>| {
@@ -195,10 +214,11 @@ fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
         units::bytes(&mut text, bytes);
         text
     };
-    if message.missing > 0 {
+    if message.missing > 0 && !message.is_cut_by_end() {
         note(format_args!("{} missing", size(message.missing)));
     }
-    let is_unmatched = message.side() == Side::Response && message.request.is_none();
+    let is_earlier = message.answers_earlier_request();
+    let is_unmatched = message.side() == Side::Response && message.request.is_none() && !is_earlier;
     if is_unmatched {
         match message.expected_correlation {
             Some(expected) => note(format_args!("request not seen (expected {expected})")),
@@ -208,17 +228,17 @@ fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
     if message.request.is_some_and(|request| request.is_out_of_order) {
         note(format_args!("out of order"));
     }
-    match (message.inferred, is_unmatched, message.key()) {
-        (true, true, Some(_)) => note(format_args!("API guessed")),
-        (true, _, _) => note(format_args!("beginning guessed")),
-        (false, ..) => {}
+    if message.inferred && is_unmatched && message.key().is_some() {
+        note(format_args!("API guessed"));
+    } else if message.is_doubtful() {
+        note(format_args!("beginning guessed"));
     }
     if let Some(version) = message.assumed_version {
         note(format_args!("read as v{version}"));
     } else if message.layout.body.is_none() && message.key().is_some() {
         note(format_args!("unknown API or version"));
     }
-    if anomalies.undecoded > 0 && anomalies.faults == 0 && message.missing == 0 {
+    if anomalies.undecoded > 0 && anomalies.faults == 0 && message.missing == 0 && !is_earlier {
         note(format_args!("{} undecoded", size(anomalies.undecoded)));
     }
     if anomalies.trailing > 0 {

@@ -9,13 +9,15 @@
 //!   user's choice ([`Options::decode_as`]) overrides all that.
 //! - **Responses** arrive in the order of their requests, except through some proxies, so skipped requests are
 //!   remembered for a few more responses. A response that arrives before its request, as in captures of several queues,
-//!   waits for 320 data segments of its connection or 3 s; after that the request counts as not captured. If the start
-//!   of the connection is missing and the response is older than the first captured request, it only waits until later
-//!   data arrives.
+//!   waits for 320 data segments of its connection or 3 s; after that the request counts as not captured.
+//! - **A start in the middle** is normal. The first frame of each stream is searched for (see `search`). Responses to
+//!   requests from before the capture wait for the first request of their connection, which shows their client and helps
+//!   to identify their API. They don't wait if the client seems not to be captured at all.
 //! - **Unanswered requests** are reported when their connection ends, or soon after a later request was answered.
 //!   Whether the response may have been in a gap is known from the bytes between the neighboring responses.
 //! - **Gaps**: a frame with missing bytes is decoded up to the gap, once its end is reached. If its size shows where
-//!   the next frame starts, decoding goes on there; otherwise the next detected frame is used and marked as inferred.
+//!   the next frame starts, decoding goes on there; otherwise the next frame is searched for and marked as inferred.
+//!   If the bytes after that frame can't be the next one, the search goes on.
 //! - **Order**: messages are passed on in the order of their times, within a window (see `shared::order`).
 //! - **Cost**: all detection work is paid for by received bytes, so it is linear in the input (see `detect`).
 //! - **Topic ids** get their [names](kafkascope_protocol::dissect::TopicNames) from proof (see `topics`).
@@ -37,6 +39,7 @@ mod in_flight;
 mod message;
 mod pool;
 mod proxy;
+mod search;
 mod session;
 mod shared;
 mod stream;

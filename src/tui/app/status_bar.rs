@@ -203,7 +203,7 @@ impl App<'_, '_> {
             (22, status.failed, "error", "errors"),
             (18, status.conversation.truncated, "truncated", "truncated"),
             (17, status.streams.gaps, "gap", "gaps"),
-            (16, status.conversation.inferred, "guess", "guesses"),
+            (16, status.conversation.unconfirmed, "guess", "guesses"),
             (15, status.streams.translated, "NAT copy merged", "NAT copies merged"),
             (15, status.streams.before_start, "packet ignored", "packets ignored"),
         ] {

@@ -1,8 +1,10 @@
 //! Captures of connections that were open before the capture began.
 
+use std::collections::HashMap;
+
 use kafkascope::conversation::Message;
 use kafkascope::index::MessageBuffer;
-use kafkascope::protocol::Catalog;
+use kafkascope::protocol::{ApiKey, Catalog, Side};
 
 use crate::indexing::{Input, build_index};
 use crate::support::project_path;
@@ -26,10 +28,41 @@ fn replication_is_the_traffic_of_replica_fetchers() {
     const FETCHERS: [u16; 2] = [42096, 53044];
     let mut count = 0;
     each_message(RUNNING_BROKER, |message| {
-        if message.client_id().is_some() {
-            assert_eq!(message.is_replication(), FETCHERS.contains(&message.client.port()), "#{}", message.index);
-            count += usize::from(message.is_replication());
-        }
+        assert_eq!(message.is_replication(), FETCHERS.contains(&message.client.port()), "#{}", message.index);
+        count += usize::from(message.is_replication());
     });
     assert!(count > 0);
+}
+
+#[test]
+fn early_responses_belong_to_the_client_of_their_connection() {
+    let (mut clients, mut early) = (HashMap::new(), Vec::new());
+    each_message(RUNNING_BROKER, |message| {
+        let id = message.client_id().map(|id| id.text(true).into_owned());
+        assert!(!message.is_doubtful(), "#{}", message.index);
+        if message.side() == Side::Request {
+            clients.insert(message.connection, id);
+        } else if message.request.is_none() {
+            assert!(message.answers_earlier_request() && message.key().is_some(), "#{}", message.index);
+            early.push((message.connection, id));
+        }
+    });
+    // On so many connections, the broker sends the first data.
+    assert_eq!(early.len(), 11);
+    for (connection, id) in early {
+        assert_eq!(id, clients[&connection]);
+    }
+}
+
+/// The broker sends the header of each partition as a segment, and some of them look like frames.
+#[test]
+fn answer_to_a_pending_request_beats_frames_inside_of_it() {
+    let mut responses = Vec::new();
+    each_message("misframed-fetch.pcap.gz", |message| {
+        if message.side() == Side::Response {
+            responses.push((message.key(), message.correlation(), message.frame.len()));
+        }
+    });
+    // Segments of 76 bytes, three of 42, and four of 2,000.
+    assert_eq!(responses, [31, 32, 33].map(|id| (Some(ApiKey::FETCH), Some(id), 8202)));
 }

@@ -269,6 +269,12 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         if message.request.is_none() && self.connections.insert(connection) {
             self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
         }
+        if message.request.is_none()
+            && message.side() == Side::Response
+            && let Some(id) = message.client_id()
+        {
+            self.index.state_mut().client_ids.entry(connection).or_insert_with(|| id.for_storage().into());
+        }
         let entry = Entry {
             index: message.index,
             time: message.time,

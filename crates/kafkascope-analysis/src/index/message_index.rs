@@ -52,6 +52,8 @@ pub(super) struct State<'p> {
     pub(super) transports: TransportLog,
     pub(super) types: Vec<MessageType<'p>>,
     pub(super) connections: HashMap<ConnectionId, Endpoints>,
+    /// The client ids of connections that have responses without a request.
+    pub(super) client_ids: HashMap<ConnectionId, Arc<[u8]>>,
     /// In packet order.
     pub(super) comments: Vec<PacketComments>,
     pub(super) topics: TopicNames,
@@ -143,6 +145,7 @@ impl<'p> MessageIndex<'p> {
             transports: TransportLog::default(),
             types: Vec::new(),
             connections: HashMap::default(),
+            client_ids: HashMap::default(),
             comments: Vec::new(),
             topics: TopicNames::default(),
             sources: Arc::default(),
@@ -360,6 +363,7 @@ impl<'p> MessageIndex<'p> {
             + state.events.memory()
             + state.types.capacity() * size_of::<MessageType<'_>>()
             + state.connections.capacity() * size_of::<(ConnectionId, Endpoints)>()
+            + state.client_ids.capacity() * size_of::<(ConnectionId, Arc<[u8]>)>()
             + state.comments.capacity() * size_of::<PacketComments>()
     }
 
@@ -443,6 +447,7 @@ impl<'p> State<'p> {
             request,
             message_type: *self.types.get(record.message_type as usize)?,
             endpoints: *self.connections.get(&record.entry.connection)?,
+            client_id: self.client_ids.get(&record.entry.connection).cloned(),
             sources: self.sources.clone(),
             topics: self.topics.clone(),
             names: self.names.clone(),

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::io;
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::{MessageLayout, RequestHead, TopicNames};
+use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use kafkascope_traffic::capture::{CommentsAt, Names, Source};
@@ -79,6 +79,8 @@ pub(super) struct IndexedMessage<'p> {
     pub(super) request: Option<(Entry, Vec<Chunk>)>,
     pub(super) message_type: MessageType<'p>,
     pub(super) endpoints: Endpoints,
+    /// That of its connection, for a response without a request.
+    pub(super) client_id: Option<Arc<[u8]>>,
     pub(super) sources: Arc<[Source]>,
     pub(super) topics: TopicNames,
     pub(super) names: Names,
@@ -166,7 +168,10 @@ impl<'p> IndexedMessage<'p> {
             }
             (Side::Response, None) => {
                 let version = layout.body.map(|plan| plan.version);
-                (self.message_type.key(), version, correlation_id(frame), None)
+                let client_id = self.client_id.as_deref().filter(|_| !layout.marks.has(Marks::UNKNOWN_CLIENT));
+                request.clear();
+                request.extend_from_slice(client_id.unwrap_or_default());
+                (self.message_type.key(), version, correlation_id(frame), client_id.map(|_| request.as_slice()))
             }
         };
         Ok((MessageKind::Api { key, version, correlation }, client_id))

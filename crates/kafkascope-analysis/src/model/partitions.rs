@@ -358,6 +358,7 @@ impl Partitions {
         }
         let client = message.client_id.map_or(ANONYMOUS, |id| id.0);
         match role {
+            _ if message.has_unknown_client => {}
             Role::Produced => topic.producers.add(client),
             Role::Fetched => topic.consumers.add(client),
             Role::Replicated => {}

@@ -92,8 +92,12 @@ impl<'p> ObservationReader<'p> {
             key: message.key(),
             version: message.version().unwrap_or(-1),
             is_removed: self.is_removed(message),
-            is_incomplete: message.missing > 0 || message.inferred || message.assumed_version.is_some(),
+            is_incomplete: message.missing > 0
+                || (message.inferred && (message.is_doubtful() || message.follows_gap()))
+                || message.assumed_version.is_some(),
             is_decoded: message.layout.body.is_some() && message.missing == 0,
+            is_at_edge: message.answers_earlier_request() || message.is_cut_by_end(),
+            has_unknown_client: message.has_unknown_client(),
             is_replication: message.is_replication(),
             has_corrupt_batch: false,
             is_abridged: false,

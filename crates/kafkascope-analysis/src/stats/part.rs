@@ -50,8 +50,8 @@ impl AddAssign for Traffic {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct FlowKey {
     pub(super) connection: u64,
-    /// Number of the client id.
-    pub(super) client: u32,
+    /// Number of the client id; `None` for a response whose client is unknown.
+    pub(super) client: Option<u32>,
     pub(super) api: Api,
     pub(super) version: i16,
 }
@@ -74,7 +74,7 @@ pub(super) struct Flow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct ErrorKey {
     pub(super) code: i64,
-    pub(super) client: u32,
+    pub(super) client: Option<u32>,
     pub(super) api: Api,
 }
 
@@ -219,7 +219,8 @@ impl<'p> StatsRenderer<'p> {
     }
 
     fn count(&self, message: &Message<'_, 'p>, observation: &Observation<'p>, part: &mut Part<'p>) -> FaultSummary {
-        let (api, client) = (Api::of(message), part.names.add(message.client_id().map(ClientId::for_storage)));
+        let (api, id) = (Api::of(message), part.names.add(message.client_id().map(ClientId::for_storage)));
+        let client = (!message.has_unknown_client()).then_some(id);
         let mut codes: Vec<i64> = observation.rows_with(Field::Error).map(|(_, error)| error.int()).collect();
         codes.sort_unstable();
         codes.dedup();
@@ -235,7 +236,7 @@ impl<'p> StatsRenderer<'p> {
                 .join(&b' ');
             software.truncate(MAX_SOFTWARE_NAME);
             if !software.is_empty() {
-                part.software.insert((client, part.names.add(Some(&software))));
+                part.software.insert((id, part.names.add(Some(&software))));
             }
         }
         let is_request = message.side() == Side::Request;

@@ -186,6 +186,8 @@ pub struct DecodeBudget(u64);
 pub const VALUES_PER_BYTE: u64 = 64;
 /// Initial budget of a stream, so that its first few bytes can be identified.
 const FIRST_VALUES: u64 = 4096;
+/// Fixed cost per frame.
+const START: u64 = 4;
 
 impl Default for DecodeBudget {
     fn default() -> Self {
@@ -210,11 +212,14 @@ impl DecodeBudget {
         work::add(values as usize);
     }
 
+    /// Whether nothing can be decoded until more bytes are received.
+    pub fn is_spent(&self) -> bool {
+        self.0 <= START
+    }
+
     /// Decodes a frame up to its first fault. Returns `None` if the budget is exhausted.
     pub fn check(&mut self, layout: &MessageLayout<'_>, frame: &[u8]) -> Option<DecodeOutcome> {
-        /// Fixed cost per frame.
-        const START: u64 = 4;
-        if self.0 <= START {
+        if self.is_spent() {
             return None;
         }
         self.spend(START);

@@ -199,8 +199,8 @@ impl State {
                 let protocol = identify_protocol(undecided.first_bytes());
                 *self = Self::OtherProtocol(protocol.and_then(OtherProtocol::protocol));
             }
-            Decision::Kafka { client, first_request } => {
-                *self = Self::Kafka(Box::new(undecided.replay(shared, client, first_request)));
+            Decision::Kafka { client } => {
+                *self = Self::Kafka(Box::new(undecided.replay(shared, client)));
             }
         }
     }

@@ -17,17 +17,30 @@ pub(super) struct ClientIds {
     first: Option<Box<[u8]>>,
     /// The latest other one, shared by the requests that have it.
     other: Option<Arc<[u8]>>,
+    has_null: bool,
 }
 
 impl ClientIds {
     #[inline]
     pub(super) fn store(&mut self, id: Option<&[u8]>) -> StoredId {
-        let Some(id) = id else { return StoredId::Null };
+        let Some(id) = id else {
+            self.has_null = true;
+            return StoredId::Null;
+        };
         if **self.first.get_or_insert_with(|| id.into()) == *id {
             return StoredId::First;
         }
         self.other.take_if(|other| **other != *id);
         StoredId::Other(self.other.get_or_insert_with(|| id.into()).clone())
+    }
+
+    /// The id that all requests so far had, if there were any.
+    pub(super) fn only(&self) -> Option<StoredId> {
+        match (&self.first, &self.other, self.has_null) {
+            (Some(_), None, false) => Some(StoredId::First),
+            (None, _, true) => Some(StoredId::Null),
+            _ => None,
+        }
     }
 
     #[inline]

@@ -6,17 +6,18 @@ mod responses;
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, MessageLayout};
-use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
 use self::responses::{EarlyResponse, LastResponse};
 use super::buffers::{MIN_SHARED, SharedBuffer};
-use super::client_id::ClientIds;
+use super::client_id::{ClientIds, StoredId};
 use super::context::ConnectionContext;
 use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
+use super::search::{Found, Search, Searcher, is_close};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::topics::Lesson;
@@ -25,6 +26,7 @@ use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
 /// A connection that was identified as Kafka.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct KafkaConnection {
     connection: Connection,
     pub(super) client: Direction,
@@ -41,10 +43,10 @@ pub(super) struct KafkaConnection {
     is_replica: bool,
     /// Whether the streams are complete from their first byte.
     has_start: bool,
-    /// When the first bytes of a request were captured.
-    first_request: Option<Time>,
-    /// The correlation id of the first request.
-    first_correlation: Option<i32>,
+    /// Without the start: what is known about the first request.
+    first_request: FirstRequest,
+    /// API, version and correlation id of the latest request.
+    last_request: Option<(ApiKey, i16, i32)>,
     /// Requests before this message number may be missing from the capture.
     complete_from: u64,
     /// The latest request that was answered.
@@ -59,6 +61,19 @@ pub(super) struct KafkaConnection {
     pub(super) over_limit: bool,
 }
 
+/// The first captured request of a connection that is older than the capture.
+#[derive(Debug, Clone, Copy)]
+enum FirstRequest {
+    Awaited,
+    /// There are so many responses without one that the client's packets don't seem to be captured.
+    Absent,
+    Seen {
+        correlation: i32,
+        time: Time,
+        follows_gap: bool,
+    },
+}
+
 /// A stream that is split into frames.
 #[derive(Debug, Default)]
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
@@ -69,11 +84,18 @@ struct FrameStream {
     needed: usize,
     /// The start of the next frame was inferred.
     resynced: bool,
+    /// Marks for the next frame.
+    marks: Marks,
+    /// The state of the search while the position is unknown.
+    search: Option<Box<Search>>,
+    /// The stream offset after a frame whose start was inferred, and its correlation id if it is a response. If no frame
+    /// can start there, the guess was wrong.
+    guess: Option<(u64, i32)>,
     /// Frames before the next one may have been lost in a gap.
     follows_gap: bool,
     /// The rest of the next frame never arrived.
     is_cut: bool,
-    /// The next frame may start earlier than expected, so it must be detected first.
+    /// The next frame may start earlier than expected, so it must be searched for.
     unproven: bool,
     /// The incomplete frame that is being skipped, emitted when its end is reached.
     truncated: Option<Box<TruncatedFrame>>,
@@ -112,6 +134,7 @@ struct Frame<'b> {
     resynced: bool,
     follows_gap: bool,
     is_cut: bool,
+    marks: Marks,
 }
 
 impl Frame<'_> {
@@ -125,11 +148,26 @@ impl Frame<'_> {
 struct Identity<'a, 'p> {
     kind: MessageKind,
     fit: &'a LayoutMatch<'p>,
-    client_id: Option<&'a [u8]>,
+    client_id: IdSource<'a>,
 }
 
-/// Bytes buffered while searching for the next frame.
-const MAX_SEARCHED: usize = 1 << 20;
+/// Where the client id of a message is.
+#[derive(Clone, Copy)]
+enum IdSource<'a> {
+    Header(Option<&'a [u8]>),
+    Stored(&'a StoredId),
+}
+
+/// A frame is cut by the end of the capture, and not stalled or misframed, if its first byte is at most this old.
+const MAX_TRANSFER: i64 = 2 * Time::SECOND;
+
+impl FirstRequest {
+    fn give_up(&mut self) {
+        if matches!(self, Self::Awaited) {
+            *self = Self::Absent;
+        }
+    }
+}
 
 impl KafkaConnection {
     pub(super) fn open<S: ?Sized>(
@@ -158,8 +196,8 @@ impl KafkaConnection {
             client_ids: ClientIds::default(),
             is_replica: false,
             has_start,
-            first_request: None,
-            first_correlation: None,
+            first_request: FirstRequest::Awaited,
+            last_request: None,
             complete_from: 0,
             last_answered: 0,
             empty_poll: None,
@@ -175,16 +213,6 @@ impl KafkaConnection {
             Side::Request => &mut self.requests,
             Side::Response => &mut self.responses,
         }
-    }
-
-    /// Sets when the first bytes of a request were captured, where that was before the data that follows.
-    pub(super) fn first_request_at(&mut self, time: Option<Time>) {
-        self.first_request = time;
-    }
-
-    /// Notes that the client's next byte starts a request that was searched for.
-    pub(super) fn start_at_request(&mut self) {
-        (self.requests.position, self.requests.resynced) = (Position::FrameStart, true);
     }
 
     /// Notes what is known about the start of each stream from before the connection was identified.
@@ -203,9 +231,6 @@ impl KafkaConnection {
         origin: Origin,
     ) {
         let side = if direction == self.client { Side::Request } else { Side::Response };
-        if side == Side::Request {
-            self.first_request.get_or_insert(origin.time);
-        }
         self.segments += 1;
         // The frame that these bytes continue doesn't have to wait for itself.
         self.update_hold(shared, Some(side));
@@ -214,7 +239,7 @@ impl KafkaConnection {
             buffered.chunks = shared.spare.chunks.take();
         }
         buffered.receive(Chunk::new(origin, bytes.len()));
-        self.split(shared, side, bytes, origin.offset);
+        self.split(shared, side, (bytes, origin.offset), false);
         self.release_early(shared, Some(origin.time));
         self.update_hold(shared, None);
     }
@@ -228,22 +253,22 @@ impl KafkaConnection {
     }
 
     /// Processes all complete frames in the buffer and the bytes that follow it. Frames within one segment are not
-    /// copied.
+    /// copied. `is_end` means that no bytes follow.
     fn split<'p, S: MessageSink<'p> + ?Sized>(
         &mut self,
         shared: &mut Shared<'p, S>,
         side: Side,
-        bytes: &[u8],
-        start: u64,
+        (bytes, start): (&[u8], u64),
+        is_end: bool,
     ) {
         let stream = self.stream(side);
         if stream.buffered.bytes.is_empty() {
-            let used = self.frames(shared, side, bytes, start);
+            let used = self.frames(shared, side, (bytes, start), is_end);
             self.stream(side).keep_rest(bytes, start, used, shared);
             return;
         }
         let needed = stream.needed;
-        stream.buffered.append(bytes, needed);
+        stream.buffered.append(bytes, stream.final_size());
         if stream.buffered.bytes.len() < needed {
             return;
         }
@@ -252,13 +277,13 @@ impl KafkaConnection {
         if needed >= MIN_SHARED && stream.position == Position::FrameStart && !stream.unproven {
             let buffer = SharedBuffer::new(buffer);
             shared.sink.buffer(Some(&buffer));
-            let used = self.frames(shared, side, &buffer, start);
+            let used = self.frames(shared, side, (&buffer, start), is_end);
             shared.sink.buffer(None);
             self.stream(side).keep_rest(&buffer, start, used, shared);
             shared.spare.buffers.give(buffer);
             return;
         }
-        let used = self.frames(shared, side, &buffer, start);
+        let used = self.frames(shared, side, (&buffer, start), is_end);
         buffer.drain(..used);
         let stream = self.stream(side);
         if buffer.is_empty() {
@@ -274,8 +299,8 @@ impl KafkaConnection {
         &mut self,
         shared: &mut Shared<'p, S>,
         side: Side,
-        bytes: &[u8],
-        start: u64,
+        (bytes, start): (&[u8], u64),
+        is_end: bool,
     ) -> usize {
         let mut at = 0;
         loop {
@@ -297,22 +322,16 @@ impl KafkaConnection {
                         self.emit_truncated(shared, side);
                     }
                 }
-                Position::FrameStart if stream.unproven => match self.detect(shared, side, rest, false) {
-                    Detection::NeedMore(needed) => {
-                        self.stream(side).needed = needed;
-                        return at;
-                    }
-                    Detection::Message => {
-                        let stream = self.stream(side);
-                        (stream.unproven, stream.resynced) = (false, true);
-                        shared.counters.inferred += 1;
-                    }
-                    Detection::HeaderOnly | Detection::No => {
-                        let stream = self.stream(side);
-                        (stream.unproven, stream.position) = (false, Position::Unknown);
-                    }
-                },
+                Position::FrameStart if stream.unproven => {
+                    (stream.unproven, stream.position) = (false, Position::Unknown);
+                }
                 Position::FrameStart => match self.next_length(shared, side, rest) {
+                    Ok(_) if self.stream(side).guess.is_some() => {
+                        if let Some(needed) = self.check_guess(shared, side, rest, offset) {
+                            self.stream(side).needed = needed;
+                            return at;
+                        }
+                    }
                     Ok(length) => {
                         let Some(frame) = rest.get(..length) else {
                             self.stream(side).needed = length;
@@ -330,19 +349,14 @@ impl KafkaConnection {
                         shared.counters.invalid_lengths += 1;
                     }
                 },
-                Position::Unknown => match self.search(shared, side, rest, offset) {
-                    Ok(skipped) => {
+                Position::Unknown => match self.search(shared, side, (rest, offset), is_end) {
+                    Found::Frame { at: skipped, is_confirmed } => {
                         at += skipped;
                         let stream = self.stream(side);
-                        (stream.position, stream.resynced) = (Position::FrameStart, true);
-                        shared.counters.inferred += 1;
+                        (stream.position, stream.resynced, stream.search) = (Position::FrameStart, true, None);
+                        (stream.marks, stream.guess) = (Marks::NONE.with(Marks::CONFIRMED, is_confirmed), None);
                     }
-                    Err(useless) => {
-                        // Searching the same bytes again must be paid for by new ones.
-                        let kept = rest.len() - useless;
-                        self.stream(side).needed = kept + kept / 4;
-                        return at + useless;
-                    }
+                    Found::Nothing { useless } => return at + useless,
                 },
             }
         }
@@ -366,55 +380,53 @@ impl KafkaConnection {
         }
     }
 
-    /// Checks whether a frame starts here: a request, or a response to a request in flight or, at the start of a
-    /// segment, to one that was missed.
-    fn detect<S: ?Sized>(
-        &mut self,
-        shared: &Shared<'_, S>,
-        side: Side,
-        bytes: &[u8],
-        is_segment_start: bool,
-    ) -> Detection {
-        match side {
-            Side::Request => shared.detector.request(bytes, false, &mut self.requests.buffered.budget),
-            Side::Response => {
-                let budget = &mut self.responses.buffered.budget;
-                shared.detector.response(bytes, &mut self.in_flight, !is_segment_start, budget)
-            }
-        }
-    }
-
-    /// Finds the next frame when frame boundaries are unknown. If there is none, returns the number of bytes that are
-    /// no longer needed.
+    /// Continues the search for the next frame.
+    #[cold]
     fn search<S: ?Sized>(
         &mut self,
         shared: &Shared<'_, S>,
         side: Side,
+        (bytes, start): (&[u8], u64),
+        is_end: bool,
+    ) -> Found {
+        let pending = self.in_flight.oldest().and_then(InFlightRequest::correlation);
+        let next_request = pending.or(self.last_request.map(|(.., correlation)| correlation));
+        let Self { requests, responses, in_flight, .. } = self;
+        let FrameStream { buffered: BufferedStream { chunks, budget, .. }, search, .. } =
+            if side == Side::Request { requests } else { responses };
+        let detector = &shared.detector;
+        let mut searcher = Searcher { detector, side, bytes, start, chunks, budget, in_flight, next_request, is_end };
+        searcher.run(search.get_or_insert_with(|| Box::new(Search::new(start))))
+    }
+
+    /// Takes back the last guess if the frame after it can't be one, so that its size doesn't swallow real frames.
+    /// Returns the number of bytes that are needed to tell, if there are fewer.
+    #[cold]
+    fn check_guess<S: ?Sized>(
+        &mut self,
+        shared: &Shared<'_, S>,
+        side: Side,
         bytes: &[u8],
-        start: u64,
-    ) -> Result<usize, usize> {
-        let mut segment = self.stream(side).buffered.chunks.partition_point(|chunk| chunk.start < start);
-        let (mut incomplete, mut at) = (None, 0);
-        while let Some(rest @ [_, ..]) = bytes.get(at..) {
-            let BufferedStream { chunks, budget, .. } = &mut self.stream(side).buffered;
-            at += shared.detector.skip_large_sizes(rest, budget);
-            while chunks.get(segment).is_some_and(|chunk| chunk.start < start + at as u64) {
-                segment += 1;
-            }
-            let is_segment_start = chunks.get(segment).is_some_and(|chunk| chunk.start == start + at as u64);
-            match self.detect(shared, side, bytes.get(at..).unwrap_or_default(), is_segment_start) {
-                Detection::Message => return Ok(at),
-                Detection::NeedMore(_) => incomplete = incomplete.or(Some(at)),
-                Detection::HeaderOnly | Detection::No => {}
-            }
-            at += 1;
-        }
-        let useless = match side {
-            Side::Request => incomplete.unwrap_or(bytes.len()),
-            // Their requests may come late.
-            Side::Response => 0,
+        offset: u64,
+    ) -> Option<usize> {
+        let (end, guessed) = self.stream(side).guess?;
+        let is_possible = match side {
+            _ if end != offset || self.expects_tokens => true,
+            Side::Request => match shared.detector.request_header(bytes, u32::MAX) {
+                Err(Detection::NeedMore(needed)) => return Some(needed),
+                header => header.is_ok(),
+            },
+            Side::Response => match correlation_id(bytes) {
+                None => return Some(8),
+                Some(id) => self.in_flight.find(id).is_some() || is_close(guessed, id),
+            },
         };
-        Err(useless.max(bytes.len().saturating_sub(MAX_SEARCHED)))
+        let stream = self.stream(side);
+        stream.guess = None;
+        if !is_possible {
+            stream.position = Position::Unknown;
+        }
+        None
     }
 
     pub(super) fn gap<'p, S: MessageSink<'p> + ?Sized>(
@@ -455,7 +467,7 @@ impl KafkaConnection {
         };
         stream.unproven |= gap.extent == Extent::AtMost;
         stream.unproven &= stream.position != Position::Unknown;
-        stream.needed = 0;
+        (stream.needed, stream.search) = (0, None);
         if !matches!(stream.position, Position::InFrame(_)) {
             self.emit_truncated(shared, side);
         }
@@ -474,9 +486,15 @@ impl KafkaConnection {
         if stream.unproven && stream.position == Position::FrameStart {
             (stream.unproven, stream.position) = (false, Position::Unknown);
         }
+        self.search_again(shared, side, true);
+    }
+
+    /// Continues a search without new bytes.
+    fn search_again<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side, is_end: bool) {
+        let stream = self.stream(side);
         if stream.position == Position::Unknown && !stream.buffered.bytes.is_empty() {
             stream.needed = 0;
-            self.split(shared, side, &[], 0);
+            self.split(shared, side, (&[], 0), is_end);
         }
     }
 
@@ -485,8 +503,11 @@ impl KafkaConnection {
         if self.has_start && self.responses.buffered.start == 0 {
             shared.check_server(&self.connection, self.client, &self.responses.buffered.bytes);
         }
-        self.flush_partial(shared, Side::Request);
-        self.flush_partial(shared, Side::Response);
+        if end.is_one_way {
+            self.first_request.give_up();
+        }
+        self.flush_partial(shared, Side::Request, Some(end.how));
+        self.flush_partial(shared, Side::Response, Some(end.how));
         self.release_early(shared, None);
         shared.fetch_sessions.close(self.connection.id);
         let reason = match end.how {
@@ -506,7 +527,7 @@ impl KafkaConnection {
 
     /// Frees the memory of one side.
     pub(super) fn free_memory<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
-        self.flush_partial(shared, side);
+        self.flush_partial(shared, side, None);
         if side == Side::Request {
             self.in_flight.shrink(shared.now);
             self.report_unanswered(shared);
@@ -514,17 +535,27 @@ impl KafkaConnection {
         self.update_hold(shared, None);
     }
 
-    /// Emits the buffered part of an incomplete frame and skips the rest of it.
-    fn flush_partial<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, side: Side) {
+    /// Emits the buffered part of an incomplete frame and skips the rest of it, unless the connection has ended.
+    fn flush_partial<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        side: Side,
+        close: Option<Close>,
+    ) {
         self.search_rest(shared, side);
         let bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
         let length = self.next_length(shared, side, &bytes).ok();
+        let is_running = close == Some(Close::EndOfCapture) && !self.has_start;
         let stream = self.stream(side);
         let (start, end) = (stream.buffered.start, stream.buffered.start + bytes.len() as u64);
         match (stream.position, length) {
             (Position::FrameStart, Some(length)) if correlation_id(&bytes).is_some() => {
                 let left = (length - bytes.len()) as u64;
                 (stream.position, stream.is_cut) = (Position::InFrame(left), true);
+                let is_recent = |first: &Chunk| shared.now.since(first.time) <= MAX_TRANSFER;
+                let is_cut_by_end = is_running && stream.buffered.chunks.first().is_some_and(is_recent);
+                stream.marks =
+                    stream.marks.with(Marks::UNFINISHED, close.is_some()).with(Marks::CUT_BY_END, is_cut_by_end);
                 self.emit(shared, side, &bytes, start, (length as u64, left));
             }
             (Position::FrameStart, _) => {
@@ -542,7 +573,7 @@ impl KafkaConnection {
             (Position::Unknown, _) => {}
         }
         let stream = self.stream(side);
-        stream.needed = 0;
+        (stream.needed, stream.search) = (0, None);
         stream.advance(end, shared);
         if side == Side::Response {
             self.release_early(shared, None);
@@ -556,13 +587,13 @@ impl KafkaConnection {
             Side::Response => (&self.responses, self.early_bytes()),
         };
         let truncated = stream.truncated.as_ref().map_or(0, |frame| frame.bytes.len());
-        stream.buffered.memory(stream.needed) + truncated + other
+        stream.buffered.memory(stream.final_size()) + truncated + other
     }
 
     /// See [`BufferedStream::trim`].
     pub(super) fn trim(&mut self, allowance: &mut usize) {
         for stream in [&mut self.requests, &mut self.responses] {
-            stream.buffered.trim(stream.needed, allowance);
+            stream.buffered.trim(stream.final_size(), allowance);
         }
     }
 
@@ -584,12 +615,22 @@ impl KafkaConnection {
         let stream = self.stream(side);
         let [resynced, follows_gap, is_cut] =
             [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut].map(std::mem::take);
+        let marks = std::mem::take(&mut stream.marks);
+        if resynced {
+            stream.guess = correlation_id(bytes).map(|id| (stream_offset + length, id));
+            shared.counters.inferred += 1;
+            shared.counters.unconfirmed += u64::from(!marks.has(Marks::CONFIRMED));
+        }
         let time = stream.buffered.origins(stream_offset, stream_offset + length, &mut shared.origins);
         if follows_gap && let Some(first) = shared.origins.chunks.first_mut() {
             first.follows_gap = true;
         }
-        shared.counters.truncated += u64::from(gap > 0);
-        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut };
+        if marks.has(Marks::CUT_BY_END) {
+            shared.counters.cut_by_end += 1;
+        } else {
+            shared.counters.truncated += u64::from(gap > 0);
+        }
+        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, marks };
         match side {
             Side::Request => self.request(shared, frame),
             Side::Response => self.response(shared, frame),
@@ -606,9 +647,15 @@ impl KafkaConnection {
         request: Option<&InFlightRequest>,
     ) -> u64 {
         let body = shared.catalog.plan("SaslToken", 0);
-        let layout = MessageLayout { body, truncated: frame.missing(), context, ..MessageLayout::unknown(side) };
+        let (truncated, marks) = (frame.missing(), frame.marks);
+        let layout = MessageLayout { body, truncated, context, marks, ..MessageLayout::unknown(side) };
         let fit = &LayoutMatch { layout, assumed_version: None };
-        self.message(shared, frame, &Identity { kind: MessageKind::SaslToken, fit, client_id: None }, request)
+        self.message(
+            shared,
+            frame,
+            &Identity { kind: MessageKind::SaslToken, fit, client_id: IdSource::Header(None) },
+            request,
+        )
     }
 
     /// Passes a message to the sink and returns its number.
@@ -623,7 +670,9 @@ impl KafkaConnection {
         shared.make_room();
         shared.counters.messages += 1;
         // Topic names are learned only from complete messages whose API is certain.
-        if frame.gap == 0 && (fit.layout.side == Side::Request || request.is_some()) {
+        let is_certain =
+            fit.layout.side == Side::Request || request.is_some() || fit.layout.marks.has(Marks::EARLIER_REQUEST);
+        if frame.gap == 0 && is_certain {
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
             let (connection, broker) = (self.connection.id, self.connection.sender(self.client.opposite()).ip());
             let lesson =
@@ -654,7 +703,10 @@ impl KafkaConnection {
                 request: exchange,
                 expected_correlation: is_unmatched.then(|| self.expected_correlation(&frame)).flatten(),
             },
-            client_id: request.map_or(client_id, |request| self.client_ids.get(&request.client_id)),
+            client_id: match client_id {
+                IdSource::Header(id) => id,
+                IdSource::Stored(id) => self.client_ids.get(id),
+            },
             frame: frame.bytes,
             packets: &shared.origins.packets,
             chunks: &shared.origins.chunks,
@@ -667,6 +719,12 @@ impl KafkaConnection {
 }
 
 impl FrameStream {
+    /// The size that the buffer has to grow to.
+    #[inline]
+    fn final_size(&self) -> usize {
+        if self.position == Position::Unknown { usize::MAX } else { self.needed }
+    }
+
     /// No later message of the stream is older than this.
     #[inline]
     fn held_since(&self) -> Option<Time> {
@@ -694,8 +752,9 @@ impl FrameStream {
 }
 
 /// The layout of a frame of an unknown API.
-fn header_only(catalog: &Catalog, side: Side, missing: u32) -> LayoutMatch<'_> {
+fn header_only<'p>(catalog: &'p Catalog, side: Side, frame: &Frame<'_>) -> LayoutMatch<'p> {
     let header = catalog.header(side, i16::from(side == Side::Request));
-    let layout = MessageLayout { header, truncated: missing, ..MessageLayout::unknown(side) };
+    let layout =
+        MessageLayout { header, truncated: frame.missing(), marks: frame.marks, ..MessageLayout::unknown(side) };
     LayoutMatch { layout, assumed_version: None }
 }

@@ -167,7 +167,7 @@ impl ConnectionContext {
         *self = Self { fetch_session, may_authenticate, may_use_sasl, ..Self::default() };
     }
 
-    fn learn_fetch_session(&mut self, version: i16, id: Option<i64>) {
+    pub(super) fn learn_fetch_session(&mut self, version: i16, id: Option<i64>) {
         // 0 means that there is no session.
         if let Some(id) = id.filter(|id| *id != 0) {
             self.fetch_session = Some(FetchSession { id, version });

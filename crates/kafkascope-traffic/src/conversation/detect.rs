@@ -7,14 +7,13 @@
 //! received byte. Once it is spent nothing decodes, so nothing is detected until more data arrives.
 
 use kafkascope_protocol::dissect::{
-    DecodeBudget, DecodeOutcome, Member, MessageLayout, RequestHead, ResponseLayouts, Span, Value, Visitor,
-    check_frame, dissect, is_convincing,
+    DecodeBudget, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, RequestHead, ResponseLayouts, Span,
+    Value, Visitor, check_frame, dissect, is_convincing,
 };
-use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::{api_and_version, correlation_id, frame_size};
 
-use super::in_flight::InFlightRequests;
 use super::stream::BufferedStream;
 
 /// Detects messages by decoding them.
@@ -39,7 +38,7 @@ pub(super) enum Detection {
 }
 
 /// Frames are checked when they are complete or this many bytes are available.
-const MAX_CHECKED: usize = 1 << 20;
+pub(super) const MAX_CHECKED: usize = 1 << 20;
 /// Request versions this much newer than the newest known one are plausible.
 const NEWER_VERSIONS: i16 = 8;
 const MAX_CLIENT_ID: usize = 4096;
@@ -65,7 +64,7 @@ impl<'p> Detector<'p> {
     /// Detects a request. `is_end` means that no more bytes will arrive.
     pub(super) fn request(&self, bytes: &[u8], is_end: bool, budget: &mut DecodeBudget) -> Detection {
         budget.spend(1);
-        let (head, length) = match self.request_header(bytes, self.max_frame) {
+        let (head, length) = match self.plausible_request(bytes) {
             Ok(header) => header,
             Err(detection) => return detection,
         };
@@ -90,6 +89,11 @@ impl<'p> Detector<'p> {
             (false, true) => Detection::No,
             _ => Detection::HeaderOnly,
         }
+    }
+
+    /// Reads the header of a request that isn't larger than the limit. Also returns the length of the frame.
+    pub(super) fn plausible_request<'b>(&self, bytes: &'b [u8]) -> Result<(RequestHead<'b>, usize), Detection> {
+        self.request_header(bytes, self.max_frame)
     }
 
     /// Reads a request header with a plausible frame size, API and version. Also returns the length of the frame.
@@ -121,44 +125,81 @@ impl<'p> Detector<'p> {
         Err(needed.filter(|needed| *needed <= length).map_or(Detection::No, Detection::NeedMore))
     }
 
-    /// Detects a response to a request in flight or, unless `needs_request`, of any API.
-    pub(super) fn response(
-        &self,
-        bytes: &[u8],
-        in_flight: &mut InFlightRequests,
-        needs_request: bool,
-        budget: &mut DecodeBudget,
-    ) -> Detection {
-        budget.spend(1);
-        let Some(size) = frame_size(bytes) else { return Detection::NeedMore(4) };
-        if !(4..=self.max_frame).contains(&size) {
-            return Detection::No;
-        }
-        let length = size as usize + 4;
-        let Some(correlation) = correlation_id(bytes) else { return Detection::NeedMore(8) };
-        let request = in_flight.find(correlation);
-        // Other data can look like a large size, so don't wait for long frames that wouldn't be conclusive.
-        if request.is_none() && (needs_request || length > MAX_CHECKED) {
-            return Detection::No;
-        }
-        let Some(frame) = bytes.get(..length) else { return Detection::NeedMore(length) };
-        let is_response = match request {
-            Some((key, version)) => check_frame(self.catalog, (Side::Response, key, version), frame, 0, budget)
-                .is_some_and(|outcome| is_convincing(key, outcome)),
-            None => self.responses.fitting(frame, true, budget).next().is_some(),
-        };
-        if is_response { Detection::Message } else { Detection::No }
+    /// The correlation id and the length of a response that isn't larger than the limit.
+    pub(super) fn plausible_response(&self, bytes: &[u8]) -> Option<(i32, usize)> {
+        let size = frame_size(bytes).filter(|size| (4..=self.max_frame).contains(size))?;
+        Some((correlation_id(bytes)?, size as usize + 4))
     }
 
-    /// Identifies a complete response without a request: the newest version of the only API that it decodes as. `None`
-    /// if there is no such API, or versions of it would decode to different fields.
-    pub(super) fn identify_response(&self, frame: &[u8], budget: &mut DecodeBudget) -> Option<&'p Plan> {
-        if frame.len() > MAX_CHECKED {
-            return None;
+    /// Whether a complete frame decodes as the response to a request.
+    pub(super) fn is_response_to(
+        &self,
+        (key, version): (ApiKey, i16),
+        frame: &[u8],
+        budget: &mut DecodeBudget,
+    ) -> bool {
+        check_frame(self.catalog, (Side::Response, key, version), frame, 0, budget)
+            .is_some_and(|outcome| is_convincing(key, outcome))
+    }
+
+    /// Whether a complete frame decodes as a response of any API.
+    pub(super) fn is_response(&self, frame: &[u8], budget: &mut DecodeBudget) -> bool {
+        self.responses.fitting(frame, true, budget).next().is_some()
+    }
+
+    /// Whether the beginning of a frame decodes up to its last byte.
+    pub(super) fn fits_so_far(
+        &self,
+        (side, key, version): (Side, ApiKey, i16),
+        bytes: &[u8],
+        budget: &mut DecodeBudget,
+    ) -> bool {
+        let plan = self.catalog.api_plan(key, side, version).filter(|_| !budget.is_spent());
+        let Some((plan, length)) = plan.zip(frame_size(bytes)) else { return false };
+        let truncated = (length as usize).saturating_add(4).saturating_sub(bytes.len()) as u32;
+        let mut prefix = Prefix { budget, has_fault: false };
+        let layout = MessageLayout { truncated, ..MessageLayout::new(self.catalog, plan, side) };
+        let outcome = dissect::<dyn Visitor>(&layout, bytes, &mut prefix);
+        !prefix.has_fault && outcome.trailing == 0 && !budget.is_spent()
+    }
+
+    /// Identifies a complete response without a request as the only API that it decodes as. The version is that of
+    /// `used`, a request on its connection, or else the newest one that fits; the flag says whether it is certain.
+    /// `None` if there is no such API, or its versions would decode to different fields.
+    pub(super) fn identify_response(
+        &self,
+        frame: &[u8],
+        used: Option<(ApiKey, i16)>,
+        budget: &mut DecodeBudget,
+    ) -> Option<(&'p Plan, bool)> {
+        let mut versions: Vec<&Plan> = Vec::new();
+        for plan in self.responses.fitting(frame, true, budget) {
+            if versions.first().is_some_and(|first| first.api_key != plan.api_key) {
+                return None;
+            }
+            versions.push(plan);
         }
-        let mut fitting = self.responses.fitting(frame, true, budget);
-        let first = fitting.next()?;
-        fitting.try_fold(first, |_, plan| (plan.api_key == first.api_key && plan.decodes_like(first)).then_some(plan))
+        // Without a budget, the remaining APIs weren't tried.
+        let newest = *versions.last().filter(|_| !budget.is_spent())?;
+        match versions.iter().find(|plan| plan.api_key.map(|key| (ApiKey(key), plan.version)) == used) {
+            Some(plan) => Some((plan, true)),
+            None => versions.iter().all(|plan| plan.decodes_like(newest)).then_some((newest, versions.len() == 1)),
+        }
+    }
+
+    /// Whether a request with a client id starts anywhere in the buffered bytes.
+    pub(super) fn contains_request(&self, stream: &mut BufferedStream) -> bool {
+        let BufferedStream { bytes, budget, .. } = stream;
+        let mut rest = bytes.as_slice();
+        loop {
+            rest = rest.get(self.skip_large_sizes(rest, budget)..).unwrap_or_default();
+            let has_id = self.plausible_request(rest).is_ok_and(|(head, _)| has_client_id(&head));
+            if has_id && self.request(rest, false, budget) == Detection::Message {
+                return true;
+            }
+            let [_, next @ ..] = rest else { return false };
+            rest = next;
+        }
     }
 
     /// Whether one of the first segments starts with a response, where no requests were captured. From a broker, any
@@ -195,6 +236,40 @@ impl<'p> Detector<'p> {
                 && evidence(self.catalog, plan, frame) >= MIN_EVIDENCE
                 && self.responses.fitting(next, true, budget).next().is_some()
         })
+    }
+}
+
+/// Whether a request has a client id that other data is unlikely to look like.
+pub(super) fn has_client_id(head: &RequestHead<'_>) -> bool {
+    head.has_text_client_id() && head.client_id.is_some_and(|id| !id.is_empty())
+}
+
+/// Looks for faults other than the end of the bytes.
+struct Prefix<'b> {
+    budget: &'b mut DecodeBudget,
+    has_fault: bool,
+}
+
+impl Visitor<'_> for Prefix<'_> {
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    fn value(&mut self, _: Member<'_>, _: Value<'_>, _: Span) {
+        self.budget.spend(1);
+    }
+
+    fn part(&mut self, _: Part<'_>, _: Span) {
+        self.budget.spend(1);
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.budget.spend(1);
+        self.has_fault |= !matches!(fault.kind, FaultKind::Truncated { .. });
+    }
+
+    fn is_full(&self) -> bool {
+        self.budget.is_spent()
     }
 }
 

@@ -55,6 +55,7 @@ pub(super) type UnansweredRequest = (u64, Unanswered, Time);
 
 /// A request that waits for its response.
 #[derive(Debug, Clone)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct InFlightRequest {
     /// Message number.
     pub(super) index: u64,
@@ -93,7 +94,7 @@ impl InFlightRequest {
         if let Call::Api { key, .. } = self.call { Some(key) } else { None }
     }
 
-    fn correlation(&self) -> Option<i32> {
+    pub(super) fn correlation(&self) -> Option<i32> {
         match self.call {
             Call::Api { correlation, .. } => Some(correlation),
             Call::SaslToken => None,

@@ -55,7 +55,7 @@ pub struct Envelope<'p> {
     pub layout: MessageLayout<'p>,
     /// Schema version used because the message's own version is newer than any known one.
     pub assumed_version: Option<i16>,
-    /// The frame boundary was inferred after a gap.
+    /// The frame boundary or the API was inferred. See also [`Message::is_doubtful`].
     pub inferred: bool,
     /// Number of bytes missing from the capture.
     pub missing: u64,
@@ -240,7 +240,7 @@ impl<'a> Framed<'a> for Message<'a, '_> {
 }
 
 impl<'a> Message<'a, '_> {
-    /// The client id; for a response, that of its request.
+    /// The client id; for a response, that of its request, or else that of all requests on its connection.
     #[inline]
     pub fn client_id(&self) -> Option<ClientId<'a>> {
         self.client_id.map(ClientId::new)
@@ -290,12 +290,36 @@ impl<'a> Message<'a, '_> {
         self.chunks.first().is_some_and(|chunk| chunk.follows_gap)
     }
 
-    /// Whether it is a request of a broker or controller that follows another one's log, or the response to one: Fetch,
-    /// FetchSnapshot, ListOffsets or OffsetForLeaderEpoch with a replica id of 0 or more. A response without its
-    /// request is judged by the other requests of its connection.
+    /// Whether it is a request of a broker or controller that follows another one's log, or the response to one:
+    /// `Fetch`, `FetchSnapshot`, `ListOffsets` or `OffsetForLeaderEpoch` with a replica id of 0 or more. A response
+    /// without its request is judged by the other requests of its connection.
     #[inline]
     pub fn is_replication(&self) -> bool {
         self.layout.marks.has(Marks::REPLICATION)
+    }
+
+    /// Whether its start or API was inferred, and nothing has confirmed that.
+    #[inline]
+    pub fn is_doubtful(&self) -> bool {
+        self.inferred && !self.layout.marks.has(Marks::CONFIRMED)
+    }
+
+    /// Whether it is a response to a request that was sent before the capture began.
+    #[inline]
+    pub fn answers_earlier_request(&self) -> bool {
+        self.layout.marks.has(Marks::EARLIER_REQUEST)
+    }
+
+    /// Whether it was still being sent when a capture of running connections ended.
+    #[inline]
+    pub fn is_cut_by_end(&self) -> bool {
+        self.layout.marks.has(Marks::CUT_BY_END)
+    }
+
+    /// Whether it is a response whose client id is unknown, as opposed to null.
+    #[inline]
+    pub fn has_unknown_client(&self) -> bool {
+        self.layout.marks.has(Marks::UNKNOWN_CLIENT)
     }
 
     /// For a complete response: the time since its request.

@@ -92,16 +92,22 @@ pub struct Counters {
     pub connections: u64,
     /// Ended Kafka connections whose packets are all from the same side.
     pub one_way: u64,
-    /// Truncated messages.
+    /// Truncated messages, apart from the following.
     pub truncated: u64,
+    /// Messages that were still being sent when a capture of running connections ended.
+    pub cut_by_end: u64,
     /// Frame boundaries that had to be inferred.
     pub inferred: u64,
+    /// Those of them that nothing has confirmed.
+    pub unconfirmed: u64,
     /// Invalid frame lengths.
     pub invalid_lengths: u64,
     /// Connections that exceeded the buffer limit ([`Options::max_buffered`]).
     pub over_limit: u64,
-    /// Responses whose request was not captured.
+    /// Responses whose request was not captured, apart from the following.
     pub unmatched: u64,
+    /// Responses to requests that were sent before the capture began.
+    pub earlier_requests: u64,
     /// Responses with an earlier time than their requests.
     pub negative_latencies: u64,
     /// Responses from another capture than their requests.

@@ -116,13 +116,13 @@ impl BufferedStream {
         }
     }
 
-    /// The buffered bytes of each packet, starting with the packet at this position.
-    pub(super) fn segments(&self, at: usize) -> impl Iterator<Item = (Origin, &[u8])> {
+    /// The buffered bytes of each packet.
+    pub(super) fn segments(&self) -> impl Iterator<Item = (Origin, &[u8])> {
         let segment = move |chunk: &Chunk| {
             let (start, end) = ((chunk.start - self.start) as usize, (chunk.end - self.start) as usize);
-            (start >= at).then(|| (chunk.origin(), self.bytes.get(start..end).unwrap_or_default()))
+            (chunk.origin(), self.bytes.get(start..end).unwrap_or_default())
         };
-        self.chunks.iter().filter_map(segment)
+        self.chunks.iter().map(segment)
     }
 
     /// Collects the origins of the bytes between two stream offsets, as far as they were captured, and returns the time

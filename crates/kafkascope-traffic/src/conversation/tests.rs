@@ -1,5 +1,6 @@
 mod connections;
 mod exchanges;
+mod midstream;
 
 use std::net::SocketAddr;
 
@@ -38,6 +39,8 @@ struct Exchanges {
     /// How long brokers waited by design, in milliseconds.
     waited: Vec<i64>,
     connections: Vec<ConnectionEvent>,
+    /// Correlation ids and client ids of responses to requests from before the capture.
+    earlier: Vec<(i32, Option<String>)>,
 }
 
 impl<'p> MessageSink<'p> for Messages {
@@ -52,6 +55,10 @@ impl<'p> MessageSink<'p> for Messages {
         let is_out_of_order = message.request.is_some_and(|exchange| exchange.is_out_of_order);
         self.1.out_of_order.extend(message.correlation().filter(|_| is_out_of_order));
         self.1.unexpected.extend(message.correlation().zip(message.expected_correlation));
+        let client_id = message.client_id().map(|id| id.text(true).into_owned());
+        self.1
+            .earlier
+            .extend(message.correlation().filter(|_| message.answers_earlier_request()).map(|id| (id, client_id)));
         self.1.waited.extend(waited(message).map(|waited| waited / Time::MILLISECOND));
     }
 

@@ -30,6 +30,10 @@ struct UndecidedStream {
     requests: Vec<Candidate>,
     /// Number of buffered bytes when responses were last searched for.
     searched: usize,
+    /// The same for requests that don't start a segment.
+    scanned: usize,
+    /// Number of bytes before the buffered ones.
+    dropped: usize,
     /// Whether nothing follows the buffered bytes.
     is_ended: bool,
     follows_gap: bool,
@@ -47,14 +51,10 @@ struct Candidate {
 pub(super) enum Decision {
     Wait,
     OtherProtocol,
-    /// Kafka. `first_request` is the position of the client's first request if it had to be searched for.
-    Kafka {
-        client: Direction,
-        first_request: Option<usize>,
-    },
+    Kafka { client: Direction },
 }
 
-/// Bytes buffered per direction before giving up.
+/// Bytes buffered per direction. Unless one side is a broker, the connection is then taken for another protocol.
 const MAX_UNDECIDED: usize = 2 << 20;
 const MAX_CANDIDATES: usize = 256;
 /// A server that has sent this much before its client has sent anything isn't a broker.
@@ -169,31 +169,36 @@ impl UndecidedConnection {
             Detection::HeaderOnly => false,
             Detection::No => is_broker && kafkascope_protocol::other_protocols::identify_protocol(request).is_none(),
         };
-        if is_kafka {
-            Decision::Kafka { client: Direction::Forward, first_request: None }
-        } else {
-            Decision::OtherProtocol
-        }
+        if is_kafka { Decision::Kafka { client: Direction::Forward } } else { Decision::OtherProtocol }
     }
 
-    /// Decides by the first segment of either side that starts with a request, or else with a response.
+    /// Decides by a segment of either side that starts with a request, by any request to a broker, or else by a response.
     fn decide_by_search<S: ?Sized>(&mut self, shared: &Shared<'_, S>, is_urgent: bool) -> Decision {
         for client in [Direction::Forward, Direction::Backward] {
             let [sender, receiver] =
                 [client, client.opposite()].map(|side| shared.is_broker(self.connection.sender(side)));
             // Short responses may look like requests, but brokers send none to their clients.
             let may_be_client = !sender || receiver;
-            if let Some(at) = may_be_client.then(|| self.side(client).find_request(shared)).flatten() {
-                return Decision::Kafka { client, first_request: Some(at) };
+            let side = self.side(client);
+            if may_be_client && (side.starts_request(shared) || (receiver && side.contains_request(shared))) {
+                return Decision::Kafka { client };
             }
         }
         for broker in [Direction::Forward, Direction::Backward] {
             if self.starts_with_response(shared, broker, is_urgent) == Some(true) {
-                return Decision::Kafka { client: broker.opposite(), first_request: None };
+                return Decision::Kafka { client: broker.opposite() };
             }
         }
-        let is_hopeless = [&self.forward, &self.backward].iter().any(|side| side.stream.bytes.len() > MAX_UNDECIDED);
-        if is_hopeless { Decision::OtherProtocol } else { Decision::Wait }
+        // The capture may start in a large message, and its client waits until that is complete.
+        let has_broker = shared.is_broker(self.connection.initiator) || shared.is_broker(self.connection.responder);
+        let limit = MAX_UNDECIDED + if has_broker { shared.options.max_frame as usize } else { 0 };
+        for side in [&mut self.forward, &mut self.backward] {
+            if side.dropped + side.stream.bytes.len() > limit {
+                return Decision::OtherProtocol;
+            }
+            side.trim(shared.options.max_frame);
+        }
+        Decision::Wait
     }
 
     /// Whether a side sends responses. `None` if it's too early to decide; checked again when twice as much data is
@@ -219,7 +224,6 @@ impl UndecidedConnection {
         &self,
         shared: &mut Shared<'p, S>,
         client: Direction,
-        first_request: Option<usize>,
     ) -> KafkaConnection {
         let (requests, responses) = match client {
             Direction::Forward => (&self.forward, &self.backward),
@@ -228,13 +232,8 @@ impl UndecidedConnection {
         let mut connection = KafkaConnection::open(shared, self.connection, client, self.decoding.is_some());
         connection.start_streams([requests.follows_gap, responses.follows_gap]);
         let (requests, responses) = (&requests.stream, &responses.stream);
-        connection.first_request_at(requests.chunks.iter().map(|chunk| chunk.time).min());
-        if first_request.is_some() {
-            connection.start_at_request();
-            shared.counters.inferred += 1;
-        }
-        let mut requests = requests.segments(first_request.unwrap_or(0)).peekable();
-        let mut responses = responses.segments(0).peekable();
+        let mut requests = requests.segments().peekable();
+        let mut responses = responses.segments().peekable();
         loop {
             let is_response = match (requests.peek(), responses.peek()) {
                 (Some((request, _)), Some((response, _))) => response.packet < request.packet,
@@ -249,19 +248,43 @@ impl UndecidedConnection {
 }
 
 impl UndecidedStream {
-    /// The position of the first segment that starts with a request.
-    fn find_request<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> Option<usize> {
+    /// Drops old bytes, unless they may be the start of a frame.
+    fn trim(&mut self, max_frame: u32) {
+        let BufferedStream { bytes, start, chunks, .. } = &mut self.stream;
+        let first = frame_size(bytes).filter(|size| self.dropped == 0 && *size <= max_frame);
+        if bytes.len() > MAX_UNDECIDED + first.unwrap_or(0) as usize {
+            let old = chunks.partition_point(|chunk| (chunk.end - *start) as usize <= bytes.len() - MAX_UNDECIDED / 2);
+            let count = chunks.drain(..old).next_back().map_or(0, |last| (last.end - *start) as usize);
+            bytes.drain(..count);
+            *start += count as u64;
+            self.requests.retain_mut(|candidate| candidate.at.checked_sub(count).map(|at| candidate.at = at).is_some());
+            (self.dropped, self.searched, self.scanned) = (self.dropped + count, 0, 0);
+        }
+    }
+
+    /// Whether there is a request at any position. Checked again when twice as much data is buffered.
+    fn contains_request<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> bool {
+        let length = self.stream.bytes.len();
+        if length <= self.scanned * 2 && !self.is_ended {
+            return false;
+        }
+        self.scanned = length;
+        shared.detector.contains_request(&mut self.stream)
+    }
+
+    /// Whether a segment starts with a request.
+    fn starts_request<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> bool {
         let Self { stream: BufferedStream { bytes, budget, .. }, requests, is_ended, .. } = self;
-        let mut found = None;
+        let mut found = false;
         requests.retain_mut(|candidate| {
             let Candidate { at, needed } = *candidate;
-            if found.is_some() || !(*is_ended || bytes.len() >= at + needed) {
+            if found || !(*is_ended || bytes.len() >= at + needed) {
                 return true;
             }
             let bytes = bytes.get(at..).unwrap_or_default();
             match shared.detector.request(bytes, *is_ended, budget) {
                 Detection::Message if may_be_response(bytes) => return false,
-                Detection::Message => found = Some(at),
+                Detection::Message => found = true,
                 Detection::NeedMore(needed) => candidate.needed = needed,
                 Detection::HeaderOnly | Detection::No => return false,
             }

@@ -1,6 +1,7 @@
 //! Generates packets from messages.
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::Side;
 
 use super::generated_tcp::opposite;
@@ -11,15 +12,15 @@ use crate::stream::ConnectionId;
 
 /// Writes selected messages to a capture file that any tool can read, as synthetic TCP packets.
 ///
-/// - Connections start with a handshake at the time of their first packet. Their streams only have the bytes of the
-///   written messages. Addresses, ports, timestamps and payloads are from the original capture, other header fields
-///   aren't.
+/// - Connections start with a handshake at the time of their first packet, unless their first message shows that the
+///   original capture began in their middle. Their streams only have the bytes of the written messages. Addresses,
+///   ports, timestamps and payloads are from the original capture, other header fields aren't.
 /// - Messages are segmented as in the original capture. The packets of a message are written together, so timestamps
 ///   may be out of order.
 /// - Bytes missing from the original capture are missing here too: packets have their original length, but end after
 ///   the headers. Bytes captured after such a gap are written if they are passed in.
-/// - If the start of a message was inferred, it follows a gap of one byte, so that other readers resynchronize too.
-///   This doesn't apply to unmatched responses, where only the API was inferred.
+/// - If messages may be missing before a message, it follows a gap of one byte, so that other readers know that too.
+///   A capture without gaps gets none.
 #[derive(Debug)]
 pub struct PacketBuilder {
     connections: HashMap<ConnectionId, GeneratedTcp>,
@@ -61,23 +62,19 @@ impl PacketBuilder {
         comments: &[String],
     ) {
         let first = message.chunks.iter().map(|chunk| chunk.time).min().unwrap_or(message.time);
-        let is_request = message.side() == Side::Request;
-        let is_matched_response = message.request.is_some();
+        let is_unmatched = message.side() == Side::Response && message.request.is_none();
         let connection = message.connection;
         let tcp = self.connections.entry(connection).or_insert_with(|| {
             let mut tcp = GeneratedTcp::new(message.client, message.broker, connection.0);
             if self.is_marked {
                 tcp = tcp.marked();
             }
-            tcp.handshake(out, first);
-            if !is_request && !is_matched_response {
-                // The request wasn't captured.
-                tcp.truncated(out, Side::Request, 1, first);
+            if !is_unmatched && (!message.inferred || message.follows_gap()) {
+                tcp.handshake(out, first);
             }
             tcp
         });
-        // For unmatched responses, the API was inferred, not the start.
-        if message.inferred && (is_request || is_matched_response) {
+        if message.follows_gap() {
             tcp.truncated(out, message.side(), 1, first);
         }
         // Comments of a packet with several messages are only written once.
@@ -103,7 +100,10 @@ impl PacketBuilder {
             }
         }
         let end = message.stream_offset + message.size();
-        tcp.truncated(out, message.side(), end.saturating_sub(offset), message.time);
+        // The rest of an unfinished message was never sent, so it is no gap.
+        if !message.layout.marks.has(Marks::UNFINISHED) || frame.len() < message.frame.len() {
+            tcp.truncated(out, message.side(), end.saturating_sub(offset), message.time);
+        }
         let last = message.packets.last().copied().unwrap_or_default();
         let written = if is_shared && last == previous { [written, comments].concat() } else { comments };
         self.last = (last, written);

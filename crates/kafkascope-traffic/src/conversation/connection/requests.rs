@@ -4,10 +4,11 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
-use super::{Frame, Identity, KafkaConnection, header_only};
+use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, header_only};
 use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
+use crate::conversation::fetch_sessions::FetchedTopics;
 use crate::conversation::in_flight::{Call, InFlightRequest};
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
@@ -31,38 +32,46 @@ impl KafkaConnection {
         let Some(head) = RequestHead::read(frame.bytes.get(4..).unwrap_or_default()) else {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
-            let mut fit = header_only(catalog, Side::Request, missing);
+            let mut fit = header_only(catalog, Side::Request, &frame);
             fit.layout.flag_possible_secrets(catalog, None);
-            self.complete_from = self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
+            self.complete_from =
+                self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(None) }, None);
             return;
         };
         let RequestHead { key, version, correlation, client_id } = head;
         let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
+        let Shared { fetch_sessions, topics, .. } = shared;
+        let fetched = (key == ApiKey::FETCH)
+            .then(|| fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes));
+        let is_replication = has_replica_id(key) && self.is_from_replica(fetched.as_ref(), &fit.layout, &frame);
+        let stored_id = self.client_ids.store(client_id);
+        self.last_request = Some((key, version, correlation));
+        if frame.resynced {
+            self.resume(shared, &frame, &head, &fit.layout);
+        }
         let (known, mut wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
-        fit.layout.context = known;
-        let mut replica = None;
-        let reads_metadata_log = match key {
-            ApiKey::FETCH => {
-                let Shared { fetch_sessions, topics, .. } = shared;
-                let fetched = fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes);
-                (fit.layout.context.session_topics, replica) = (fetched.list, fetched.replica);
+        (fit.layout.context, fit.layout.marks) = (known, frame.marks.with(Marks::REPLICATION, is_replication));
+        let reads_metadata_log = match fetched {
+            Some(fetched) => {
+                fit.layout.context.session_topics = fetched.list;
                 if fetched.has_metadata_log && wait.is_none() {
                     // Controllers wait for the first record, although these fetches ask for no minimum.
                     wait = Wait::for_data(leading_int(&fit.layout, frame.bytes, "MaxWaitMs"), Some(1));
                 }
                 frame.gap > 0 || fetched.has_metadata_log
             }
-            ApiKey::FETCH_SNAPSHOT => frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes),
-            _ => false,
+            None => {
+                key == ApiKey::FETCH_SNAPSHOT
+                    && (frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes))
+            }
         };
-        let is_replication = has_replica_id(key) && self.is_from_replica(key, replica, &fit.layout, &frame);
-        fit.layout.marks = Marks::NONE.with(Marks::REPLICATION, is_replication);
         let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
         let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let index = self.message(shared, frame, &Identity { kind, fit: &fit, client_id }, None);
+        let index =
+            self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(client_id) }, None);
         if frame.resynced {
             self.complete_from = index;
         }
@@ -72,16 +81,14 @@ impl KafkaConnection {
             return;
         }
         self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
-        self.first_correlation.get_or_insert(correlation);
-        let (call, client_id) = (Call::Api { key, version, correlation }, self.client_ids.store(client_id));
         let tag = shared.await_response(self.connection.id, index);
         let request = InFlightRequest {
             index,
             time: frame.time,
             transfer: shared.origins.transfer(frame.time),
             capture: shared.origins.capture(),
-            call,
-            client_id,
+            call: Call::Api { key, version, correlation },
+            client_id: stored_id,
             known,
             tag,
             wait,
@@ -97,15 +104,37 @@ impl KafkaConnection {
         self.release_early(shared, Some(frame.time));
     }
 
-    /// Whether a request is from a broker or controller. `fetcher` is the replica id if it is a Fetch request.
+    /// Passes on the responses that have waited for a request after the start of the capture or a gap, before that
+    /// request itself.
+    #[cold]
+    fn resume<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        frame: &Frame<'_>,
+        head: &RequestHead<'_>,
+        layout: &MessageLayout<'_>,
+    ) {
+        if head.key == ApiKey::FETCH {
+            self.context.learn_fetch_session(head.version, leading_int(layout, frame.bytes, "SessionId"));
+        }
+        let origins = std::mem::take(&mut shared.origins);
+        if !self.has_start && !matches!(self.first_request, FirstRequest::Seen { .. }) {
+            let Frame { time, follows_gap, .. } = *frame;
+            self.first_request = FirstRequest::Seen { correlation: head.correlation, time, follows_gap };
+            self.release_early(shared, Some(time));
+        }
+        self.search_again(shared, Side::Response, false);
+        shared.origins = origins;
+    }
+
+    /// Whether a request is from a broker or controller.
     fn is_from_replica(
         &mut self,
-        key: ApiKey,
-        fetcher: Option<i64>,
+        fetched: Option<&FetchedTopics>,
         layout: &MessageLayout<'_>,
         frame: &Frame<'_>,
     ) -> bool {
-        let replica = if key == ApiKey::FETCH { fetcher } else { leading_int(layout, frame.bytes, "ReplicaId") };
+        let replica = fetched.map_or_else(|| leading_int(layout, frame.bytes, "ReplicaId"), |fetched| fetched.replica);
         // Consumers send -1 or -2. If the id may be in the missing part, earlier requests decide.
         self.is_replica = replica.map_or(frame.gap > 0 && self.is_replica, |replica| replica >= 0);
         self.is_replica

@@ -4,13 +4,14 @@ use std::num::{NonZeroI64, NonZeroU64};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response};
-use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
-use super::{Frame, Identity, KafkaConnection, Position, header_only};
+use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, Position, header_only};
 use crate::conversation::context::has_replica_id;
 use crate::conversation::in_flight::{Call, InFlightRequest};
 use crate::conversation::message::{AnsweredRequest, MessageKind};
+use crate::conversation::search::{MAX_STEP, step};
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;
 use crate::conversation::timing::{Timing, is_empty_poll, waited};
@@ -38,8 +39,8 @@ pub(super) struct LastResponse {
 /// How long a response waits for its request, which may be after a gap that the reassembler has not given up on yet
 /// (see [`stream`](crate::stream)): in data segments of the connection, and in nanoseconds of capture time.
 const MAX_WAIT: (u64, i64) = (320, 3 * Time::SECOND);
-/// The same if no request was seen yet: only the start of their stream may be delayed.
-const MAX_WAIT_FOR_FIRST: (u64, i64) = (8, 200 * Time::MILLISECOND);
+/// If more responses than this arrive without any request, over a longer time, the client's packets aren't captured.
+const MAX_BEFORE_FIRST: (usize, i64) = (8, Time::SECOND);
 /// Responses, and bytes of them, that wait on one connection.
 const MAX_EARLY: usize = 256;
 const MAX_EARLY_BYTES: usize = 4 << 20;
@@ -60,11 +61,7 @@ impl KafkaConnection {
             self.matched_response(shared, frame, request);
             return;
         }
-        // If the connection is older than the capture, its request most likely is as well. It can only come late if the
-        // streams are delivered at different paces (see [`stream`](crate::stream)): then it is older than the response,
-        // but not than the first captured request.
-        let may_come_late = self.has_start || self.first_request.is_none_or(|first| first < frame.time);
-        if !may_come_late {
+        if self.early.is_empty() && self.is_before_first_request(&frame, frame.bytes) {
             self.unmatched_response(shared, frame);
             return;
         }
@@ -74,7 +71,9 @@ impl KafkaConnection {
             origins: shared.origins.clone(),
             arrived: self.segments,
         });
-        if self.early.len() > MAX_EARLY || self.early_bytes() > MAX_EARLY_BYTES {
+        // A single response of any size may wait; it counts toward the limit for all buffers.
+        if self.early.len() > MAX_EARLY || self.early_bytes() - frame.bytes.len() > MAX_EARLY_BYTES {
+            self.first_request.give_up();
             self.release_early(shared, None);
         }
     }
@@ -108,18 +107,15 @@ impl KafkaConnection {
     fn retry_early<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, now: Option<Time>) {
         while let Some(early) = self.early.pop_front() {
             let request = self.take_request(shared, &early.frame, &early.bytes);
-            let is_late = |(segments, time)| {
-                now.is_none_or(|now| self.segments - early.arrived >= segments || now.since(early.frame.time) > time)
-            };
-            let has_expired = match (self.first_request, self.first_correlation) {
-                _ if self.has_start => is_late(MAX_WAIT),
-                (None, _) => is_late(MAX_WAIT_FOR_FIRST),
-                // Clients count their requests, so this one was sent after the first that was captured.
-                (_, Some(first)) if correlation_id(&early.bytes).is_none_or(|id| id <= first) => {
-                    is_late((MAX_WAIT.0, 0))
-                }
-                _ => is_late(MAX_WAIT),
-            };
+            let waited = now.map(|now| now.since(early.frame.time));
+            if self.early.len() >= MAX_BEFORE_FIRST.0 && waited > Some(MAX_BEFORE_FIRST.1) {
+                self.first_request.give_up();
+            }
+            let has_expired = waited.is_none_or(|waited| {
+                let is_awaited = !self.has_start && matches!(self.first_request, FirstRequest::Awaited);
+                let is_late = self.segments - early.arrived >= MAX_WAIT.0 || waited > MAX_WAIT.1;
+                (is_late && !is_awaited) || self.is_before_first_request(&early.frame, &early.bytes)
+            });
             if request.is_none() && !has_expired {
                 self.early.push_front(early);
                 return;
@@ -149,42 +145,83 @@ impl KafkaConnection {
         };
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
-        fit.layout.marks = Marks::NONE.with(Marks::REPLICATION, request.is_replication);
+        fit.layout.marks = frame.marks.with(Marks::REPLICATION, request.is_replication);
         fit.layout.flag_possible_secrets(shared.catalog, Some(key));
         self.context.response(request.index, (key, version), &fit.layout, frame.bytes);
         // Unsupported versions of ApiVersions are answered with version 0.
         let version = fit.layout.body.filter(|_| fit.assumed_version.is_none()).map_or(version, |plan| plan.version);
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let identity = Identity { kind, fit: &fit, client_id: None };
+        let identity = Identity { kind, fit: &fit, client_id: IdSource::Stored(&request.client_id) };
         self.message(shared, frame, &identity, Some(request));
     }
 
-    /// Emits a response whose request was not captured. Its API is that of the connection's fetch session, or the only
-    /// one that it decodes as; else just the header is decoded.
+    /// Whether the request of a response would have come before the first captured one, so that it can't come later.
+    fn is_before_first_request(&self, frame: &Frame<'_>, bytes: &[u8]) -> bool {
+        match (self.first_request, correlation_id(bytes)) {
+            // Brokers answer in order.
+            _ if self.has_start || self.last_answered > 0 => false,
+            (FirstRequest::Awaited, _) => false,
+            (FirstRequest::Absent, _) => true,
+            // Clients count their requests. If one doesn't, the times have to do.
+            (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(first, id) <= MAX_STEP => false,
+            (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(id, first) <= MAX_STEP => true,
+            (FirstRequest::Seen { time, .. }, _) => frame.time <= time,
+        }
+    }
+
+    /// Whether a response without a request answers one that was sent before the capture began.
+    fn answers_earlier_request(&self, frame: &Frame<'_>) -> bool {
+        match self.first_request {
+            FirstRequest::Awaited => !self.has_start && !self.requests.follows_gap,
+            FirstRequest::Absent => false,
+            FirstRequest::Seen { follows_gap, .. } => !follows_gap && self.is_before_first_request(frame, frame.bytes),
+        }
+    }
+
+    /// Emits a response whose request was not captured. Unless its API is identified, just the header is decoded.
     fn unmatched_response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        shared.counters.unmatched += 1;
-        let (catalog, missing) = (shared.catalog, frame.missing());
         if self.expects_tokens {
+            shared.counters.unmatched += 1;
             self.token(shared, frame, Side::Response, self.context.token(), None);
             return;
         }
-        let fetch = self.context.fetch_session().and_then(|session| {
-            let fit = fit_response(catalog, ApiKey::FETCH, session.version, frame.bytes, true, missing);
-            session.includes(&fit.layout, frame.bytes).then_some(fit.layout.body).flatten()
-        });
-        let budget = &mut self.responses.buffered.budget;
-        let identify = || (frame.gap == 0).then(|| shared.detector.identify_response(frame.bytes, budget)).flatten();
-        let body = fetch.or_else(identify);
-        let mut fit = header_only(catalog, Side::Response, missing);
+        let is_earlier = self.answers_earlier_request(&frame);
+        shared.counters.earlier_requests += u64::from(is_earlier);
+        shared.counters.unmatched += u64::from(!is_earlier);
+        let (catalog, identified) = (shared.catalog, self.identify(shared, &frame));
+        let body = identified.map(|(plan, _)| plan);
+        let mut fit = header_only(catalog, Side::Response, &frame);
         if let Some(plan) = body {
             fit.layout = MessageLayout { header: catalog.header_for(plan, Side::Response), body, ..fit.layout };
         }
         let (key, version) = (body.and_then(|plan| plan.api_key).map(ApiKey), body.map(|plan| plan.version));
         fit.layout.flag_possible_secrets(catalog, key);
-        fit.layout.marks = Marks::NONE.with(Marks::REPLICATION, self.is_replica && key.is_none_or(has_replica_id));
+        let client_id = self.client_ids.only();
+        fit.layout.marks = frame
+            .marks
+            .with(Marks::REPLICATION, self.is_replica && key.is_none_or(has_replica_id))
+            .with(Marks::CONFIRMED, !frame.resynced && body.is_some())
+            .with(Marks::EARLIER_REQUEST, is_earlier)
+            .with(Marks::UNKNOWN_CLIENT, client_id.is_none())
+            .with(Marks::UNKNOWN_VERSION, identified.is_some_and(|(_, is_certain)| !is_certain));
         let kind = MessageKind::Api { key, version, correlation: correlation_id(frame.bytes) };
         let frame = Frame { resynced: frame.resynced || body.is_some(), ..frame };
-        self.message(shared, frame, &Identity { kind, fit: &fit, client_id: None }, None);
+        let client_id = client_id.as_ref().map_or(IdSource::Header(None), IdSource::Stored);
+        self.message(shared, frame, &Identity { kind, fit: &fit, client_id }, None);
+    }
+
+    /// The API of a response without a request: that of the connection's fetch session, or the only one that it decodes
+    /// as. The flag says whether the version is certain.
+    fn identify<'p, S: ?Sized>(&mut self, shared: &Shared<'p, S>, frame: &Frame<'_>) -> Option<(&'p Plan, bool)> {
+        let fetch = self.context.fetch_session().and_then(|session| {
+            let fit = fit_response(shared.catalog, ApiKey::FETCH, session.version, frame.bytes, true, frame.missing());
+            session.includes(&fit.layout, frame.bytes).then_some(fit.layout.body).flatten()
+        });
+        if fetch.is_some() || frame.gap > 0 {
+            return fetch.map(|plan| (plan, true));
+        }
+        let used = self.last_request.map(|(key, version, _)| (key, version));
+        shared.detector.identify_response(frame.bytes, used, &mut self.responses.buffered.budget)
     }
 
     /// The correlation id that an unmatched response should have. `None` if its request may not have been captured.
