@@ -180,9 +180,11 @@ fn agrees(message: &Seen, original: &Seen, all: &[Seen]) -> bool {
     if message.side == Side::Request || message.request.is_some() {
         return message.api == original.api && has_same_id && has_same_role;
     }
-    // The other requests of its connection tell its version and role. Unlike real clients, test data varies them.
+    // The other requests of its connection tell its version, role and client. Unlike real clients, test data varies them.
     let mut alike = all.iter().filter(|other| other.connection == original.connection && other.api.0 == original.api.0);
     let is_steady = alike.all(|other| other.api == original.api && other.is_replication == original.is_replication);
+    let mut ids = all.iter().filter(|other| other.connection == original.connection).map(|other| &other.client_id);
+    let is_shared = ids.any(|id| *id != original.client_id && id.as_deref() != Some(b""));
     let is_unknown = |mark| message.marks.has(mark);
     let has_same_api = match message.api {
         (None, _) => true,
@@ -193,5 +195,5 @@ fn agrees(message: &Seen, original: &Seen, all: &[Seen]) -> bool {
                 && (has_same_role || is_unknown(Marks::UNKNOWN_CLIENT))
         }
     };
-    original.request.is_none() || (has_same_api && (has_same_id || is_unknown(Marks::UNKNOWN_CLIENT)))
+    original.request.is_none() || (has_same_api && (has_same_id || is_shared || is_unknown(Marks::UNKNOWN_CLIENT)))
 }
