@@ -76,7 +76,7 @@ pub(crate) fn write<'p>(
         redactor.withheld = Withheld::default();
         let (file, secrets) = (tempfile::tempfile().map_err(failed)?, redactor.secrets.len());
         let is_harmless = |(_, name): &&(_, Arc<str>)| redactor.secrets.find(name.as_bytes(), 0).is_none();
-        let comments = topic_sources::comments(&Vec::from_iter(topics.iter().filter(is_harmless).cloned()));
+        let comments = topic_sources::comments(&topics.iter().filter(is_harmless).cloned().collect::<Vec<_>>());
         let mut packets = Packets {
             comments: &comments,
             file: BufWriter::with_capacity(FILE_BUFFER, file),

@@ -28,6 +28,7 @@ DIFFERENT = ["source", "message", "request", "guessed", "topics", "rtt_ms"]
 ROOT = Path(__file__).resolve().parent.parent
 SCRIPT = ROOT / "examples/spark/decode.py"
 VALUES = ROOT / "tests/data/values"
+TOPICS = ROOT / "tests/data/topics"
 PASSWORD = "hunter2"
 
 # pyspark.sql. Like executors, it runs tasks in another working directory, and without the driver's variables.
@@ -181,6 +182,22 @@ def check_passed_options() -> None:
         assert {row["topic"] for row in table} == {topic} and any(row["value_decoded"] for row in table), options
 
 
+def check_topics() -> None:
+    """Tasks take names from --topics, and the job says once that some are missing."""
+    Path("running").mkdir()
+    shutil.copy(TOPICS / "production.pcap.gz", "running")
+    shutil.copy(TOPICS / "described.txt.gz", ".")
+    unnamed = []
+    for options in ([], ["--topics", "described.txt.gz"]):
+        done = without_spark("running", "out", "records", *options)
+        topics = set(read_table("out")["topic"].to_pylist())
+        shutil.rmtree("out")
+        described = gzip.decompress(Path("described.txt.gz").read_bytes()).decode()
+        ids = [topic for topic in topics if f"TopicId: {topic}" in described]
+        unnamed.append((bool(ids), done.stderr.count("some topics are only known by id; for names")))
+    assert unnamed == [(True, 1), (False, 0)], unnamed
+
+
 def check_credentials() -> None:
     """Tasks use the credentials of the driver, and the job says if the registry refuses them."""
     received = set()
@@ -250,6 +267,7 @@ def main(program: str, capture: str, parts: str = "4") -> None:
         check_paths()
         check_refused_options()
         check_passed_options()
+        check_topics()
         check_credentials()
         check_with_spark(source, int(parts))
 

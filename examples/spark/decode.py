@@ -25,12 +25,14 @@ from pyspark.sql import SparkSession
 
 # Options that are passed on. The job sets the others itself, or they would apply to each task instead of the dataset.
 FLAGS = ["--show-secrets", "--check-checksums", "--names", "--quiet -q"]
-FILES = ["--keylog", "--schemas", "--config", "--registry-ca"]
+FILES = ["--keylog", "--schemas", "--config", "--registry-ca", "--topics"]
 VALUES = ["--registry", "--decode", "--filter -f -Y", "--columns", "--port", "--decode-as", "--max-frame"]
 VALUES += ["--max-inflate", "--time-zone", "--summary", "--jobs -j"]
 # Conditions of filters that count from the start of a task.
 RELATIVE = r"(?<![\w.])((index|packet|connection|frame\.number|tcp\.stream)\s*([<>=!≤≥≠]|(in|eq|ne|[gl][te])\b)"
 RELATIVE += r"|(frame\.)?time\s*([<>=!≤≥≠]+|eq|ne|[gl][te])\s*\+)"
+# Part of a note that all tasks may have, and that is printed once.
+UNNAMED = " only known by id"
 
 # Executors don't inherit the environment of the driver, so these variables are sent with the tasks.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name.startswith("KAFKASCOPE_REGISTRY_")}
@@ -115,7 +117,8 @@ def start(capture: Path) -> datetime | None:
     if not capture.is_file():
         raise JobError(f"{capture} is not a file")
     try:
-        summary = kafkascope("list", "--quiet", "--count", "1", "--summary", "json", str(capture))
+        # Unlike `list`, this doesn't search the file for the names of topics.
+        summary = kafkascope("stats", "--by", "api", "--quiet", "--count", "1", "--summary", "json", str(capture))
     except JobError as error:
         if str(error).endswith(": empty file"):  # also after decompression
             return None
@@ -167,7 +170,10 @@ def main() -> None:
     parts.rename(output)
     for task, note in zip(inputs, notes):
         for line in note.splitlines():
-            print(f"{Path(task[-1]).name}: {line.removeprefix('kafkascope: ')}", file=sys.stderr)
+            if UNNAMED not in line:
+                print(f"{Path(task[-1]).name}: {line.removeprefix('kafkascope: ')}", file=sys.stderr)
+    if advice := [line.split(UNNAMED)[1] for note in notes for line in note.splitlines() if UNNAMED in line]:
+        print(f"some topics are{UNNAMED}{advice[0]}", file=sys.stderr)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ pub mod frame;
 pub mod paste;
 pub mod schema;
 pub mod stream;
+pub mod topics;
 pub mod value;
 
 use std::sync::OnceLock;

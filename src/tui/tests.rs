@@ -36,6 +36,7 @@ mod input;
 mod navigation;
 mod picture;
 mod reading;
+mod renaming;
 mod sizes;
 mod tasks;
 mod views;

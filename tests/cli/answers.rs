@@ -151,7 +151,7 @@ fn ask(way: Way<'_>) -> Answers {
                 with(&messages, "error"),
                 with(&exchanges, "error"),
                 way.lines(&["-f", "error"]).len(),
-                sum(&apis, "errors"),
+                sum(&apis, "errors") + sum(&way.stats("error"), "routine"),
             ],
         ),
         resends: agreed(

@@ -171,7 +171,7 @@ fn rules_apply_to_topic_ids() {
     conversation.metadata("orders", SOME_ID);
     conversation.fetch(SOME_ID, batch(&[(None, Some(b"[1]"))]));
     let decode = ["--decode", "orders=json"];
-    assert_eq!(fetched(&conversation.export(&decode, 2))[0]["_decoded"], Value::Null, "the name is still unknown");
+    assert_eq!(fetched(&conversation.export(&decode, 2))[0]["_decoded"], json!({"value": [1]}), "named later");
     assert_eq!(fetched(&conversation.export(&decode, 6))[0]["_decoded"], json!({"value": [1]}));
 }
 
@@ -215,7 +215,7 @@ fn learns_topic_names_from_metadata_log() {
     conversation.fetch(SOME_ID, batch(&[(None, Some(&topic_record("third", [8; 16])))]));
     conversation.fetch([8; 16], batch(&[(None, Some(b"x"))]));
     let name = |message| conversation.export(&[], message)["body"]["responses"][0]["_topicId"].clone();
-    assert_eq!(name(2), Value::Null);
+    assert_eq!(name(2), "payments");
     assert_eq!(name(4), "__cluster_metadata");
     assert_eq!(name(6), "payments");
     assert_eq!(name(10), Value::Null);

@@ -595,6 +595,6 @@ fn truncation_keeps_error_names_separate() {
         let text = lines_in(&path, width);
         let (_, after) = text.split_once("UNSUPPORT").unwrap_or_else(|| panic!("{width}: {text}"));
         let after = after.trim_start_matches(|letter: char| letter == '_' || letter.is_ascii_uppercase());
-        assert!(["\n", "…\n", ", ", ",\n"].iter().any(|start| after.starts_with(start)), "{width}: {text}");
+        assert!(["\n", "…\n", ", ", ",\n", ",…\n"].iter().any(|start| after.starts_with(start)), "{width}: {text}");
     }
 }

@@ -45,6 +45,7 @@ mod slice;
 mod stats;
 mod summary;
 mod tables;
+mod topics;
 mod tui;
 mod values;
 

@@ -21,7 +21,8 @@ fn explains_an_error_code() {
         The group is rebalancing; rejoin it\n\n\
         error code  27\n\
         retriable   no\n\
-        exception   RebalanceInProgressException\n";
+        exception   RebalanceInProgressException\n\n\
+        Routine in Heartbeat: tells a member of a classic group to join again.\n";
     // The second name is that of Java's exception, as in logs.
     for name in ["REBALANCE_IN_PROGRESS", "RebalanceInProgressException", "rebalance_in_progress"] {
         assert_eq!(stdout(&["schema", "show", name]), text);

@@ -93,6 +93,11 @@ fn errors(message: &Json) -> BTreeSet<i64> {
     codes
 }
 
+/// The steps of protocols that are in these captures.
+fn is_routine(message: &Json, code: i64) -> bool {
+    matches!((&*api(message), code), ("Heartbeat", 27) | ("ApiVersions", 35) | (_, 51 | 79 | 84))
+}
+
 fn api(message: &Json) -> String {
     message.at("api").text().unwrap_or("unknown").to_owned()
 }
@@ -105,7 +110,7 @@ fn traffic(messages: &[Json], key: impl Fn(&Json) -> String) -> Rows {
         let is_request = message.at("type").text() == Some("request");
         *row.entry("requests").or_default() += i64::from(is_request);
         *row.entry("responses").or_default() += i64::from(!is_request);
-        *row.entry("errors").or_default() += i64::from(!errors(message).is_empty());
+        *row.entry("errors").or_default() += i64::from(errors(message).iter().any(|code| !is_routine(message, *code)));
         *row.entry("bytes").or_default() += message.at("size").int().unwrap();
     }
     rows

@@ -9,12 +9,13 @@ type Target = fn(&[u8]);
 
 /// Returns a test for each target.
 pub(crate) fn tests() -> Vec<Trial> {
-    let targets: [(&str, Target); 7] = [
+    let targets: [(&str, Target); 8] = [
         ("frame", targets::frame::run),
         ("capture", targets::capture::run),
         ("paste", targets::paste::run),
         ("schema", targets::schema::run),
         ("stream", targets::stream::run),
+        ("topics", targets::topics::run),
         ("avro", targets::value::avro),
         ("protobuf", targets::value::protobuf),
     ];

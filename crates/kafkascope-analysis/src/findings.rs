@@ -191,7 +191,7 @@ pub struct Examined {
     /// Requests that need a response, and responses whose request is known.
     pub asked: u64,
     pub answered: u64,
-    /// Responses with error codes.
+    /// Responses with error codes that aren't routine.
     pub errors: u64,
     /// Areas with any traffic.
     pub areas: Areas,
@@ -340,7 +340,7 @@ impl Examined {
         self.answered += u64::from(message.answers.is_some());
         let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
         self.undecoded += u64::from((!message.is_decoded && !message.is_at_edge) || is_faulty);
-        self.errors += u64::from(message.has(Field::Error));
+        self.errors += u64::from(message.has_failure());
         self.areas.add(message.key.and_then(Area::of).unwrap_or(Area::Connections));
         // Some responses are only passed on when their connection ends.
         let (first, last) = self.times.unwrap_or((message.time, message.time));

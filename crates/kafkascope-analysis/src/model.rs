@@ -13,7 +13,7 @@ mod spread;
 use std::sync::Arc;
 
 use foldhash::HashSet;
-use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
+use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
 use kafkascope_traffic::stream::Transport;
@@ -245,6 +245,11 @@ impl<'p> Observations<'p> {
     /// A name in an observation that wasn't merged yet.
     pub fn name(&self, name: Symbol) -> Option<&[u8]> {
         self.names.get(name.0).0
+    }
+
+    /// The id of a topic in an observation that wasn't merged yet, if that is known.
+    pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
+        self.topics.as_ref()?.known_id(str::from_utf8(self.name(topic)?).ok()?, self.names.tag(topic.0))
     }
 
     pub fn add_event(&mut self, event: &Event) {

@@ -253,6 +253,11 @@ impl<'p> Observation<'p> {
         }
     }
 
+    /// Whether it has an error code that isn't routine.
+    pub fn has_failure(&self) -> bool {
+        self.rows_with(Field::Error).any(|(_, error)| !error.is_routine())
+    }
+
     /// The first error code.
     pub fn error(&self) -> Option<i64> {
         self.rows_with(Field::Error).next().map(|(_, error)| error.int())
@@ -330,6 +335,11 @@ impl Needs {
 }
 
 impl Fact<'_> {
+    /// Whether an error code is a step of the protocol.
+    pub fn is_routine(&self) -> bool {
+        self.schema.is_some_and(|field| field.is_routine(self.int()))
+    }
+
     /// The value of a number; 0 for names.
     pub fn int(&self) -> i64 {
         if let FactValue::Int(value) = self.value { value } else { 0 }

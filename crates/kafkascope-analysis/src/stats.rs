@@ -74,6 +74,8 @@ pub struct Times {
 #[derive(Debug, Default)]
 pub struct Client {
     pub traffic: Traffic,
+    /// It is a broker's fetcher, or a controller's.
+    pub is_replica: bool,
     /// Names and versions of client libraries.
     pub software: Vec<Box<[u8]>>,
     pub addresses: Vec<IpAddr>,
@@ -85,6 +87,8 @@ pub struct Client {
 pub struct ErrorStats {
     /// Responses with this error.
     pub responses: u64,
+    /// Those of them in which it is routine.
+    pub routine: u64,
     /// Rows of [`Statistics::apis`].
     pub apis: Links,
     /// Rows of [`Statistics::clients`].
@@ -160,6 +164,7 @@ impl<'p> Statistics<'p> {
             if let Some(client) = key.client {
                 let (client, known) = self.clients.named(part.names.get(client));
                 known.traffic += traffic;
+                known.is_replica |= flow.has_replication;
                 known.add_address(flow.client.ip());
                 known.add_version(self.decoding.catalog, key, traffic.requests > 0);
                 row.client_ids.add(client);
@@ -220,6 +225,7 @@ impl<'p> Report<'p> for Statistics<'p> {
             let api = self.apis.row(self.api_name(key.api)).0;
             let error = self.errors.row(key.code).1;
             error.responses += count;
+            error.routine += if key.is_routine { *count } else { 0 };
             error.apis.add(api);
             if let Some(client) = key.client {
                 error.clients.add(self.clients.named(part.names.get(client)).0);

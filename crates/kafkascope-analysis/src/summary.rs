@@ -52,7 +52,8 @@ pub struct Summarizer<'p> {
 /// The summary of a message. All texts can be empty and are safe to print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Summary<'s> {
-    /// Errors reported by the broker: `orders[1]: NOT_LEADER_OR_FOLLOWER`.
+    /// Errors reported by the broker: `orders[1]: NOT_LEADER_OR_FOLLOWER`. If all are routine, the text starts with them
+    /// instead.
     pub errors: &'s str,
     /// What the message asks for or returns.
     pub text: &'s str,
@@ -143,6 +144,11 @@ fn write_outcome(
 ) {
     if !collected.errors.is_empty() {
         collected.errors.write(errors, catalog.enumerations().by_name("ErrorCode"));
+        if !collected.errors.has_failure {
+            errors.extend([if text.is_empty() { "" } else { ", " }, text]);
+            std::mem::swap(errors, text);
+            errors.clear();
+        }
     }
     if collected.throttle > 0 {
         text.push_str(if text.is_empty() { "throttled " } else { ", throttled " });

@@ -17,6 +17,7 @@ mod parse;
 mod payload;
 mod plan;
 mod release;
+mod routine;
 mod schema;
 mod secrets;
 mod spelling;
@@ -36,6 +37,7 @@ pub use plan::{
     Symbols, TopicField, Type, Union, ValuePlanBuilder,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
+pub use routine::Routine;
 pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 pub(crate) use secrets::Sensitivity;
 pub(crate) use spelling::explicitly_not_ignorable;

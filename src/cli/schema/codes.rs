@@ -3,7 +3,7 @@
 use anyhow::{anyhow, bail};
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::table::{Align, Table, columns, wrap};
-use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Enumerations};
+use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Enumerations, Routine};
 use serde_json::{Value, json};
 
 use super::lookup::{Query, Style, joined, unknown};
@@ -112,6 +112,10 @@ fn code_text(known: &Enumeration, code: &Code, style: Style) -> String {
         table.row(["exception", exception].map(str::to_owned));
     }
     lines.extend(table.lines(usize::MAX));
+    if let Some(Routine { apis, why, .. }) = Routine::of(code.code).filter(|_| known.name == ERRORS) {
+        lines.push(String::new());
+        lines.extend(wrap(&format!("Routine in {}: {why}.", apis.replace(' ', ", ")), style.width, 0));
+    }
     joined(&lines)
 }
 

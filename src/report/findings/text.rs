@@ -131,7 +131,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     }
     if is_quiet && results.known == 0 && examined.errors > 0 {
         let errors = units::counted(examined.errors, "response has an error code", "responses have error codes");
-        lines.push(format!("{errors}, which can be routine (stats --by error)"));
+        lines.push(format!("{errors}, which may be harmless (stats --by error)"));
     }
     if results.known > 0 {
         lines

@@ -132,10 +132,11 @@ fn is_fault(node: &Node<'_>) -> bool {
     matches!(node.kind, NodeKind::Fault(_))
 }
 
-/// Whether a node is an error code other than 0.
+/// Whether a node is an error code that reports a failure.
 fn is_error(formatter: &TreeFormatter<'_, '_>, node: &Node<'_>) -> bool {
-    node.kind.member().and_then(Member::field).is_some_and(|field| field.is_error_code)
-        && matches!(formatter.tree.value(formatter.frame, node), Some(Value::Int(code)) if code != 0)
+    node.kind.member().and_then(Member::field).filter(|field| field.is_error_code).is_some_and(
+        |field| matches!(formatter.tree.value(formatter.frame, node), Some(Value::Int(code)) if field.is_failure(code)),
+    )
 }
 
 /// The class that gives a node its color.

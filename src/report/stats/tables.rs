@@ -76,6 +76,7 @@ static ERRORS: &[Column] = &[
     column("count", "Responses", 0),
     column("apis", "APIs", 2),
     column("clients", "Clients", 1),
+    column("routine", "Routine", 0),
 ];
 
 static CONNECTIONS: &[Column] = &[
@@ -132,7 +133,7 @@ impl Tables<'_, '_> {
                 Cell::names(self.versions(client, |_, _| true), false),
             ]
         };
-        sheet(CLIENTS, &self.statistics.clients, |client| client.traffic.messages(), row)
+        sheet(CLIENTS, &self.statistics.clients, |client| (!client.is_replica, client.traffic.messages()), row)
     }
 
     pub(super) fn errors(self) -> Sheet {
@@ -143,9 +144,10 @@ impl Tables<'_, '_> {
                 Cell::count(error.responses),
                 Cell::names(apis.copied(), error.apis.has_more),
                 self.client_ids(&error.clients),
+                Cell::count(error.routine),
             ]
         };
-        sheet(ERRORS, &self.statistics.errors, |error| error.responses, row)
+        sheet(ERRORS, &self.statistics.errors, |error| (error.responses - error.routine, error.routine), row)
     }
 
     /// Connections with messages, the busiest first. Unlike the whole table, it needs no model.

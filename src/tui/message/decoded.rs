@@ -62,8 +62,9 @@ impl<'p> DecodedMessage<'p> {
         }
         let is_error = |node: &Node<'_>| {
             let field = node.kind.member().and_then(Member::field);
-            field.is_some_and(|field| field.is_error_code)
-                && matches!(tree.value(message.frame, node), Some(Value::Int(code)) if code != 0)
+            field.filter(|field| field.is_error_code).is_some_and(
+                |field| matches!(tree.value(message.frame, node), Some(Value::Int(code)) if field.is_failure(code)),
+            )
         };
         let errors = (0..).zip(tree.nodes()).filter(|(_, node)| is_error(node)).map(|(number, _)| number).collect();
         let has_secrets = tree.nodes().iter().any(|node| node.is_withheld);
@@ -204,7 +205,7 @@ impl<'p> DecodedMessage<'p> {
         self.tree.value(&self.frame, self.tree.nodes().get(node as usize)?)
     }
 
-    /// The error codes in a node that aren't 0.
+    /// The error codes in a node that report a failure.
     pub(crate) fn errors_in(&self, node: u32) -> &[u32] {
         let end = node + self.tree.nodes().get(node as usize).map_or(0, |node| node.descendants);
         let (first, last) =
@@ -231,10 +232,15 @@ impl<'p> DecodedMessage<'p> {
         let known = self.error_code(node);
         let is_problem = |node: &u32| match self.kind(*node) {
             Some(NodeKind::Fault(_)) => true,
-            Some(NodeKind::Value(_)) => self.error_code(*node).is_some_and(|code| Some(code) != known),
+            Some(NodeKind::Value(_)) => self.is_failure(*node) && self.error_code(*node) != known,
             _ => false,
         };
         if forward { (node + 1..count).find(is_problem) } else { (0..count.min(node)).rfind(is_problem) }
+    }
+
+    /// Whether a node is an error code of a response that isn't routine.
+    pub(crate) fn is_failure(&self, node: u32) -> bool {
+        self.side == Side::Response && self.errors.binary_search(&node).is_ok()
     }
 
     /// The value of a response's error code, unless it is 0.

@@ -251,7 +251,7 @@ pub(crate) fn draw_node(message: &DecodedMessage<'_>, node: u32, sign: &str, pen
     let line = message.describer().line(node as usize);
     pen.put(sign, theme.faint());
     let is_fault = matches!(kind, NodeKind::Fault(_));
-    let is_error = message.error_code(node).is_some();
+    let is_error = message.is_failure(node);
     let name = match () {
         () if is_fault => theme.warning(),
         () if is_error => theme.error(),

@@ -125,8 +125,8 @@ impl<'f> RowFilter<'f> {
     }
 
     /// Whether a partition, or some of its records, may match.
-    pub fn accepts_partition(&self, topic: Option<&[u8]>, partition: Option<i64>) -> bool {
-        self.evaluate(&RowValues { topic, partition, ..RowValues::default() }, self.bits.place)
+    pub fn accepts_partition(&self, topic: Option<&[u8]>, topic_id: Option<TopicId>, partition: Option<i64>) -> bool {
+        self.evaluate(&RowValues { topic, topic_id, partition, ..RowValues::default() }, self.bits.place)
     }
 
     pub fn accepts(&self, row: &RowValues<'_>) -> bool {

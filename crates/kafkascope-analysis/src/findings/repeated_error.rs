@@ -11,7 +11,7 @@ use super::series::Series;
 use super::{Cases, Detector};
 use crate::findings::codes::{
     COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, GROUP_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND,
-    NOT_COORDINATOR, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION,
+    NOT_COORDINATOR, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 };
 use crate::model::is_heartbeat;
 use crate::observation::Symbol;
@@ -157,15 +157,11 @@ impl<'p> Detector<'p> for RepeatedError {
     }
 
     fn response(&mut self, response: &Observation<'p>, request: Option<&Observation<'p>>) {
-        // Clients negotiate versions by trying the newest one first.
-        if response.key == Some(ApiKey::API_VERSIONS) && response.top().int(Field::Error) == Some(UNSUPPORTED_VERSION) {
-            return;
-        }
         let mut last = None;
         for (row, error) in response.rows_with(Field::Error) {
             // Clients and tools look up groups that don't exist yet, or no longer when they leave.
-            let is_routine = error.int() == GROUP_ID_NOT_FOUND && !request.is_some_and(is_joining);
-            if is_routine || !(self.is_relevant)(error.int()) {
+            let is_lookup = error.int() == GROUP_ID_NOT_FOUND && !request.is_some_and(is_joining);
+            if is_lookup || error.is_routine() || !(self.is_relevant)(error.int()) {
                 continue;
             }
             let key = (response.sender(), self.subject(row, request, error.int()), error.int());

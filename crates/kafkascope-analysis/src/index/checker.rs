@@ -140,7 +140,7 @@ impl<'p> Visitor<'p> for CheckingVisitor<'p> {
     #[inline]
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         if let (Member::Field(field), Value::Int(code)) = (member, value) {
-            self.has_errors |= field.is_error_code && code != 0;
+            self.has_errors |= field.is_failure(code);
         }
     }
 }

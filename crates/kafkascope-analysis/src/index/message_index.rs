@@ -94,7 +94,7 @@ pub struct Status {
     pub first: Option<Time>,
     /// Messages with decoding errors, except for those with missing bytes.
     pub faulty: u64,
-    /// Responses with an error code other than 0.
+    /// Responses with an error code that isn't routine.
     pub failed: u64,
     /// TLS totals.
     pub tls: stream::TlsCounters,

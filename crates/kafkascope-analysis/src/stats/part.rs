@@ -24,7 +24,7 @@ use crate::records::{self, Found};
 pub struct Traffic {
     pub requests: u64,
     pub responses: u64,
-    /// Responses with at least one error code.
+    /// Responses with at least one error code that isn't routine.
     pub errors: u64,
     /// Total size.
     pub bytes: u64,
@@ -69,11 +69,13 @@ pub(super) struct Flow {
     pub(super) client: SocketAddr,
     pub(super) broker: SocketAddr,
     pub(super) traffic: Traffic,
+    pub(super) has_replication: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct ErrorKey {
     pub(super) code: i64,
+    pub(super) is_routine: bool,
     pub(super) client: Option<u32>,
     pub(super) api: Api,
 }
@@ -210,22 +212,24 @@ impl<'p> StatsRenderer<'p> {
             );
             observation.select_records(message.frame, |batch| counts.get(&batch.start).copied().unwrap_or(0));
         }
-        observation.select_partitions(|row, (topic, partition)| match row.carried().filter(|_| selects_records) {
-            Some(carried) => carried.selected.records > 0,
-            None => {
-                (rows.is_match || !selects_records) && rows.filter.accepts_partition(part.name(topic), Some(partition))
+        observation.select_partitions(|row, (topic, partition)| {
+            if let Some(carried) = row.carried().filter(|_| selects_records) {
+                return carried.selected.records > 0;
             }
+            let (name, id) = (part.name(topic), part.topic_id(topic));
+            (rows.is_match || !selects_records) && rows.filter.accepts_partition(name, id, Some(partition))
         });
     }
 
     fn count(&self, message: &Message<'_, 'p>, observation: &Observation<'p>, part: &mut Part<'p>) -> FaultSummary {
         let (api, id) = (Api::of(message), part.names.add(message.client_id().map(ClientId::for_storage)));
         let client = (!message.has_unknown_client()).then_some(id);
-        let mut codes: Vec<i64> = observation.rows_with(Field::Error).map(|(_, error)| error.int()).collect();
+        let errors = observation.rows_with(Field::Error);
+        let mut codes: Vec<(i64, bool)> = errors.map(|(_, error)| (error.int(), error.is_routine())).collect();
         codes.sort_unstable();
         codes.dedup();
-        for code in &codes {
-            *part.errors.entry(ErrorKey { code: *code, client, api }).or_default() += 1;
+        for (code, is_routine) in codes.iter().copied() {
+            *part.errors.entry(ErrorKey { code, is_routine, client, api }).or_default() += 1;
         }
         if message.key() == Some(ApiKey::API_VERSIONS) {
             let name = |field| part.observations.name(observation.top().name(field)?);
@@ -243,7 +247,7 @@ impl<'p> StatsRenderer<'p> {
         let traffic = Traffic {
             requests: u64::from(is_request),
             responses: u64::from(!is_request),
-            errors: u64::from(!codes.is_empty()),
+            errors: u64::from(codes.iter().any(|(_, is_routine)| !is_routine)),
             bytes: message.size(),
         };
         let version = message.version().unwrap_or(-1);
@@ -273,8 +277,10 @@ impl Part<'_> {
         self.times = Some((first.min(message.time), last.max(message.time)));
         let flow = self.flows.entry(key);
         let number = flow.index() as u32;
-        let new = || Flow { client: message.client, broker: message.broker, traffic: Traffic::default() };
-        flow.or_insert_with(new).traffic += traffic;
+        let (client, broker) = (message.client, message.broker);
+        let flow = flow.or_insert_with(|| Flow { client, broker, traffic: Traffic::default(), has_replication: false });
+        flow.traffic += traffic;
+        flow.has_replication |= message.is_replication();
         self.answers.extend(message.request.map(|answered| (number, answered)));
     }
 }

@@ -31,6 +31,8 @@ pub(super) struct StructLabels {
     message: Option<(Type, Span)>,
     /// Error codes other than 0. A struct has at most two.
     codes: [i64; 2],
+    /// One of them isn't routine.
+    has_failure: bool,
 }
 
 /// The role of a field in an error report.
@@ -56,6 +58,7 @@ impl StructLabels {
                 if let Some(free) = self.codes.iter_mut().find(|known| **known == 0) {
                     *free = code;
                 }
+                self.has_failure |= field.is_failure(code);
                 return true;
             }
             (Role::Name | Role::TopicId, _) => {
@@ -76,6 +79,8 @@ pub(super) struct Errors {
     codes: Vec<OneCode>,
     /// Number of errors with other codes.
     more: u64,
+    /// Not all of them are routine.
+    pub(super) has_failure: bool,
 }
 
 #[derive(Debug)]
@@ -96,7 +101,7 @@ struct Place {
 impl Errors {
     pub(super) fn clear(&mut self) {
         self.codes.clear();
-        self.more = 0;
+        (self.more, self.has_failure) = (0, false);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -106,6 +111,7 @@ impl Errors {
     /// Adds the errors of the last of these nested structs.
     pub(super) fn add(&mut self, open: &[StructLabels], frame: &[u8], topics: &TopicNames) {
         let Some(own) = open.last() else { return };
+        self.has_failure |= own.has_failure;
         for code in own.codes.into_iter().filter(|code| *code != 0) {
             self.add_code(code, open, own, frame, topics);
         }

@@ -251,7 +251,9 @@ fn errors_have_name_and_place() {
     let body = produced(&[("orders", &[(1, 12345, -1)])]);
     assert_eq!(summary_of(0, 0, Side::Response, &body, 0)[0], "orders[1]: error 12345");
     // Heartbeat: nothing but an error code.
-    assert_eq!(summary_of(12, 0, Side::Response, &[0, 27], 0), ["REBALANCE_IN_PROGRESS", "", ""]);
+    assert_eq!(summary_of(12, 0, Side::Response, &[0, 25], 0), ["UNKNOWN_MEMBER_ID", "", ""]);
+    // This one is routine.
+    assert_eq!(summary_of(12, 0, Side::Response, &[0, 27], 0), ["", "REBALANCE_IN_PROGRESS", ""]);
     assert_eq!(summary_of(12, 0, Side::Response, &[0, 0], 0), ["", "ok", ""]);
 }
 
@@ -340,8 +342,8 @@ fn diverging_logs_and_snapshots_are_shown() {
 fn impossible_counts_are_not_shown() {
     // ApiVersions v0 with more APIs than fit into the message, complete and truncated.
     let body = [&[0, 35][..], &count(16_781_824), &[0, 18, 0, 0, 0, 4]].concat();
-    assert_eq!(summary_of(18, 0, Side::Response, &body, 0)[..2], ["UNSUPPORTED_VERSION", ""]);
-    assert_eq!(summary_of(18, 0, Side::Response, &body, 9)[..2], ["UNSUPPORTED_VERSION", ""]);
+    assert_eq!(summary_of(18, 0, Side::Response, &body, 0)[..2], ["", "UNSUPPORTED_VERSION"]);
+    assert_eq!(summary_of(18, 0, Side::Response, &body, 9)[..2], ["", "UNSUPPORTED_VERSION"]);
     // With the rest of the message, the count is possible.
     let body = [&[0, 0][..], &count(60), &[0, 18, 0, 0, 0, 4]].concat();
     assert_eq!(summary_of(18, 0, Side::Response, &body, 59 * 6)[1], "60 APIs");

@@ -127,7 +127,8 @@ impl TopicNames {
         if id == NO_TOPIC {
             return None;
         }
-        let found = self.look_ahead(&|names| names.known(id).is_some()).and_then(|names| names.known(id));
+        let ahead = self.shared.ahead.as_ref().map(|ahead| ahead.lock().unwrap_or_else(PoisonError::into_inner));
+        let found = ahead.and_then(|mut ahead| ahead.read_until(&|names| names.known(id).is_some()).known(id));
         if found.is_none() {
             let table = self.table();
             // A later message may have named it already.
@@ -139,22 +140,11 @@ impl TopicNames {
         found
     }
 
-    fn look_ahead(&self, is_found: &dyn Fn(&Self) -> bool) -> Option<Self> {
-        Some(self.shared.ahead.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).read_until(is_found))
-    }
-
     /// Which [topic](Topic::generation) a message means by a name.
     #[inline]
     pub fn generation(&self, name: &[u8], time: Time) -> u32 {
         let name = self.has_generations.then(|| str::from_utf8(name).ok()).flatten();
         name.map_or(0, |name| self.table().generation(name, time, self.version))
-    }
-
-    /// The id of the topic that a message means by a name. Looking ahead for it may read the whole capture.
-    pub fn id(&self, name: &[u8], time: Time) -> Option<TopicId> {
-        let (generation, name) = (self.generation(name, time), topic_name(name)?);
-        let find = |names: &Self| names.known_id(name, generation);
-        find(self).or_else(|| find(&self.look_ahead(&|names| find(names).is_some())?))
     }
 
     /// The id of a topic, without looking ahead.

@@ -22,7 +22,9 @@ pub fn described(input: impl Read) -> Result<Pairs, SourceError> {
     while let bytes @ [_, ..] = input.fill_buf()?
         && words.pairs.len() <= MAX_TOPICS
     {
-        bytes.iter().for_each(|byte| words.push(*byte));
+        for byte in bytes {
+            words.push(*byte);
+        }
         let length = bytes.len();
         input.consume(length);
     }

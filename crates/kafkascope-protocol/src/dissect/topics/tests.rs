@@ -14,6 +14,11 @@ fn generation(names: &TopicNames, number: u32) -> u32 {
     names.topic(id(number)).unwrap().generation
 }
 
+/// The id of the topic that a message means by a name.
+fn meant(names: &TopicNames, name: &str, time: Time) -> Option<TopicId> {
+    names.known_id(name, names.generation(name.as_bytes(), time))
+}
+
 #[test]
 fn clones_see_the_names_known_when_they_were_made() {
     let mut names = TopicNames::default();
@@ -72,7 +77,7 @@ fn a_new_id_makes_a_second_topic_with_the_name() {
     // A broker that lags behind, and an old record.
     names.learn(id(1), b"orders", Evidence::Current(at(11)));
     names.learn(id(0), b"orders", Evidence::Stored);
-    assert_eq!([0, 9, 10, 20].map(|time| names.id(b"orders", at(time)).unwrap()), [1, 1, 2, 2].map(id));
+    assert_eq!([0, 9, 10, 20].map(|time| meant(&names, "orders", at(time)).unwrap()), [1, 1, 2, 2].map(id));
     assert_eq!([1, 2, 0].map(|number| generation(&names, number)), [0, 1, 2]);
 }
 
@@ -84,7 +89,7 @@ fn deletion_and_creation_make_a_second_topic_without_ids() {
     assert_eq!(names.generation(b"orders", at(9)), 0);
     names.created(b"orders", at(5));
     names.learn(id(1), b"orders", Evidence::Current(at(6)));
-    assert_eq!([4, 5].map(|time| names.id(b"orders", at(time))), [None, Some(id(1))]);
+    assert_eq!([4, 5].map(|time| meant(&names, "orders", at(time))), [None, Some(id(1))]);
 }
 
 #[test]
@@ -92,7 +97,7 @@ fn an_old_record_does_not_split_a_topic() {
     let mut names = TopicNames::default();
     names.learn(id(1), b"orders", Evidence::Stored);
     names.learn(id(2), b"orders", Evidence::Current(at(10)));
-    assert_eq!(names.id(b"orders", at(0)), Some(id(2)));
+    assert_eq!(meant(&names, "orders", at(0)), Some(id(2)));
     assert_ne!(generation(&names, 1), generation(&names, 2));
     assert_eq!(names.contradictions(), []);
 }
@@ -108,7 +113,7 @@ fn the_capture_overrules_given_names() {
         names.learn(id(number), name.as_bytes(), Evidence::Current(at(10)));
     }
     assert_eq!(names.name(id(1)).as_deref(), Some("orders"));
-    let ids = ["wrong", "stale", "recreated"].map(|name| [0, 10].map(|time| names.id(name.as_bytes(), at(time))));
+    let ids = ["wrong", "stale", "recreated"].map(|name| [0, 10].map(|time| meant(&names, name, at(time))));
     assert_eq!(ids, [[11, 11], [12, 12], [3, 13]].map(|pair| pair.map(|number| Some(id(number)))));
     let contradictions = [
         Contradiction { given: (id(1), "wrong".into()), found: (id(1), "orders".into()) },

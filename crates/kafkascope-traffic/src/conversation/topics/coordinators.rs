@@ -1,4 +1,4 @@
-//! Names from the topics of coordinators. Committed offsets have both the name and the id of their topic (Kafka 4.2).
+//! Names from the topics of coordinators. Committed offsets have both the name and the id of their topic in recent releases.
 //!
 //! Replicas fetch these topics by id too, and few clients ask for their metadata. They give themselves away: a
 //! coordinator writes a request to its topic, and answers only when the replicas have fetched the record.
