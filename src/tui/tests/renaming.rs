@@ -54,7 +54,7 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
         };
         std::thread::scope(|scope| {
             scope.spawn(|| {
-                Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false))
+                Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false));
             });
             let (app, _) = App::new(&options, MONOCHROME, &index, scope);
             let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(200, 80)).unwrap(), app };
