@@ -78,10 +78,16 @@ pub(super) fn report(names: &TopicNames, common: &Common) {
     if names.is_full() {
         common::note(&format!("too many topics: only the first {MAX_TOPICS} have names"), common);
     } else if let count @ 1.. = names.unnamed() {
-        let topics = counted(count as u64, "topic is", "topics are");
-        let text = format!(
-            "{topics} only known by id; for names, save the output of `kafka-topics --describe` and add --topics FILE"
-        );
+        // Messages after the last one that is printed may have been decoded too.
+        let is_cut = common.capture.count.is_some();
+        let topics =
+            if is_cut { "some topics are".to_owned() } else { counted(count as u64, "topic is", "topics are") };
+        let advice = if common.capture.topics.is_empty() {
+            "for names, save the output of `kafka-topics --describe` and add --topics FILE"
+        } else {
+            "is --topics from another cluster, incomplete, or older than they are?"
+        };
+        let text = format!("{topics} only known by id; {advice}");
         common::note(&text, common);
     }
 }

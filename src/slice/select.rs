@@ -1,7 +1,7 @@
 //! Selects messages, and those that are needed to decode them.
 
 use foldhash::{HashMap, HashSet, HashSetExt};
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
+use kafkascope_analysis::index::{Entry, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Message, MessageKind};
@@ -73,6 +73,18 @@ pub(crate) fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> 
             earlier.insert(key, vec![entry.index]);
         } else if let Some(exchange) = earlier.get_mut(&key) {
             exchange.push(entry.index);
+        }
+    }
+    // Only a request shows the client and the API of a response whose own request came before the capture.
+    let is_alone =
+        |entry: &Entry| entry.side == Side::Response && entry.request.is_none() && selected.contains(&entry.index);
+    let mut alone: HashSet<_> = entries().filter(is_alone).map(|entry| entry.connection).collect();
+    for entry in index.entries(0, Step::Forward) {
+        if alone.is_empty() {
+            break;
+        }
+        if entry.side == Side::Request && alone.remove(&entry.connection) {
+            numbers.extend(index.counterpart(entry.index).into_iter().chain([entry.index]));
         }
     }
     // The smallest responses disclose the fewest other topics.

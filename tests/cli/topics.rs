@@ -89,6 +89,12 @@ fn a_pipe_is_not_read_ahead_but_has_the_same_statistics() {
             assert_eq!(found[key], expected[key], "{expected}");
         }
     }
+    let lags = |path, input| {
+        let mut command = kafkascope(&["stats", "--by", "partition", "--format", "json", path]);
+        let rows: Vec<Value> = serde_json::from_slice(&command.write_stdin(input).output().unwrap().stdout).unwrap();
+        rows.iter().map(|row| format!("{} {} {}", row["topic"], row["partition"], row["lag"])).collect::<Vec<_>>()
+    };
+    assert_eq!(lags("-", piped()), lags(PRODUCTION, Vec::new()));
 }
 
 #[test]
@@ -138,6 +144,17 @@ fn a_slice_has_only_the_names_that_it_needs_and_may_show() {
     };
     assert_eq!(names_in(&["-f", "client_id=gateway-main", "--redact", "records"]), ["prices"]);
     assert_eq!(names_in(&["--redact", "all"]), [""; 0]);
+}
+
+#[test]
+fn a_slice_keeps_responses_to_requests_from_before_the_capture() {
+    let filter = "fetch response not latency";
+    let slice = kafkascope(&["slice", "-f", filter, PRODUCTION]).assert().success().get_output().stdout.clone();
+    let listed = kafkascope(&["list", "-f", filter, "-"]).write_stdin(slice).output().unwrap().stdout;
+    let count = |lines: &str| lines.matches(" Fetch ").count();
+    let expected = count(&stdout(&["list", "-f", filter, PRODUCTION]));
+    assert!(expected > 5);
+    assert_eq!(count(&String::from_utf8(listed).unwrap()), expected);
 }
 
 #[test]

@@ -62,7 +62,8 @@ pub fn read(path: &Path, catalog: &'static Catalog, options: &Options, keys: &Ke
     if path.is_dir() {
         return log_folder::read(path);
     }
-    let (mut input, _) = unpacked(Box::new(File::open(path)?))?;
+    let (mut input, _) =
+        unpacked(if path.as_os_str() == "-" { Box::new(io::stdin()) } else { Box::new(File::open(path)?) })?;
     let mut start = Vec::new();
     input.by_ref().take(START).read_to_end(&mut start)?;
     let refusal = CaptureReader::new(start.as_slice()).err();

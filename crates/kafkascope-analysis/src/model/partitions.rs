@@ -130,7 +130,7 @@ impl Partition {
         self.end()?.checked_sub(offset).filter(|lag| *lag >= 0)
     }
 
-    /// Adds what was seen of the partition under another name, from a later time on.
+    /// Adds what was seen of the partition under another name.
     fn absorb(&mut self, later: &Self) {
         self.is_used |= later.is_used;
         self.volume.absorb(&later.volume);
@@ -267,7 +267,7 @@ impl Partitions {
         });
         self.partitions.rekey(place, |partition, later| partition.absorb(&later));
         self.leaders.rekey(place, |leader, later| *leader = later);
-        self.commits.rekey(|(group, old)| (group, place(old)), |offset, later| *offset = later);
+        self.commits.rekey(|(group, old)| (group, place(old)), |offset, other| *offset = other.max(*offset));
     }
 
     pub(super) fn connection(&mut self, event: &ConnectionEvent) {
@@ -367,11 +367,8 @@ impl Partitions {
 
     fn advance(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, position: i64) {
         if let Some(partition) = self.partitions.find(&place).filter(|_| row.is_selected()) {
-            partition.readers.advance(Reader {
-                connection: message.connection,
-                client_id: message.client_id,
-                position,
-            });
+            let Observation { connection, client_id, index, .. } = *message;
+            partition.readers.advance(Reader { connection, client_id, position, message: index });
         }
     }
 

@@ -397,6 +397,8 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
                 FactValue::Int(bytes.get(2..).and_then(|rest| wire::read(rest, wire::int32)).unwrap_or(0).into())
             }
             (Field::Error | Field::Throttle, Value::Int(0)) => return,
+            // Looking it up may take a pass over the capture.
+            (Field::Topic, Value::Uuid(_)) if !self.needs.has(Field::Topic) => return,
             (Field::Records, Value::Records(Some(records))) => return self.records(member, records, span),
             (_, Value::Int(value)) => FactValue::Int(value),
             (_, Value::Uint(value)) => FactValue::Int(i64::try_from(value).unwrap_or(i64::MAX)),

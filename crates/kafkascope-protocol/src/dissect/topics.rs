@@ -51,7 +51,9 @@ pub enum Evidence {
     Given,
     /// A record or a client says so. The topic may have been deleted since.
     Stored,
-    /// The topic has this id at this time.
+    /// The same records are under both at this time. That could be an exact copy, so a broker's word overrules it.
+    Inferred(Time),
+    /// A broker says that the topic has this id at this time.
     Current(Time),
 }
 
@@ -229,6 +231,13 @@ impl TopicNames {
         if id != NO_TOPIC && id != CLUSTER_METADATA && !self.table().is_used(id) {
             write(&self.shared.table).note_use(id);
         }
+    }
+
+    /// Whether a name means a topic whose id is known, and is in the capture.
+    pub fn is_in_use(&self, name: &str) -> bool {
+        let table = self.table();
+        let generation = table.generation(name, Time::from_nanoseconds(i64::MAX), self.version);
+        table.id(name, generation, self.version).is_some_and(|id| table.is_used(id))
     }
 
     /// Whether some [used](TopicNames::note_use) id has no name yet.

@@ -53,11 +53,16 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Passes on the messages that are held back for their order, if the input is [stalled](Captures::is_stalled).
     /// Returns whether it is. With `is_waiting`, that is checked even if no messages are held back.
-    pub fn release_if_stalled(&mut self, captures: &mut Captures, is_waiting: bool) -> bool {
+    pub fn release_if_stalled(&mut self, captures: &mut Captures, is_waiting: bool) -> bool
+    where
+        S: Sized,
+    {
+        let is_waiting = is_waiting || self.reassembler.has_starting_streams();
         let shared = self.shared();
         let is_stalled = (is_waiting || !shared.order.is_empty()) && captures.is_stalled(shared.now);
         if is_stalled {
-            shared.release_all();
+            let reader: &mut DynamicReader<'p, '_> = self;
+            reader.release();
         }
         is_stalled
     }
@@ -207,6 +212,11 @@ impl DynamicReader<'_, '_> {
         let floor = self.shared().order.floor;
         let since = self.reassembler.held_since(floor).into_iter().chain(self.streams.sink().held_since(floor)).min();
         self.shared().release(since);
+    }
+
+    fn release(&mut self) {
+        self.reassembler.start_streams(&mut self.streams);
+        self.shared().release_all();
     }
 
     fn process_rest(&mut self) {

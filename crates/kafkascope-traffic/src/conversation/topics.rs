@@ -51,16 +51,18 @@ pub(super) struct Lesson<'a, 'p> {
     pub(super) may_be_log: bool,
 }
 
-/// The records of a partition in a message.
+/// The records of a partition in a message or, in a Produce response, their offset.
 #[derive(Debug, Clone, Copy)]
 struct Carried<'a> {
     topic: TopicRef<'a>,
     partition: i64,
     records: &'a [u8],
+    /// -1 unless they were accepted.
+    base_offset: i64,
 }
 
 /// A topic as a message gives it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum TopicRef<'a> {
     Name(&'a [u8]),
     Id(TopicId),
@@ -93,6 +95,9 @@ impl TopicLearner {
         }
         self.coordinators.message(names, key, lesson);
         let is_response = layout.side == Side::Response;
+        if key == ApiKey::PRODUCE && self.batches.awaits_offsets() {
+            self.batches.acknowledge(names, lesson, &partitions(lesson));
+        }
         if key == CREATE_TOPICS && is_response {
             pairs::successes(layout, frame, |name| names.created(name, time));
         }
@@ -125,19 +130,18 @@ impl TopicLearner {
         if !is_wanted && !self.with_records.is_multiple_of(SAMPLE) {
             return;
         }
-        let mut partitions = Partitions { frame, topic: None, partition: -1, found: Vec::new() };
-        if !dissect(layout, frame, &mut partitions).is_exact() {
-            return;
-        }
-        for carried in partitions.found.chunk_by(|one, next| one.topic == next.topic).filter_map(<[_]>::first) {
+        let partitions = partitions(lesson);
+        for carried in partitions.chunk_by(|one, next| one.topic == next.topic).filter_map(<[_]>::first) {
             if let TopicRef::Id(id) = carried.topic {
                 names.note_use(id);
             }
         }
         if is_wanted || names.lacks_names() {
-            self.batches.message(names, lesson, &partitions.found);
+            self.batches.message(names, lesson, &partitions);
             if layout.side == Side::Response {
-                partitions.found.iter().for_each(|carried| self.coordinators.records(names, catalog, lesson, carried));
+                for carried in &partitions {
+                    self.coordinators.records(names, catalog, lesson, carried);
+                }
             }
         }
     }
@@ -151,7 +155,12 @@ impl TopicLearner {
     }
 }
 
-/// Collects the partitions that have records.
+/// The partitions that have records or an offset for them. None of a damaged message.
+fn partitions<'a>(lesson: &Lesson<'a, '_>) -> Vec<Carried<'a>> {
+    let mut partitions = Partitions { frame: lesson.frame, topic: None, partition: -1, found: Vec::new() };
+    if dissect(lesson.layout, lesson.frame, &mut partitions).is_exact() { partitions.found } else { Vec::new() }
+}
+
 struct Partitions<'a> {
     frame: &'a [u8],
     topic: Option<TopicRef<'a>>,
@@ -180,7 +189,11 @@ impl<'p> Visitor<'p> for Partitions<'_> {
             (Some(Meaning::Partition), Value::Int(partition)) => self.partition = partition,
             (_, Value::Records(Some(records @ [_, ..]))) => {
                 let (partition, records) = (self.partition, contents(self.frame, span, records.len()));
-                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records }));
+                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records, base_offset: -1 }));
+            }
+            (None, Value::Int(base_offset)) if member.field().is_some_and(|field| &*field.name == "BaseOffset") => {
+                let partition = self.partition;
+                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records: &[], base_offset }));
             }
             _ => {}
         }

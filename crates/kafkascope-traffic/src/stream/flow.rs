@@ -331,6 +331,26 @@ impl Flow {
         }
     }
 
+    /// Whether a stream waits for data from before its first bytes.
+    pub(super) fn is_starting(&self) -> bool {
+        self.halves.low.is_tentative() || self.halves.high.is_tentative()
+    }
+
+    /// Ends that wait.
+    pub(super) fn start_now<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
+        if self.is_closed {
+            return;
+        }
+        self.start_together(out);
+        for side in [self.initiator, self.initiator.opposite()] {
+            let (direction, (half, _)) = (self.direction(side), self.halves.of(side));
+            if half.is_tentative() {
+                half.start_here(&mut out.stream(&mut self.notifier, direction, self.packets));
+            }
+        }
+        self.advance(out);
+    }
+
     fn advance_halves<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
         if self.halves.are_tentative() {
             let is_overdue = |half: &HalfConnection| half.is_overdue(self.packets, out.time);

@@ -525,7 +525,7 @@ impl HalfConnection {
     }
 
     /// Starts the stream with the first data received, and delivers it.
-    fn start_here<S: StreamSink + ?Sized>(&mut self, out: &mut StreamOutput<'_, S>) {
+    pub(super) fn start_here<S: StreamSink + ?Sized>(&mut self, out: &mut StreamOutput<'_, S>) {
         self.assume_start();
         self.deliver_buffered(out);
     }

@@ -20,6 +20,8 @@ const MAX_IDLE: usize = 65_536;
 
 /// Number of waiting connections to check per packet: more than a packet can add, but not all of them.
 const CHECKS_PER_PACKET: usize = 16;
+/// More streams than this rarely start between two pauses of live input. Others start after their usual wait.
+const MAX_STARTING: usize = 1 << 10;
 
 /// Reassembles TCP streams, following the rules in the [module documentation](super).
 ///
@@ -35,6 +37,8 @@ pub struct Reassembler {
     last: u32,
     /// Slots with a waiting connection, by the time of the next check. Each occurs at most once.
     waiting: VecDeque<(Time, u32)>,
+    /// Slots with a stream that may wait for its start, see [`Reassembler::start_streams`].
+    starting: Vec<u32>,
     /// Slots with an idle connection, oldest first. Each occurs at most once.
     idle: VecDeque<u32>,
     /// Position of the eviction clock.
@@ -121,6 +125,18 @@ impl Reassembler {
         if !self.waiting.is_empty() || self.idle.len() > MAX_IDLE {
             self.check_waiting(sink);
         }
+    }
+
+    pub(crate) fn has_starting_streams(&self) -> bool {
+        !self.starting.is_empty()
+    }
+
+    /// Starts the streams without a SYN now. Live, their messages would otherwise appear after later ones of other streams.
+    pub(crate) fn start_streams<S: StreamSink + ?Sized>(&mut self, sink: &mut S) {
+        for slot in std::mem::take(&mut self.starting) {
+            self.with_flow(slot, sink, Flow::start_now);
+        }
+        self.starting.clear();
     }
 
     /// Delivers buffered data and closes all connections. Counters are kept.
@@ -217,6 +233,9 @@ impl Reassembler {
         act(flow, &mut out);
         if was_waiting || flow.is_waiting() {
             self.holds.set(&mut place.hold, flow.held_since());
+            if flow.is_starting() && self.starting.len() < MAX_STARTING {
+                self.starting.push(slot);
+            }
         }
         if flow.is_waiting() && !place.in_waiting {
             place.in_waiting = true;

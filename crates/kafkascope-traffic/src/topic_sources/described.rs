@@ -15,18 +15,22 @@ use super::{Pairs, SourceError};
 
 /// Longer than any name.
 const MAX_WORD: usize = 256;
+/// A file that has no topic in this many bytes is something else.
+const MAX_OTHER: usize = 16 << 20;
 
 /// Reads the topics. Of too many, it returns one more than fit.
 pub fn described(input: impl Read) -> Result<Pairs, SourceError> {
-    let (mut input, mut words) = (BufReader::new(input), Words::default());
+    let (mut input, mut words, mut read) = (BufReader::new(input), Words::default(), 0);
     while let bytes @ [_, ..] = input.fill_buf()?
         && words.pairs.len() <= MAX_TOPICS
+        && (words.has_topics || read < MAX_OTHER)
     {
         for byte in bytes {
             words.push(*byte);
         }
         let length = bytes.len();
         input.consume(length);
+        read = length.saturating_add(read);
     }
     words.push(b'\n');
     match (words.pairs.is_empty(), words.has_topics) {

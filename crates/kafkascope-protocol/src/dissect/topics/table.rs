@@ -20,11 +20,14 @@ pub(super) struct Table {
 }
 
 #[derive(Debug, Clone)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Entry {
     since: u64,
     topic: Topic,
     /// Only the user has said so.
     is_given: bool,
+    /// No message or record has said so.
+    is_inferred: bool,
     /// The topic existed during the capture.
     is_used: bool,
     /// Messages with the name mean this topic, or did so for certain.
@@ -97,7 +100,11 @@ impl Table {
     }
 
     pub(super) fn learn(&mut self, id: TopicId, name: &str, evidence: Evidence, report: &mut Report) {
-        let is_current = matches!(evidence, Evidence::Current(_));
+        let is_inferred = matches!(evidence, Evidence::Inferred(_));
+        let is_current = is_inferred || matches!(evidence, Evidence::Current(_));
+        if is_inferred && self.stated_id(name).is_some_and(|stated| stated != id) {
+            return;
+        }
         match self.ids.get_mut(&id) {
             Some(entry) if evidence == Evidence::Given => {
                 if !entry.is_given && *entry.topic.name != *name {
@@ -107,14 +114,15 @@ impl Table {
             }
             Some(entry) if *entry.topic.name == *name => {
                 entry.is_given = false;
+                entry.is_inferred &= is_inferred;
                 // Brokers that lag behind may still name a topic that has a successor.
                 if !is_current || entry.was_current {
                     return;
                 }
             }
             Some(entry) if entry.is_given => report.contradict((id, &entry.topic.name), (id, name)),
-            Some(_) => return,
-            None => {}
+            Some(entry) if !entry.is_inferred || is_inferred => return,
+            _ => {}
         }
         if self.changes.len() >= MAX_CHANGES || self.ids.len() >= MAX_TOPICS && !self.ids.contains_key(&id) {
             report.is_full = true;
@@ -125,7 +133,14 @@ impl Table {
         let (name, generation) = self.place(id, name, evidence, report);
         let is_used = is_current || was_unnamed || self.ids.get(&id).is_some_and(|entry| entry.is_used);
         let (topic, is_given) = (Topic { name, generation }, evidence == Evidence::Given);
-        self.set(id, Entry { since: 0, topic, is_given, is_used, was_current: is_current, before: None });
+        self.set(id, Entry { since: 0, topic, is_given, is_inferred, is_used, was_current: is_current, before: None });
+    }
+
+    /// The id that a broker has given for a name, unless the topic was deleted since.
+    fn stated_id(&self, name: &str) -> Option<TopicId> {
+        let topics = self.names.get(name).filter(|topics| !topics.is_deleted)?;
+        let is_stated = |entry: &Entry| entry.was_current && !entry.is_inferred && *entry.topic.name == *name;
+        topics.id(topics.current()).filter(|id| self.ids.get(id).is_some_and(is_stated))
     }
 
     /// Chooses the generation of an id, and makes the name mean it if the evidence is current.
@@ -138,12 +153,12 @@ impl Table {
             holder.and_then(|holder| Some((holder, self.ids.get(&holder).filter(|it| it.topic.name == name)?)));
         let own = self.ids.get(&id).filter(|entry| entry.topic.name == name).map(|entry| entry.topic.generation);
         let generation = match (holder, evidence) {
-            (_, Evidence::Current(time)) if topics.is_deleted && own != Some(current) => {
+            (_, Evidence::Current(time) | Evidence::Inferred(time)) if topics.is_deleted && own != Some(current) => {
                 self.succeed(&mut topics, own, time)
             }
             (None, _) => current,
             // Nothing shows that the other topic still existed during the capture.
-            (Some((holder, entry)), Evidence::Stored | Evidence::Current(_))
+            (Some((holder, entry)), Evidence::Stored | Evidence::Inferred(_) | Evidence::Current(_))
                 if !entry.is_used && (!entry.is_given || evidence != Evidence::Stored) =>
             {
                 if entry.is_given {
@@ -153,7 +168,7 @@ impl Table {
                 self.set(holder, Entry { topic, before: None, ..*entry });
                 current
             }
-            (Some(_), Evidence::Current(time)) => self.succeed(&mut topics, own, time),
+            (Some(_), Evidence::Current(time) | Evidence::Inferred(time)) => self.succeed(&mut topics, own, time),
             (Some(_), Evidence::Given | Evidence::Stored) => topics.add(None),
         };
         if let Some(slot) = topics.ids.get_mut(generation as usize) {

@@ -103,6 +103,17 @@ fn an_old_record_does_not_split_a_topic() {
 }
 
 #[test]
+fn a_broker_overrules_what_batches_suggest() {
+    let mut names = TopicNames::default();
+    names.learn(id(1), b"input", Evidence::Inferred(at(1)));
+    names.learn(id(1), b"output", Evidence::Current(at(2)));
+    names.learn(id(1), b"input", Evidence::Inferred(at(3)));
+    names.learn(id(2), b"output", Evidence::Inferred(at(3)));
+    assert_eq!([1, 2].map(|number| names.name(id(number))), [Some("output".into()), None]);
+    assert_eq!(meant(&names, "input", at(3)), None);
+}
+
+#[test]
 fn the_capture_overrules_given_names() {
     let mut names = TopicNames::default();
     for (number, name) in [(1, "wrong"), (2, "stale"), (3, "recreated"), (4, "right")] {

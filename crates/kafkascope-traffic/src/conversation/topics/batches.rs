@@ -1,4 +1,5 @@
-//! Names an id by a batch that is seen under both: produced by one client, and fetched by another or by a replica.
+//! Names an id by a batch that is seen under both, at the same offset: produced by one client, and fetched by another or
+//! by a replica. The offset of a produced batch is that in the response.
 //!
 //! Equal batches can also be in different topics: a producer writes the same record to both in the same millisecond,
 //! or a mirror copies it. But a batch is produced before it is fetched, so both Produce requests show that in time, and
@@ -22,16 +23,16 @@ pub(super) struct Batches {
     hasher: RandomState,
     new: HashMap<u64, Seen>,
     old: HashMap<u64, Seen>,
+    /// Produced batches without an offset yet, by [`Batches::exchange`].
+    pending: HashMap<u64, u64>,
 }
 
-/// Where a batch was seen.
+/// Where a batch was seen, and at which offset if that is known.
 #[derive(Debug, Default)]
 struct Seen {
-    name: Option<Arc<[u8]>>,
-    id: Option<TopicId>,
-    /// Known once it was fetched.
-    offset: Option<i64>,
-    /// It is in several topics, or has given its proof.
+    name: Option<(Arc<[u8]>, Option<i64>)>,
+    id: Option<(TopicId, Option<i64>)>,
+    /// It is in several places, or has given its proof.
     is_spent: bool,
 }
 
@@ -41,32 +42,56 @@ const MAX_BATCHES: usize = 1 << 15;
 const MAX_PER_PARTITION: usize = 8;
 
 impl Batches {
+    /// Adds the batches of a Produce request or of a response to a fetch.
     pub(super) fn message(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>, partitions: &[Carried<'_>]) {
         let is_produced = lesson.layout.side == Side::Request;
-        let mut complete = Vec::new();
-        for Carried { topic, partition, records } in partitions {
+        let mut proofs = Vec::new();
+        for carried @ Carried { topic, partition, records, .. } in partitions {
             // A transaction writes the same marker to all of its partitions.
             let batches = BatchInfo::batches(records).take(MAX_PER_PARTITION).filter(|(info, _)| !info.is_control());
             for header in batches.filter_map(|(_, batch)| wire::read(batch, batch_header)) {
                 let producer = (header.producer_id, header.base_sequence);
                 let contents = (header.crc, header.batch_length, header.base_timestamp, producer);
                 let key = self.hasher.hash_one((lesson.broker, partition, contents));
-                let seen = self.entry(key);
-                seen.add(*topic, (!is_produced).then_some(header.base_offset));
-                if !seen.is_spent && seen.name.is_some() && seen.id.is_some() {
-                    complete.push(key);
+                if self.entry(key).add(*topic, (!is_produced).then_some(header.base_offset)) {
+                    proofs.push(key);
+                }
+                if is_produced {
+                    // Some requests are never answered.
+                    if self.pending.len() >= MAX_BATCHES {
+                        self.pending.clear();
+                    }
+                    self.pending.entry(self.exchange(lesson, carried)).or_insert(key);
                 }
             }
         }
         // Only now, because the message may have the batch in another topic too.
-        for key in complete {
-            if let Some(Seen { name: Some(name), id: Some(id), is_spent: is_spent @ false, .. }) =
-                self.new.get_mut(&key)
+        for key in proofs {
+            self.entry(key).prove(names, lesson);
+        }
+    }
+
+    pub(super) fn awaits_offsets(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// Adds the offsets of a Produce response.
+    pub(super) fn acknowledge(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>, partitions: &[Carried<'_>]) {
+        for carried in partitions {
+            if let Some(key) = self.pending.remove(&self.exchange(lesson, carried))
+                && carried.base_offset >= 0
+                && let seen = self.entry(key)
+                && seen.add(carried.topic, Some(carried.base_offset))
             {
-                names.learn(*id, name, Evidence::Current(lesson.time));
-                *is_spent = true;
+                seen.prove(names, lesson);
             }
         }
+    }
+
+    /// A hash of a partition that is the same in a request and its response.
+    fn exchange(&self, lesson: &Lesson<'_, '_>, carried: &Carried<'_>) -> u64 {
+        let correlation = lesson.frame.get(if lesson.layout.side == Side::Request { 8..12 } else { 4..8 });
+        self.hasher.hash_one((lesson.connection, correlation, carried.topic, carried.partition))
     }
 
     fn entry(&mut self, key: u64) -> &mut Seen {
@@ -82,20 +107,34 @@ impl Batches {
 }
 
 impl Seen {
-    /// `offset` is that of a fetched batch.
-    fn add(&mut self, topic: TopicRef<'_>, offset: Option<i64>) {
-        let is_first = self.name.is_none() && self.id.is_none();
-        let (is_known, is_same) = match topic {
-            // No topic has a longer name, so it isn't worth the memory.
-            TopicRef::Name(name) if name.len() > usize::from(u8::MAX) => (true, false),
-            TopicRef::Name(name) => (self.name.is_some(), **self.name.get_or_insert_with(|| name.into()) == *name),
-            TopicRef::Id(id) => (self.id.is_some(), *self.id.get_or_insert(id) == id),
+    /// Adds a place of the batch, without an offset if it is being produced. Returns whether that completes a proof.
+    fn add(&mut self, topic: TopicRef<'_>, offset: Option<i64>) -> bool {
+        let has_other = if let TopicRef::Id(_) = topic { self.name.is_some() } else { self.id.is_some() };
+        let (is_new, is_same, known) = match topic {
+            TopicRef::Name(name) => {
+                // No topic has a longer name, so it isn't worth the memory.
+                let start = || (name.get(..usize::from(u8::MAX)).unwrap_or(name).into(), None);
+                let (is_new, (known, offset)) = (self.name.is_none(), self.name.get_or_insert_with(start));
+                (is_new, **known == *name, offset)
+            }
+            TopicRef::Id(id) => {
+                let (is_new, (known, offset)) = (self.id.is_none(), self.id.get_or_insert((id, None)));
+                (is_new, *known == id, offset)
+            }
         };
         let is_elsewhere = match offset {
-            Some(offset) => *self.offset.get_or_insert(offset) != offset,
+            Some(offset) => *known.get_or_insert(offset) != offset,
             // Unless it is sent again to the same topic, this is a copy.
-            None => !is_first && !is_known,
+            None => is_new && has_other,
         };
         self.is_spent |= !is_same || is_elsewhere;
+        matches!((&self.name, &self.id), (Some((_, Some(one))), Some((_, Some(other)))) if one == other && !self.is_spent)
+    }
+
+    fn prove(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>) {
+        if let Self { name: Some((name, _)), id: Some((id, _)), is_spent: is_spent @ false } = self {
+            names.learn(*id, name, Evidence::Inferred(lesson.time));
+            *is_spent = true;
+        }
     }
 }

@@ -63,7 +63,7 @@ impl Coordinators {
     pub(super) fn message(&mut self, names: &TopicNames, api: ApiKey, lesson: &Lesson<'_, '_>) {
         let Some(written) = WRITTEN.iter().find(|written| written.api == api) else { return };
         self.pending.retain(|pending| pending.connection != lesson.connection);
-        if lesson.layout.side == Side::Request && names.lacks_names() && names.known_id(written.topic, 0).is_none() {
+        if lesson.layout.side == Side::Request && names.lacks_names() && !names.is_in_use(written.topic) {
             let mut subject = Subject { meaning: written.subject, found: None };
             dissect::<dyn Visitor>(lesson.layout, lesson.frame, &mut subject);
             if self.pending.len() == MAX_PENDING {
@@ -92,7 +92,7 @@ impl Coordinators {
                     && names.known(id).is_none()
                     && let Some(topic) = self.recognize(names, catalog, carried.records)
                 {
-                    names.learn(id, topic.as_bytes(), Evidence::Current(lesson.time));
+                    names.learn(id, topic.as_bytes(), Evidence::Inferred(lesson.time));
                 }
                 names.known(id).is_some_and(|topic| *topic.name == *OFFSETS)
             }
@@ -124,7 +124,7 @@ impl Coordinators {
             // The key starts with its type.
             is_found |= *plan.name == *written.key && key.get(2..).is_some_and(|rest| rest.starts_with(subject));
         });
-        (is_found && names.known_id(written.topic, 0).is_none()).then_some(written.topic)
+        (is_found && !names.is_in_use(written.topic)).then_some(written.topic)
     }
 }
 

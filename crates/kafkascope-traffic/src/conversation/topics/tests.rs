@@ -64,6 +64,13 @@ impl Traffic {
         self.send((ApiKey::PRODUCE, Side::Request, version), &json!({ "topicData": [data] }))
     }
 
+    /// The response to the last Produce request.
+    fn accept(&mut self, topic: TopicRef<'_>, offset: i64) -> &mut Self {
+        let (mut response, version) = identified(topic, "name");
+        response["partitionResponses"] = json!([{ "baseOffset": offset }]);
+        self.send((ApiKey::PRODUCE, Side::Response, version), &json!({ "responses": [response] }))
+    }
+
     fn fetch(&mut self, topics: &[TopicRef<'_>], offset: i64) -> &mut Self {
         let mut batch = self.batch.clone();
         batch["baseOffset"] = offset.into();
@@ -92,19 +99,22 @@ fn identified(topic: TopicRef<'_>, name_key: &str) -> (Json, i16) {
 
 #[test]
 fn the_same_batch_under_a_name_and_an_id_is_proof() {
-    assert_eq!(Traffic::new().produce(A).fetch(&[X], 5).names(), "a ?");
-    assert_eq!(Traffic::new().produce(X).produce(X).fetch(&[A], 5).names(), "a ?");
+    assert_eq!(Traffic::new().produce(A).fetch(&[X], 5).accept(A, 5).names(), "a ?");
+    assert_eq!(Traffic::new().produce(X).accept(X, -1).produce(X).accept(X, 5).fetch(&[A], 5).names(), "a ?");
     assert_eq!(Traffic::new().fetch(&[X], 5).fetch(&[A], 5).names(), "a ?");
 }
 
 #[test]
 fn equal_batches_in_different_topics_are_no_proof() {
     // A producer writes each record to two topics.
-    assert_eq!(Traffic::new().produce(A).produce(B).fetch(&[X], 5).fetch(&[Y], 5).names(), "? ?");
-    assert_eq!(Traffic::new().produce(X).produce(Y).fetch(&[B], 5).names(), "? ?");
-    assert_eq!(Traffic::new().produce(X).produce(B).fetch(&[B], 5).names(), "? ?");
+    assert_eq!(Traffic::new().produce(A).accept(A, 5).produce(B).fetch(&[X], 5).fetch(&[Y], 5).names(), "? ?");
+    assert_eq!(Traffic::new().produce(X).accept(X, 5).produce(Y).fetch(&[B], 5).names(), "? ?");
+    assert_eq!(Traffic::new().produce(X).accept(X, 5).produce(B).fetch(&[B], 5).names(), "? ?");
     assert_eq!(Traffic::new().fetch(&[A], 5).fetch(&[Y, X], 5).names(), "? ?");
     assert_eq!(Traffic::new().fetch(&[A], 5).fetch(&[Y], 6).names(), "? ?");
+    // A copy of the batch is read, or it was refused.
+    assert_eq!(Traffic::new().produce(A).accept(A, 5).fetch(&[Y], 900).names(), "? ?");
+    assert_eq!(Traffic::new().produce(A).accept(A, -1).fetch(&[Y], 5).names(), "? ?");
     // A mirror writes what it has read.
     assert_eq!(Traffic::new().fetch(&[X], 5).produce(B).fetch(&[B], 5).names(), "? ?");
     let mut traffic = Traffic::new();
@@ -141,6 +151,9 @@ fn the_topic_of_offsets_is_that_which_has_a_pending_commit() {
     let [request, response] = [Side::Request, Side::Response].map(|side| (ApiKey::OFFSET_COMMIT, side, 9));
     let group = |name| json!({ "groupId": name });
     assert_eq!(with_commit().send(request, &group("g")).fetch(&[X], 0).names(), "__consumer_offsets b");
+    let mut with_foreign_names = with_commit();
+    with_foreign_names.names.learn([9; 16], b"__consumer_offsets", Evidence::Given);
+    assert_eq!(with_foreign_names.send(request, &group("g")).fetch(&[X], 0).names(), "__consumer_offsets b");
     // These could be copies.
     assert_eq!(with_commit().send(request, &group("g")).send(response, &json!({})).fetch(&[X], 0).names(), "? ?");
     assert_eq!(with_commit().send(request, &group("h")).fetch(&[X], 0).names(), "? ?");
