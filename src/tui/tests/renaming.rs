@@ -32,7 +32,7 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
     let filter = |text| Filter::parse(text, &catalog, &Zone::utc()).unwrap();
     let matching =
         |text| kafkascope_analysis::index::matching::matching(&whole, DecodeOptions::new(&catalog), filter(text));
-    let first = matching("records>0 topic=__transaction_state")[0];
+    let first = whole.counterpart(matching("records>0 topic=__transaction_state")[0]).unwrap();
     let packets = *whole.message(first, &mut MessageBuffer::default()).unwrap().packets.last().unwrap();
     let bytes = kafkascope_testing::read(&path);
     let (before, after) = bytes.split_at(length_of(&bytes, packets as usize));
