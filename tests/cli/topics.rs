@@ -50,7 +50,7 @@ fn proven_names_are_those_of_the_cluster() {
         .inspect(|row| assert_eq!(row["topic"], truth[row["topic_id"].as_str().unwrap()]))
         .map(|row| row["topic"].as_str().unwrap())
         .collect();
-    for name in ["prices", "payments", "events.web.dlq", "__consumer_offsets", "__transaction_state"] {
+    for name in ["prices", "CDC_accounts", "payments", "events.web.dlq", "__consumer_offsets", "__transaction_state"] {
         assert!(named.contains(name), "{name}");
     }
     let unnamed = rows.iter().filter(|row| row["topic_id"] == row["topic"]).count();

@@ -70,7 +70,7 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
             }
             ui.settle();
             assert_eq!(ui.app.list.messages.subset, Some(matching(text)));
-            ui.press("home");
+            ui.press(&format!(": \"{first}\" enter"));
             assert!(
                 ui.text().contains("__transaction_state[") && !ui.text().contains(&format!("{ID}[")),
                 "{}",

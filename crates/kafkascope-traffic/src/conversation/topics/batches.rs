@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{BatchInfo, Evidence, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::wire::{self, batch::batch_header};
@@ -32,6 +33,9 @@ pub(super) struct Batches {
 struct Seen {
     name: Option<(Arc<[u8]>, Option<i64>)>,
     id: Option<(TopicId, Option<i64>)>,
+    is_produced: bool,
+    /// When it was fetched first.
+    fetched: Option<Time>,
     /// It is in several places, or has given its proof.
     is_spent: bool,
 }
@@ -53,7 +57,9 @@ impl Batches {
                 let producer = (header.producer_id, header.base_sequence);
                 let contents = (header.crc, header.batch_length, header.base_timestamp, producer);
                 let key = self.hasher.hash_one((lesson.broker, partition, contents));
-                if self.entry(key).add(*topic, (!is_produced).then_some(header.base_offset)) {
+                let seen = self.entry(key);
+                seen.note_time(*topic, is_produced, lesson.time);
+                if seen.add(*topic, (!is_produced).then_some(header.base_offset)) {
                     proofs.push(key);
                 }
                 if is_produced {
@@ -107,32 +113,38 @@ impl Batches {
 }
 
 impl Seen {
+    /// A batch that is produced under a new name or id is a copy if it was produced or fetched before. The times decide
+    /// that, because the first requests of a connection are found late.
+    fn note_time(&mut self, topic: TopicRef<'_>, is_produced: bool, time: Time) {
+        if !is_produced {
+            self.fetched.get_or_insert(time);
+            return;
+        }
+        let is_new = if let TopicRef::Id(_) = topic { self.id.is_none() } else { self.name.is_none() };
+        self.is_spent |= is_new && (self.is_produced || self.fetched.is_some_and(|fetched| fetched <= time));
+        self.is_produced = true;
+    }
+
     /// Adds a place of the batch, without an offset if it is being produced. Returns whether that completes a proof.
     fn add(&mut self, topic: TopicRef<'_>, offset: Option<i64>) -> bool {
-        let has_other = if let TopicRef::Id(_) = topic { self.name.is_some() } else { self.id.is_some() };
-        let (is_new, is_same, known) = match topic {
+        let (is_same, known) = match topic {
             TopicRef::Name(name) => {
                 // No topic has a longer name, so it isn't worth the memory.
                 let start = || (name.get(..usize::from(u8::MAX)).unwrap_or(name).into(), None);
-                let (is_new, (known, offset)) = (self.name.is_none(), self.name.get_or_insert_with(start));
-                (is_new, **known == *name, offset)
+                let (known, offset) = self.name.get_or_insert_with(start);
+                (**known == *name, offset)
             }
             TopicRef::Id(id) => {
-                let (is_new, (known, offset)) = (self.id.is_none(), self.id.get_or_insert((id, None)));
-                (is_new, *known == id, offset)
+                let (known, offset) = self.id.get_or_insert((id, None));
+                (*known == id, offset)
             }
         };
-        let is_elsewhere = match offset {
-            Some(offset) => *known.get_or_insert(offset) != offset,
-            // Unless it is sent again to the same topic, this is a copy.
-            None => is_new && has_other,
-        };
-        self.is_spent |= !is_same || is_elsewhere;
+        self.is_spent |= !is_same || offset.is_some_and(|offset| *known.get_or_insert(offset) != offset);
         matches!((&self.name, &self.id), (Some((_, Some(one))), Some((_, Some(other)))) if one == other && !self.is_spent)
     }
 
     fn prove(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>) {
-        if let Self { name: Some((name, _)), id: Some((id, _)), is_spent: is_spent @ false } = self {
+        if let Self { name: Some((name, _)), id: Some((id, _)), is_spent: is_spent @ false, .. } = self {
             names.learn(*id, name, Evidence::Inferred(lesson.time));
             *is_spent = true;
         }

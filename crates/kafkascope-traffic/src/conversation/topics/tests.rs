@@ -116,7 +116,7 @@ fn equal_batches_in_different_topics_are_no_proof() {
     assert_eq!(Traffic::new().produce(A).accept(A, 5).fetch(&[Y], 900).names(), "? ?");
     assert_eq!(Traffic::new().produce(A).accept(A, -1).fetch(&[Y], 5).names(), "? ?");
     // A mirror writes what it has read.
-    assert_eq!(Traffic::new().fetch(&[X], 5).produce(B).fetch(&[B], 5).names(), "? ?");
+    assert_eq!(Traffic::new().fetch(&[X], 5).produce(B).accept(B, 5).fetch(&[B], 5).names(), "? ?");
     let mut traffic = Traffic::new();
     traffic.fetch(&[X], 5).broker = 2;
     assert_eq!(traffic.fetch(&[B], 5).names(), "? ?");
