@@ -94,7 +94,7 @@ pub(super) struct Reply {
 }
 
 impl Views {
-    /// Makes the pages again when they are shown next. Until then, they stay as they are.
+    /// Marks the pages as stale. Each is rebuilt when it is next shown.
     pub(super) fn refresh(&mut self) {
         for pane in [&mut self.overview, &mut self.findings, &mut self.ladder, &mut self.connections] {
             pane.is_stale = true;

@@ -120,7 +120,7 @@ fn decodes_internal_topics_like_export() {
     };
     let mut expected = Vec::new();
     collect(&Value::Array(run(&["export"])), &mut expected);
-    // Markers are no data.
+    // Transaction markers are not data records.
     expected.retain(|[key, _]| key.as_object().unwrap().keys().ne(["type"]));
     let parse = |cell: &Value| cell.as_str().map_or(Value::Null, |text| serde_json::from_str(text).unwrap());
     let rows = run(&["records", "--format", "ndjson"]);

@@ -182,7 +182,7 @@ impl Visitor<'_> for Anomalies {
     }
 }
 
-/// Adds what the capture lacks around a message that is sound itself, and therefore gets no note.
+/// Appends remarks about capture boundaries. They are not notes, because the message itself is valid.
 fn remarks(text: &mut String, message: &Message<'_, '_>) {
     if !message.inferred && message.layout.marks == Marks::NONE {
         return;

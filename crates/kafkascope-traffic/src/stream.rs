@@ -14,9 +14,9 @@
 //!   the connection closes. An acknowledgment isn't enough: captures of several queues may contain it, and the
 //!   answer, before the data.
 //! - **A stream without SYN** starts with its first bytes. It is buffered for 8 packets of the connection, 200 ms or
-//!   64 kB, or until live input pauses, in case segments are out of order; lower sequence numbers are dropped later. A single byte doesn't start
-//!   a stream: it is probably a keep-alive. If neither SYN was captured, both streams are delivered together, in
-//!   packet order.
+//!   64 kB, or until live input pauses, in case segments are out of order; lower sequence numbers are dropped later.
+//!   A single byte doesn't start a stream: it is probably a keep-alive. If neither SYN was captured, both streams are
+//!   delivered together, in packet order.
 //! - **A segment more than 16 MiB away** from the expected sequence number is dropped. If the next one continues it,
 //!   more than a window was lost, and the stream continues there after a gap.
 //! - **A SYN with another sequence number** on known ports is a new connection, which closes the old one.

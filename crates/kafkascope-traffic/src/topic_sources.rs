@@ -22,7 +22,7 @@ use crate::capture::{CaptureError, CaptureReader, Captures, OpenError, Reread, u
 use crate::conversation::Options;
 use crate::stream::KeyLog;
 
-/// Ids with their names. Of several ids with one name, the first is taken for that of messages with the name.
+/// Ids with their names. If several ids share a name, messages that use the name refer to the first.
 pub type Pairs = Vec<(TopicId, Arc<str>)>;
 
 /// Why a path has no names.

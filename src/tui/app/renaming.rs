@@ -12,11 +12,11 @@ pub(super) struct Renaming {
     /// Newer ones aren't applied before this.
     not_before: Option<Instant>,
     is_waiting: bool,
-    /// Number of contradictions of given names that the user was told about.
+    /// Number of conflicts with `--topics` that have been reported.
     contradictions: usize,
 }
 
-/// Filters and pages start again, so this much time passes in between, and more for each message that they examine.
+/// Minimum interval between refreshes, which restart filters and pages. It grows with the number of messages.
 const PAUSE: Duration = Duration::from_millis(500);
 const PAUSE_PER_MESSAGE: Duration = Duration::from_micros(5);
 
@@ -28,7 +28,7 @@ impl Renaming {
 }
 
 impl App<'_, '_> {
-    /// Makes rows, the tree, the filter and pages again if there are new names.
+    /// Refreshes rows, the tree, the filter and pages if there are new names.
     pub(super) fn apply_topic_names(&mut self) {
         let (topics, now) = (self.index.topics(), Instant::now());
         self.renaming.is_waiting = topics.version() != self.renaming.version && !self.capture.paused;

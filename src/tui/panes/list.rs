@@ -129,7 +129,7 @@ impl ListPane {
         name
     }
 
-    /// Has the rows decoded again.
+    /// Invalidates the cached rows.
     pub(crate) fn forget_rows(&mut self) {
         self.rows.clear();
     }

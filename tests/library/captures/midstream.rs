@@ -47,7 +47,7 @@ fn early_responses_belong_to_the_client_of_their_connection() {
             early.push((message.connection, id));
         }
     });
-    // On so many connections, the broker sends the first data.
+    // The number of connections whose first data comes from the broker.
     assert_eq!(early.len(), 11);
     for (connection, id) in early {
         assert_eq!(id, clients[&connection]);

@@ -29,7 +29,7 @@ pub struct Link {
     pub expects_response: bool,
     /// The conditions of the filter that it meets.
     pub conditions: Conditions,
-    /// Where it meets them.
+    /// The topics and partitions that match them.
     pub elements: Elements,
     /// It rejects a batch.
     pub(super) has_error: bool,

@@ -209,8 +209,8 @@ impl Partitions {
         self.commits.rows().map(move |((group, place), offset)| (*group, *place, lag(*place, *offset)))
     }
 
-    /// The consumer that is furthest behind in what it fetches, and its lag. Those that have left count only if
-    /// `may_have_left`.
+    /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
+    /// `may_have_left` is set.
     pub fn slowest_reader(&self, partition: &Partition, may_have_left: bool) -> Option<(Reader, i64)> {
         let readers = partition.readers.iter();
         let readers = readers.filter(|reader| may_have_left || self.closed.get(&reader.connection).is_none());

@@ -44,14 +44,14 @@ pub struct Topic {
     pub generation: u32,
 }
 
-/// Why an id is taken for that of a name.
+/// The source of a mapping from topic id to name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Evidence {
-    /// The user has said so. The capture overrules it.
+    /// Supplied by the user. The capture takes precedence.
     Given,
-    /// A record or a client says so. The topic may have been deleted since.
+    /// Read from a record or a request. The topic may have been deleted since.
     Stored,
-    /// The same records are under both at this time. That could be an exact copy, so a broker's word overrules it.
+    /// The same batch was seen under both at this time. It could be an exact copy, so metadata takes precedence.
     Inferred(Time),
     /// A broker says that the topic has this id at this time.
     Current(Time),
@@ -72,10 +72,10 @@ pub struct Contradiction {
     pub found: (TopicId, Arc<str>),
 }
 
-/// What the user should be told.
+/// Problems to report to the user.
 #[derive(Debug, Default)]
 struct Report {
-    /// Ids that were looked up in vain.
+    /// Ids whose lookup failed.
     unnamed: HashSet<TopicId>,
     contradictions: Vec<Contradiction>,
     contradicted: HashSet<TopicId>,

@@ -65,7 +65,7 @@ pub(super) struct KafkaConnection {
 #[derive(Debug, Clone, Copy)]
 enum FirstRequest {
     Awaited,
-    /// There are so many responses without one that the client's packets don't seem to be captured.
+    /// Many responses arrived without a request: the client's packets probably weren't captured.
     Absent,
     Seen {
         correlation: i32,

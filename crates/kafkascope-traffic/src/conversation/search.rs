@@ -86,7 +86,7 @@ const MAX_KEPT: usize = 1 << 20;
 const MAX_OPEN: usize = 64;
 /// Size and correlation id.
 const MIN_FRAME: usize = 8;
-/// A response of this size that decodes as a single API is no accident.
+/// A response of this size that decodes as a single API is unlikely to be a false match.
 const MIN_DISTINCTIVE: usize = 64;
 /// Some clients count their requests over all connections, so the ids on one of them can be far apart.
 pub(super) const MAX_STEP: i32 = 1 << 16;

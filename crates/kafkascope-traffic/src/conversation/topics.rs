@@ -68,7 +68,7 @@ enum TopicRef<'a> {
     Id(TopicId),
 }
 
-/// Records are examined while an id lacks its name, and in the first messages, which may come before its first use.
+/// Records are examined while any id is unresolved, and in this many initial messages, which may precede the id.
 const FIRST_MESSAGES: u64 = 1 << 12;
 /// Otherwise, one of this many messages is searched for new ids.
 const SAMPLE: u64 = 61;

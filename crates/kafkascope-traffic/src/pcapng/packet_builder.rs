@@ -100,7 +100,7 @@ impl PacketBuilder {
             }
         }
         let end = message.stream_offset + message.size();
-        // The rest of an unfinished message was never sent, so it is no gap.
+        // The rest of an unfinished message was never sent, so it is not a gap.
         if !message.layout.marks.has(Marks::UNFINISHED) || frame.len() < message.frame.len() {
             tcp.truncated(out, message.side(), end.saturating_sub(offset), message.time);
         }

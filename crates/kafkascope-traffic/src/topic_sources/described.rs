@@ -18,7 +18,7 @@ const MAX_WORD: usize = 256;
 /// A file that has no topic in this many bytes is something else.
 const MAX_OTHER: usize = 16 << 20;
 
-/// Reads the topics. Of too many, it returns one more than fit.
+/// Reads the topics. Stops at one more than the limit, so that the caller can detect overflow.
 pub fn described(input: impl Read) -> Result<Pairs, SourceError> {
     let (mut input, mut words, mut read) = (BufReader::new(input), Words::default(), 0);
     while let bytes @ [_, ..] = input.fill_buf()?

@@ -84,7 +84,7 @@ pub(super) struct NameReader {
     is_finished: bool,
 }
 
-/// Of messages, it keeps only the latest time.
+/// A sink that discards messages and keeps the latest timestamp.
 struct LastTime(Time);
 
 impl MessageSink<'_> for LastTime {

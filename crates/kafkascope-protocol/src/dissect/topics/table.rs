@@ -1,4 +1,4 @@
-//! Which topic each id is, and which topic each name means when.
+//! Maps ids to topics, and names to topics over time.
 
 use std::sync::Arc;
 
@@ -24,9 +24,9 @@ pub(super) struct Table {
 struct Entry {
     since: u64,
     topic: Topic,
-    /// Only the user has said so.
+    /// Supplied by the user and not confirmed by the capture.
     is_given: bool,
-    /// No message or record has said so.
+    /// Not stated by any message or record.
     is_inferred: bool,
     /// The topic existed during the capture.
     is_used: bool,
@@ -41,9 +41,9 @@ struct Entry {
 struct Name {
     /// By generation.
     ids: Vec<Option<TopicId>>,
-    /// Generation 0 is meant until the first of these.
+    /// The name refers to generation 0 until the first successor.
     successors: Vec<Successor>,
-    /// The topic that is meant last was deleted.
+    /// The latest topic with this name was deleted.
     is_deleted: bool,
 }
 

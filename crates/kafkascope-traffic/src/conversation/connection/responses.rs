@@ -162,7 +162,7 @@ impl KafkaConnection {
             _ if self.has_start || self.last_answered > 0 => false,
             (FirstRequest::Awaited, _) => false,
             (FirstRequest::Absent, _) => true,
-            // Clients count their requests. If one doesn't, the times have to do.
+            // Correlation ids are usually sequential. Otherwise, fall back on timestamps.
             (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(first, id) <= MAX_STEP => false,
             (FirstRequest::Seen { correlation: first, .. }, Some(id)) if step(id, first) <= MAX_STEP => true,
             (FirstRequest::Seen { time, .. }, _) => frame.time <= time,

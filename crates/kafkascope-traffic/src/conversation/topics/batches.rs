@@ -36,7 +36,7 @@ struct Seen {
     is_produced: bool,
     /// When it was fetched first.
     fetched: Option<Time>,
-    /// It is in several places, or has given its proof.
+    /// The batch is ambiguous, or has already resolved an id.
     is_spent: bool,
 }
 

@@ -1,6 +1,6 @@
 //! Names from the topics of coordinators. Committed offsets have both the name and the id of their topic in recent releases.
 //!
-//! Replicas fetch these topics by id too, and few clients ask for their metadata. They give themselves away: a
+//! Replicas fetch these topics by id too, and few clients ask for their metadata. Their records identify them: a
 //! coordinator writes a request to its topic, and answers only when the replicas have fetched the record.
 
 use kafkascope_protocol::dissect::{

@@ -1,4 +1,4 @@
-//! What messages and records say about topics in so many words: ids with their names, creations and deletions.
+//! Extracts explicit id-to-name mappings, topic creations and deletions from messages and records.
 
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value,
