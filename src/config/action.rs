@@ -16,6 +16,7 @@ pub(crate) enum Action {
     Compare,
     Toggle,
     ToggleAll,
+    SelectRange,
     Escape,
     Back,
     GoTo,
@@ -60,6 +61,11 @@ pub(crate) enum Action {
 }
 
 impl Action {
+    /// Whether the action is newer than the first settings files, which may have bound its default keys to others.
+    pub(crate) fn yields_keys(self) -> bool {
+        matches!(self, Self::SelectRange | Self::Show(ViewKind::Traffic | ViewKind::Records))
+    }
+
     /// Whether the action is about the selected message or the panes that show it.
     pub(crate) fn needs_message(self) -> bool {
         !matches!(
@@ -89,21 +95,30 @@ pub(crate) enum ViewKind {
     Findings,
     Ladder,
     Connections,
+    Traffic,
+    Records,
 }
 
 impl ViewKind {
     /// All views with their names, in the order of their keys.
-    pub(crate) const ALL: [(Self, &'static str); 6] = [
+    pub(crate) const ALL: [(Self, &'static str); 8] = [
         (Self::Messages, "messages"),
         (Self::Exchanges, "exchanges"),
         (Self::Overview, "overview"),
         (Self::Findings, "findings"),
         (Self::Ladder, "ladder"),
         (Self::Connections, "connections"),
+        (Self::Traffic, "traffic"),
+        (Self::Records, "records"),
     ];
 
     pub(crate) fn name(self) -> &'static str {
         Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
+    }
+
+    /// Whether it lists messages above the tree and the bytes.
+    pub(crate) fn is_list(self) -> bool {
+        matches!(self, Self::Messages | Self::Exchanges)
     }
 
     /// The name in narrow windows. The overview and the findings are named after the commands that print them.
@@ -115,6 +130,8 @@ impl ViewKind {
             Self::Findings => "check",
             Self::Ladder => "ladder",
             Self::Connections => "conns",
+            Self::Traffic => "traffic",
+            Self::Records => "records",
         }
     }
 }
@@ -182,7 +199,7 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end; in the bytes: of the row"),
             entry(Action::NextPane, "next-pane", &["tab"], "Next pane"),
             entry(Action::PreviousPane, "previous-pane", &["shift-tab"], "Previous pane"),
-            entry(Action::GoTo, "go-to", &[":"], "Go to a message, time or correlation id; in bytes: offset"),
+            entry(Action::GoTo, "go-to", &[":"], "Go to a message, time, correlation id or offset (0x2a)"),
             entry(Action::Back, "back", &["ctrl-o"], "Go back to where you were before a jump"),
         ],
     ),
@@ -200,6 +217,8 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
                 "Arrows between clients and brokers; again: client or group",
             ),
             entry(Show(ViewKind::Connections), "connections", &["6"], "TCP and TLS of connections; failed attempts"),
+            entry(Show(ViewKind::Traffic), "traffic", &["7"], "Requests, bytes, delay and errors over time"),
+            entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
         ],
     ),
     (
@@ -228,6 +247,7 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::View, "view", &["v"], "Read a long value: text or JSON, and its bytes"),
             entry(Action::Toggle, "toggle", &["space"], "Fold or unfold; in the list: select several rows"),
             entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
+            entry(Action::SelectRange, "select-range", &["V"], "Select a range of bytes, or of time in the traffic"),
             entry(Action::NextBuffer, "next-buffer", &["b"], "Switch between the frame and decompressed data"),
         ],
     ),
@@ -249,9 +269,9 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::CycleLayout, "layout", &["|"], "Change how the panes are arranged"),
             entry(Action::Narrower, "narrower", &["<"], "Make the tree narrower"),
             entry(Action::Wider, "wider", &[">"], "Make the tree wider"),
-            entry(Action::Taller, "taller", &["+"], "Make the list taller"),
-            entry(Action::Shorter, "shorter", &["-"], "Make the list shorter"),
-            entry(Action::Detail, "detail", &["i"], "Show or hide field details"),
+            entry(Action::Taller, "taller", &["+"], "Make the list taller; in the traffic: zoom in"),
+            entry(Action::Shorter, "shorter", &["-"], "Make the list shorter; in the traffic: zoom out"),
+            entry(Action::Detail, "detail", &["i"], "Show or hide details of the field or the byte"),
             entry(Action::HexWidth, "hex-width", &["w"], "Bytes per row: 8, 16, 32, or as many as fit"),
             entry(Action::Offsets, "offsets", &["o"], "Offsets in the frame, the TCP stream or the file"),
             entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
@@ -262,7 +282,7 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
     (
         "Copy and save",
         &[
-            entry(Action::Copy, "copy", &["c"], "Copy the selected field: hex, value, path, JSON, code"),
+            entry(Action::Copy, "copy", &["c"], "Copy the field or range: hex, value, path, JSON, code"),
             entry(Action::Save, "save", &["s"], "Save messages to a file"),
         ],
     ),
@@ -273,19 +293,27 @@ pub(crate) const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::Escape, "escape", &["esc"], "Stop a search; undo zoom, selection, sort or filter"),
             entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
             entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
-            entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or an export; quit if there is none"),
+            entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or other work; quit if there is none"),
             entry(Action::Quit, "quit", &["q"], "Quit"),
         ],
     ),
 ];
 
 /// What people come to do, and the actions that it takes. The help starts with them.
-pub(crate) const TASKS: [(&str, &[(Action, &str)]); 14] = [
+pub(crate) const TASKS: [(&str, &[(Action, &str)]); 16] = [
     ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
     ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
     (
+        "Inspect bytes",
+        &[(Action::GoTo, "go to 0x2a"), (Action::Detail, "read as int, varint"), (Action::SelectRange, "select")],
+    ),
+    (
         "Read records",
-        &[(Action::View, "value"), (Action::NextMessage, "next one"), (Action::NextBuffer, "decompressed bytes")],
+        &[(Show(ViewKind::Records), "all records"), (Action::View, "value"), (Action::NextMessage, "next one")],
+    ),
+    (
+        "Find a spike",
+        &[(Show(ViewKind::Traffic), "traffic"), (Action::Taller, "zoom in"), (Action::Open, "its messages")],
     ),
     ("See the response", &[(Action::Pair, "go to it"), (Action::SideBySide, "side by side")]),
     (
@@ -327,8 +355,52 @@ pub(crate) const LIST_HINTS: Hints<16> = [
     (Action::Follow, "follow"),
     (Action::CycleLayout, "layout"),
 ];
-/// For the tree and the bytes.
-pub(crate) const MESSAGE_HINTS: Hints<14> = [
+pub(crate) const BYTES_HINTS: Hints<12> = [
+    (Action::Detail, "read as int, varint…"),
+    (Action::GoTo, "offset"),
+    (Action::SelectRange, "select"),
+    (Action::Copy, "copy"),
+    (Action::Escape, "list"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::Offsets, "frame, stream or file"),
+    (Action::NextPane, "pane"),
+    (Action::NextBuffer, "decompressed"),
+    (Action::HexWidth, "width"),
+    (Action::Zoom, "zoom"),
+];
+/// While a range of bytes is selected.
+pub(crate) const RANGE_HINTS: Hints<6> = [
+    (Action::Move(Motion::Right), "extend"),
+    (Action::Copy, "copy"),
+    (Action::Detail, "read as int, varint…"),
+    (Action::Escape, "clear"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+pub(crate) const TRAFFIC_HINTS: Hints<11> = [
+    (Action::Open, "list messages"),
+    (Action::Taller, "zoom in"),
+    (Action::Shorter, "out"),
+    (Action::SelectRange, "select range"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::Move(Motion::Right), "next traffic"),
+    (Action::NextProblem, "next error"),
+    (Action::Filter, "filter"),
+    (Action::TimeFormat, "time of day"),
+    (Action::Escape, "close"),
+];
+pub(crate) const RECORDS_HINTS: Hints<7> = [
+    (Action::Open, "its bytes"),
+    (Action::View, "value"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::TimeFormat, "time of day"),
+];
+pub(crate) const TREE_HINTS: Hints<14> = [
     (Action::Open, "unfold"),
     (Action::View, "view"),
     (Action::Copy, "copy"),
@@ -336,7 +408,7 @@ pub(crate) const MESSAGE_HINTS: Hints<14> = [
     (Action::Escape, "list"),
     (Action::Help, "help"),
     (Action::Quit, "quit"),
-    (Action::NextPane, "pane"),
+    (Action::NextPane, "bytes"),
     (Action::NextMessage, "next message"),
     (Action::Include, "filter by value"),
     (Action::Pair, "pair"),
@@ -379,7 +451,7 @@ pub(crate) const EVIDENCE_HINTS: Hints<7> = [
 ];
 /// For the ladder of a client.
 pub(crate) const CLIENT_HINTS: Hints<5> = [
-    (Action::Open, "open message"),
+    (Action::Open, "open"),
     (Action::Show(ViewKind::Ladder), "its group"),
     (Action::Show(ViewKind::Overview), "other clients"),
     (Action::Help, "help"),
@@ -387,7 +459,7 @@ pub(crate) const CLIENT_HINTS: Hints<5> = [
 ];
 /// For the ladder of a group.
 pub(crate) const GROUP_HINTS: Hints<6> = [
-    (Action::Open, "open message"),
+    (Action::Open, "open"),
     (Action::Move(Motion::Right), "next generation"),
     (Action::Show(ViewKind::Ladder), "only this client"),
     (Action::Help, "help"),

@@ -188,6 +188,13 @@ impl Keymap {
                 bindings.push((Keys::parse(text).ok_or_else(invalid)?, entry));
             }
         }
+        let is_changed = |entry: &action::Entry| changes.iter().any(|(name, _)| name == entry.name);
+        let chosen: Vec<Keys> =
+            bindings.iter().filter(|(_, entry)| is_changed(entry)).map(|(keys, _)| keys.clone()).collect();
+        bindings.retain(|(keys, entry)| {
+            let is_taken = || chosen.iter().any(|other| other.0.starts_with(&keys.0));
+            !entry.action.yields_keys() || is_changed(entry) || !is_taken()
+        });
         for (at, (keys, entry)) in bindings.iter().enumerate() {
             for (_, (other, other_entry)) in bindings.iter().enumerate().filter(|(other, _)| *other != at) {
                 let actions = [entry.name, other_entry.name];
@@ -220,6 +227,11 @@ impl Keymap {
         if was_pending && key.code != KeyCode::Esc { self.press(key) } else { Pressed::Unbound }
     }
 
+    /// Whether a key is bound to an action on its own.
+    pub(crate) fn is_bound(&self, key: Key, action: Action) -> bool {
+        self.bindings.iter().any(|(keys, entry)| entry.action == action && keys.0 == [key])
+    }
+
     /// The keys of an action, as text.
     pub(crate) fn keys_of(&self, action: Action) -> Vec<String> {
         self.bindings.iter().filter(|(_, entry)| entry.action == action).map(|(keys, _)| keys.to_string()).collect()
@@ -240,6 +252,17 @@ mod tests {
         }
         assert_eq!(keymap.keys_of(Action::Move(Motion::First)), ["gg", "ctrl-home"]);
         assert_eq!(keymap.keys_of(Action::Toggle), ["space"]);
+    }
+
+    #[test]
+    fn settings_keep_keys_that_newer_actions_have_by_default() {
+        let change = |name: &str, key: &str| (name.to_owned(), vec![key.to_owned()]);
+        let mut keymap = Keymap::new(&[change("view", "V"), change("quit", "7 q")]).unwrap();
+        assert_eq!(keymap.press(Key::parse("V").unwrap()), Pressed::Action(Action::View));
+        assert_eq!(keymap.press(Key::parse("7").unwrap()), Pressed::Pending);
+        assert_eq!(keymap.keys_of(Action::SelectRange), [""; 0]);
+        let both = Keymap::new(&[change("view", "V"), change("select-range", "V")]);
+        assert!(matches!(both, Err(KeysError::Duplicate { .. })));
     }
 
     #[test]

@@ -45,6 +45,13 @@ pub(crate) struct FormatOptions<'p> {
     pub(crate) is_live: bool,
 }
 
+impl<'p> FormatOptions<'p> {
+    /// The options for a file: no colors, and no limit on the width.
+    pub(crate) fn plain(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
+        Self { decoding, zone, time: TimeFormat::default(), width: None, color: false, verbose: false, is_live: false }
+    }
+}
+
 /// Writes each message as the text that a renderer makes of it. `renderer` is called once for each thread.
 pub(super) fn write_text<'p, R: Renderer<'p, Part = Vec<u8>>>(
     input: Input<'_, 'p>,

@@ -149,7 +149,7 @@ impl Table {
 
     pub(super) fn header(&self, out: &mut Vec<u8>) {
         let mut line = Line::new(out, &self.options);
-        self.layout.draw_header(&mut line, 1, "Time");
+        self.layout.draw_header(&mut line, 1, &[]);
         line.end();
     }
 

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use clap::ValueEnum;
+use kafkascope_analysis::history::History;
 use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
@@ -21,7 +22,7 @@ use serde_json::value::RawValue;
 use super::format::FormatOptions;
 use super::rows;
 use super::tables::{NO_RECORD, RowReader, Table, TableFormat, TableLayout};
-use super::time_format::TimeFormat;
+use super::time_format::{TimeFormat, with_milliseconds};
 
 /// Output formats of `records`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -151,12 +152,13 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                 add(&|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
             });
         }
-        let start = self.line_start(message, rows);
+        let lines = RecordLines { options: self.options, start: self.start };
+        let start = lines.start(message, rows.history);
         records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
             match found {
                 Found::Record(batch, record) if self.format == RecordsFormat::Text => {
-                    let notes = self.notes(message, rows, batch, record);
-                    add(&|out| out.extend_from_slice(self.line(&start, batch, record, &notes).as_bytes()));
+                    let line = lines.line(&start, (message, rows.history), batch, record);
+                    add(&|out| out.extend_from_slice(line.as_bytes()));
                 }
                 // Applications never see markers.
                 Found::Record(_, Record { control: None, value, value_decoded, .. }) => {
@@ -185,25 +187,39 @@ const KEY: usize = 10;
 /// What is left of a key or value, however narrow the terminal is.
 const MIN_CONTENTS: usize = 16;
 
-impl RecordsRenderer<'_, '_> {
+/// Formats records as lines of text.
+pub(crate) struct RecordLines<'o, 'p> {
+    pub(crate) options: &'o FormatOptions<'p>,
+    /// Time of the first packet.
+    pub(crate) start: Time,
+}
+
+impl RecordLines<'_, '_> {
     /// The width that lines are shortened to.
     fn window(&self) -> Option<usize> {
         self.options.width.filter(|_| !self.options.verbose)
     }
 
-    /// Time, role and client.
-    fn line_start(&self, message: &Message<'_, '_>, rows: Rows<'_>) -> String {
+    /// Time, role and client, with which all lines of a message start.
+    pub(crate) fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> String {
         let FormatOptions { time, ref zone, decoding, .. } = *self.options;
         // Records have no previous message.
         let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
         let id = message.client_id().map(|id| id.text(decoding.show_secrets)).filter(|id| !id.is_empty());
         let max = if self.window().is_some() { 4 * CLIENT } else { MAX_CLIENT_ID };
         let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), max).into_owned());
-        let role = rows.history.map_or("", |history| history.role.name());
+        let role = history.map_or("", |history| history.role.name());
         format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone))
     }
 
-    fn line(&self, line_start: &str, batch: &Batch, record: &Record, notes: &str) -> String {
+    pub(crate) fn line(
+        &self,
+        line_start: &str,
+        (message, history): (&Message<'_, '_>, Option<&History>),
+        batch: &Batch,
+        record: &Record,
+    ) -> String {
+        let notes = &self.notes(message, history, batch, record);
         let known = |number: Option<i64>| number.map_or_else(|| "?".to_owned(), |number| number.to_string());
         let topic = escaped(batch.topic.as_deref().unwrap_or("?"));
         let place = format!("{topic}[{}]@{}", known(batch.partition.map(Into::into)), known(record.offset));
@@ -237,16 +253,11 @@ impl RecordsRenderer<'_, '_> {
         let Some(time) = milliseconds.checked_mul(Time::MILLISECOND).filter(|time| *time >= 0) else {
             return milliseconds.to_string();
         };
-        let mut text = String::new();
-        self.options.zone.write(&mut text, Time::default().after(time));
-        text.split_once('.').map_or_else(
-            || text.clone(),
-            |(seconds, rest)| format!("{seconds}.{}{}", rest.get(..3).unwrap_or(rest), rest.get(9..).unwrap_or("")),
-        )
+        with_milliseconds(Time::default().after(time), &self.options.zone)
     }
 
     /// What else is known about a record, in parentheses.
-    fn notes(&self, message: &Message<'_, '_>, rows: Rows<'_>, batch: &Batch, record: &Record) -> String {
+    fn notes(&self, message: &Message<'_, '_>, history: Option<&History>, batch: &Batch, record: &Record) -> String {
         let later = batch.history.produced.map(|produced| {
             let mut text = String::new();
             units::latency(&mut text, message.time.since(produced));
@@ -258,7 +269,7 @@ impl RecordsRenderer<'_, '_> {
             later,
             (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
             batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),
-            rows.history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
+            history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
             batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
             (record.faults > 0).then(|| "damaged".to_owned()),
             decoding_note("key", &record.key_decoded),

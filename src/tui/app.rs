@@ -19,7 +19,6 @@ use super::draw::theme::Theme;
 use super::input::piped::{InputState, PipedInput, Reaction};
 use super::input::prompt::{Input, Prompt, Question};
 use super::input::seen::{Collector, SeenValues};
-use super::jobs::exchanges::{self, Pairing};
 use super::jobs::filter::{self, ActiveFilter};
 use super::jobs::rows;
 use super::jobs::save::{Export, Saver, Selection};
@@ -34,7 +33,7 @@ use super::message::pattern::Pattern;
 use super::panes::help::Help;
 use super::panes::list::ListPane;
 use super::panes::view::MessagePanes;
-use super::views::{Job, LadderScope, PagePane, ViewKind, Views, connections, findings, ladder, overview};
+use super::views::{Readiness, ViewKind, Views};
 use super::{Options, Subject};
 
 /// How often to look for notes of a proxy.
@@ -46,6 +45,7 @@ use crate::report::tables::TableFormat;
 use leaving::Leaving;
 use reading::Reading;
 use renaming::Renaming;
+use typeahead::Typeahead;
 
 mod draw;
 mod export;
@@ -55,10 +55,13 @@ mod mouse;
 mod navigation;
 pub(crate) mod rate;
 mod reading;
+mod records;
 mod renaming;
 mod searching;
 mod sorting;
 mod status_bar;
+mod traffic;
+mod typeahead;
 mod viewing;
 
 /// The UI.
@@ -85,6 +88,7 @@ pub(super) struct App<'b, 'p> {
     /// Answers to questions, the latest at the end.
     answers: Vec<(Question, String)>,
     pub(super) mode: Mode,
+    pub(super) typeahead: Typeahead,
     /// Shown until the next key.
     pub(super) notice: Option<Notice>,
     /// For the terminal to carry out.
@@ -239,36 +243,7 @@ impl<'b, 'p> App<'b, 'p> {
         });
         let saver = Saver { index, decoding, zone: options.zone.clone() };
         let export = threads.spawn(move |job, context| saver.run(&job, context));
-        let zone = options.zone.clone();
-        let overview = threads.spawn(move |job: Job, context| {
-            overview::count(index, decoding, &zone, &job, context);
-        });
-        let thresholds = config.thresholds.clone();
-        let findings = threads.spawn(move |job: Job, context| {
-            findings::find(index, decoding, &thresholds, &job.subset, context);
-        });
-        let ladder = threads.spawn(move |job, context| {
-            ladder::draw_up(index, decoding, &job, context);
-        });
-        let (zone, has_keys) = (options.zone.clone(), options.subject.has_keys);
-        let connections = threads.spawn(move |job: Job, context| {
-            connections::list(index, decoding, (&zone, has_keys), &job, context);
-        });
-        let pairing = threads.spawn(move |messages, context| {
-            exchanges::pair(index, &messages, context);
-        });
-        let views = Views {
-            shown: ViewKind::default(),
-            exchanges: Pairing::new(pairing),
-            overview: PagePane::new(overview),
-            findings: PagePane::new(findings),
-            ladder: PagePane::new(ladder),
-            ladder_scope: LadderScope::default(),
-            connections: PagePane::new(connections),
-            cited: None,
-            opened: None,
-            tabs: Vec::new(),
-        };
+        let views = Views::new(options, index, &mut threads);
         let mut app = Self {
             index,
             decoding,
@@ -282,7 +257,15 @@ impl<'b, 'p> App<'b, 'p> {
             navigation: Navigation::default(),
             views,
             search: Search { worker: search, pattern: None, progress: 0, counter, count: None },
-            filter: ActiveFilter { worker: filter, parsed: None, text: None, progress: 0, anchor: None, again: None },
+            filter: ActiveFilter {
+                worker: filter,
+                parsed: None,
+                text: None,
+                progress: 0,
+                is_filling: false,
+                anchor: None,
+                again: None,
+            },
             seen: Seen { worker: seen, values: SeenValues::default() },
             sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
             resent: Resent { worker: resent, has_started: false, requests: HashSet::new() },
@@ -291,6 +274,7 @@ impl<'b, 'p> App<'b, 'p> {
             decoders: Decoders { rows, message, timeout: DECODE_TIMEOUT },
             answers: Vec::new(),
             mode: Mode::Normal,
+            typeahead: Typeahead::default(),
             notice: None,
             request: None,
             has_mouse: config.mouse,
@@ -303,14 +287,12 @@ impl<'b, 'p> App<'b, 'p> {
         (app, threads.handles)
     }
 
-    pub(super) fn key(&mut self, key: Key) {
-        self.capture.piped.is_user_active = true;
+    fn press(&mut self, key: Key) {
         self.notice = None;
-        self.filter.anchor = None;
         match std::mem::replace(&mut self.mode, Mode::Normal) {
             Mode::Normal => {
                 if let Pressed::Action(action) = self.keymap.press(key) {
-                    self.act(action);
+                    self.submit(action);
                 }
             }
             Mode::Help(mut help) => match self.keymap.press(key) {
@@ -366,7 +348,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     /// Adds pasted text to the open prompt. Elsewhere, it would run the actions of its letters.
-    pub(super) fn paste(&mut self, text: &str) {
+    fn insert(&mut self, text: &str) {
         if let Mode::Prompt(prompt) = &mut self.mode {
             prompt.paste(text);
             self.check_filter();
@@ -389,6 +371,7 @@ impl<'b, 'p> App<'b, 'p> {
                 self.view_value();
             }
             Action::View => self.view_value(),
+            Action::SelectRange => self.toggle_range(),
             Action::SideBySide => self.show_exchange(),
             Action::Compare => self.compare_with_mark(),
             Action::Sort => self.sort(SortBy::next(self.sorting.by)),
@@ -455,9 +438,7 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Help => self.mode = Mode::Help(Help::default()),
             Action::Redraw => self.request = Some(Request::Redraw),
             Action::Suspend => self.request = Some(Request::Suspend),
-            Action::Cancel if self.is_filtering() || self.search.worker.is_busy() || self.export.worker.is_busy() => {
-                self.cancel();
-            }
+            Action::Cancel if self.cancel() => {}
             Action::Cancel | Action::Quit => self.leave(),
             Action::Search => self.ask(Question::Search, ""),
             Action::SearchNext => self.search(true),
@@ -509,8 +490,7 @@ impl<'b, 'p> App<'b, 'p> {
 
     fn answer(&mut self, question: Question, text: String) {
         match question {
-            Question::Offset if !text.contains('#') => self.go_to_offset(text.trim()),
-            Question::Message | Question::Offset => self.go_to_message(text.trim()),
+            Question::Message | Question::Offset => self.go_to(text.trim(), question == Question::Offset),
             Question::Search if text.is_empty() => self.search(true),
             Question::Search => match Pattern::parse(&text) {
                 Ok(pattern) if self.reading.viewer.is_some() => {
@@ -558,10 +538,13 @@ impl<'b, 'p> App<'b, 'p> {
     fn move_in_list(&mut self, motion: Motion) {
         let (len, height) = (self.list.len(), self.list_height());
         self.list.scroll.apply(motion, len, height);
-        // Leaving the newest message stops following, and going to the end starts it again.
-        let is_newest = self.list.scroll.cursor + 1 >= len;
+        self.follow_if_at_end(motion, (self.list.scroll.cursor + 1, len));
+    }
+
+    /// Leaving the last row stops following, and going to the end starts it again. Rows count from 1.
+    fn follow_if_at_end(&mut self, motion: Motion, (row, len): (u64, u64)) {
         let is_end = matches!(motion, Motion::Last | Motion::LineEnd) && !self.capture.status.finished;
-        self.capture.follow = is_newest && (self.capture.follow || is_end);
+        self.capture.follow = row >= len && (self.capture.follow || is_end);
     }
 
     fn toggle_mouse(&mut self) {
@@ -588,10 +571,17 @@ impl<'b, 'p> App<'b, 'p> {
 
     /// Undoes the first of these that applies. Popups and prompts handle the key themselves.
     fn escape(&mut self) {
-        if self.search.worker.is_busy() || self.export.worker.is_busy() {
+        if self.search.worker.is_busy() {
             self.cancel();
+        } else if self.export.worker.is_busy() {
+            self.export.worker.cancel();
+            self.notify("cancelled");
+        } else if let Some(view) = self.message.view.as_mut().filter(|view| view.hex.anchor.is_some()) {
+            view.hex.anchor = None;
         } else if self.panes.layout.zoomed {
             self.panes.layout.zoomed = false;
+        } else if self.views.opened.is_some() {
+            self.panes.focus(Pane::List);
         } else if !self.sorting.rows.is_empty() {
             self.sorting.rows.clear();
         } else if self.sorting.by.is_some() {
@@ -603,16 +593,34 @@ impl<'b, 'p> App<'b, 'p> {
         }
     }
 
-    fn cancel(&mut self) {
+    /// Stops the first work that is running, and returns whether there was any. Incomplete results are discarded,
+    /// because they would look complete.
+    fn cancel(&mut self) -> bool {
         if self.search.worker.is_busy() {
             self.search.worker.cancel();
+        } else if self.reading.worker.is_busy() {
+            self.reading.worker.cancel();
+        } else if self.sorting.worker.is_busy() {
+            self.sort(None);
         } else if self.is_filtering() {
-            // An incomplete list would look complete.
             self.set_filter(None);
-        } else {
+        } else if !self.views.shown.is_list() && self.readiness().1 != Readiness::Complete {
+            self.cancel_view();
+        } else if self.export.worker.is_busy() {
             self.export.worker.cancel();
+        } else {
+            return false;
         }
         self.notify("cancelled");
+        true
+    }
+
+    /// Starts to select bytes at the cursor, or clears the selection.
+    fn toggle_range(&mut self) {
+        let Some(view) = &mut self.message.view else { return };
+        view.hex.anchor = view.hex.anchor.xor(Some(view.hex.cursor));
+        self.capture.follow = false;
+        self.panes.focus(Pane::Hex);
     }
 
     fn next_buffer(&mut self) {
@@ -630,8 +638,18 @@ impl<'b, 'p> App<'b, 'p> {
         self.panes.areas.list.height.saturating_sub(1).into()
     }
 
-    /// Processes updates from the index and the workers. Waits briefly for messages that are about to be shown.
+    /// Like [`App::update`], but waits briefly for messages that are about to be shown.
     fn refresh(&mut self) {
+        self.update();
+        let deadline = Instant::now() + self.decoders.timeout;
+        while self.is_waiting() && Instant::now() < deadline {
+            sleep(POLL_INTERVAL);
+            self.take_decoded();
+        }
+    }
+
+    /// Processes updates from the index and the workers, and starts the work that the state asks for.
+    fn update(&mut self) {
         self.update_status();
         self.apply_topic_names();
         self.take_filter_replies();
@@ -643,6 +661,7 @@ impl<'b, 'p> App<'b, 'p> {
         self.take_notes();
         self.refresh_exchanges();
         self.take_comparison();
+        self.refresh_check();
         self.refresh_page();
         if self.capture.follow {
             self.list.scroll.cursor = self.list.len().saturating_sub(1);
@@ -652,7 +671,7 @@ impl<'b, 'p> App<'b, 'p> {
         let selected = self.list.selected();
         if selected != self.message.wanted && !is_filling {
             self.message.wanted = selected;
-            self.message.is_unreadable = false;
+            self.message.unreadable = None;
             self.navigation.last = selected.or(self.navigation.last);
             match selected {
                 Some(number) => self.decoders.message.start(number),
@@ -660,12 +679,7 @@ impl<'b, 'p> App<'b, 'p> {
             }
         }
         self.list.counterpart = selected.and_then(|number| self.counterpart(number));
-        let deadline = Instant::now() + self.decoders.timeout;
         self.take_decoded();
-        while self.is_waiting() && Instant::now() < deadline {
-            sleep(POLL_INTERVAL);
-            self.take_decoded();
-        }
     }
 
     fn update_status(&mut self) {
@@ -705,6 +719,7 @@ impl<'b, 'p> App<'b, 'p> {
         rate.into_iter()
             .chain(self.capture.piped.next_update(now))
             .chain(notes)
+            .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
             .chain(self.renaming.next_update(now))
             .min()
     }
@@ -718,10 +733,15 @@ impl<'b, 'p> App<'b, 'p> {
 
     /// Whether something visible isn't decoded yet.
     pub(super) fn is_waiting(&mut self) -> bool {
-        self.message.is_loading() || !self.list.missing_rows(self.list_height()).is_empty()
+        self.message.is_loading()
+            || self.views.records.formatter.is_busy() && self.views.shown == ViewKind::Records
+            || !self.list.missing_rows(self.list_height()).is_empty()
     }
 
     fn take_decoded(&mut self) {
+        if self.views.shown == ViewKind::Records {
+            self.refresh_records();
+        }
         for rows in self.decoders.rows.replies() {
             self.list.add(rows, self.capture.status.first);
         }
@@ -739,9 +759,9 @@ impl<'b, 'p> App<'b, 'p> {
                 }
                 Err(error) => {
                     self.message.view = None;
-                    self.message.is_unreadable = true;
-                    let number = self.message.wanted.unwrap_or_default();
-                    self.fail(format!("#{number}: {error}"));
+                    let error = format!("#{}: {error}", self.message.wanted.unwrap_or_default());
+                    self.message.unreadable = Some(sanitize(&error));
+                    self.fail(error);
                 }
             }
         }

@@ -8,4 +8,5 @@ pub(crate) mod decoded;
 pub(crate) mod node_info;
 pub(crate) mod node_path;
 pub(crate) mod pattern;
+pub(crate) mod readings;
 pub(crate) mod value_text;

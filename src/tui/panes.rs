@@ -5,6 +5,7 @@ pub(crate) mod comparison;
 pub(crate) mod detail;
 pub(crate) mod help;
 pub(crate) mod hex;
+pub(crate) mod inspector;
 pub(crate) mod list;
 pub(crate) mod menu;
 pub(crate) mod tree;

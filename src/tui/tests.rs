@@ -5,15 +5,18 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope_analysis::zone::Zone;
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::values::registry::SavedRegistry;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation;
 use ratatui::Terminal;
@@ -30,15 +33,19 @@ use crate::config::keys::Key;
 use crate::config::screen::{Background, ColorDepth};
 use crate::config::{Config, action};
 
+mod bytes;
 mod export;
 mod filter;
 mod input;
 mod navigation;
 mod picture;
 mod reading;
+mod records;
 mod renaming;
 mod sizes;
 mod tasks;
+mod traffic;
+mod truth;
 mod views;
 
 const MONOCHROME: Theme = Theme::new(ColorDepth::None, Background::Dark);
@@ -49,6 +56,11 @@ fn root() -> PathBuf {
 
 fn capture(name: &str) -> PathBuf {
     root().join("captures").join(name)
+}
+
+/// A broker of a running cluster.
+fn production() -> PathBuf {
+    root().join("tests/data/topics/production.pcap.gz")
 }
 
 fn read<'p>(catalog: &'p Catalog, capture: &Path) -> MessageIndex<'p> {
@@ -72,6 +84,7 @@ impl TestUi<'_, '_> {
             self.draw();
             let app = &mut self.app;
             if !app.is_waiting()
+                && app.typeahead.is_empty()
                 && !app.search.worker.is_busy()
                 && !app.sorting.worker.is_busy()
                 && !app.search.counter.is_busy()
@@ -84,13 +97,17 @@ impl TestUi<'_, '_> {
             {
                 break;
             }
-            assert!(start.elapsed() < Duration::from_mins(1), "the UI keeps working");
+            assert!(start.elapsed() < Duration::from_mins(1), "the UI keeps working:\n{}", self.text());
         }
         self.draw();
     }
 
-    /// Presses keys. Text in quotes is typed.
+    /// Presses keys, and waits for the result of each. Text in quotes is typed.
     fn press(&mut self, keys: &str) {
+        self.press_with(keys, Self::settle);
+    }
+
+    fn press_with(&mut self, keys: &str, after_each: fn(&mut Self)) {
         let mut rest = keys.trim();
         while !rest.is_empty() {
             let (typed, after) = if let Some(text) = rest.strip_prefix('"') {
@@ -103,7 +120,7 @@ impl TestUi<'_, '_> {
             for key in typed {
                 self.app.key(Key::parse(&key).unwrap_or_else(|| panic!("{key:?} isn't a key")));
             }
-            self.settle();
+            after_each(self);
             rest = after.trim_start();
         }
     }
@@ -119,12 +136,41 @@ impl TestUi<'_, '_> {
         (0..buffer.area.height).map(|y| row(y) + "\n").collect()
     }
 
+    #[track_caller]
+    fn assert_shown(&self, texts: &[&str]) {
+        let screen = self.text();
+        for text in texts {
+            assert!(screen.contains(text), "{text:?} isn't shown:\n{screen}");
+        }
+    }
+
+    /// Draws until a condition holds, for input that hasn't ended.
+    fn wait_for(&mut self, condition: impl Fn(&Self) -> bool) {
+        let start = Instant::now();
+        while !condition(self) {
+            self.draw();
+            assert!(start.elapsed() < Duration::from_mins(1), "{}", self.text());
+        }
+    }
+
     fn notice(&self) -> &str {
         self.app.notice.as_ref().map_or("", |notice| &notice.text)
     }
 }
 
-/// Runs a test with a capture.
+fn options(catalog: &Catalog) -> Options<'_> {
+    Options {
+        subject: Subject::default(),
+        decoding: DecodeOptions::new(catalog),
+        colored: true,
+        follow: false,
+        filter: None,
+        config: Config::default(),
+        zone: Zone::utc(),
+    }
+}
+
+/// Runs a test with a capture. A `registry.json` beside it has the schemas of its records.
 fn with_ui<T>(
     capture: &Path,
     (width, height): (u16, u16),
@@ -133,22 +179,52 @@ fn with_ui<T>(
 ) -> T {
     let catalog = Catalog::builtin();
     let index = read(&catalog, capture);
-    let name = capture.file_name().unwrap().to_string_lossy().into_owned();
-    let options = Options {
-        subject: Subject { name, ..Subject::default() },
-        decoding: DecodeOptions::new(&catalog),
-        colored: true,
-        follow: false,
-        filter: None,
-        config: Config::default(),
-        zone: Zone::utc(),
-    };
+    let decoders = SavedRegistry::read(&capture.with_file_name("registry.json")).ok().map(|registry| {
+        let mut decoders = Decoders::default();
+        decoders.set_registry(Arc::new(registry));
+        decoders
+    });
+    let mut options = options(&catalog);
+    options.subject.name = capture.file_name().unwrap().to_string_lossy().into_owned();
+    options.decoding.decoders = decoders.as_ref();
     std::thread::scope(|scope| {
         let (app, _) = App::new(&options, theme, &index, scope);
         let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(width, height)).unwrap(), app };
         ui.settle();
         test(&mut ui)
     })
+}
+
+/// Waits for a signal, and then ends.
+struct Pause(Receiver<()>);
+
+impl Read for Pause {
+    fn read(&mut self, _: &mut [u8]) -> std::io::Result<usize> {
+        let _ = self.0.recv();
+        Ok(0)
+    }
+}
+
+/// Runs a test with a pcap file as live input. It pauses after some packets, until the test drops the sender.
+fn with_live_ui(
+    options: &Options<'_>,
+    (path, packets): (&Path, u64),
+    (width, height): (u16, u16),
+    test: impl FnOnce(&mut TestUi<'_, '_>, Sender<()>),
+) {
+    let bytes = kafkascope_testing::read(path);
+    let after_packet = |at: usize, _| at + 16 + u32::from_le_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
+    let (before, after) = bytes.split_at((0..packets).fold(24, after_packet));
+    let (resume, pause) = channel();
+    let mut captures = Captures::new();
+    let feed = Cursor::new(before.to_vec()).chain(Pause(pause)).chain(Cursor::new(after.to_vec()));
+    captures.add_live("test", feed, Reread::Yes).unwrap();
+    let index = MessageIndex::new(options.decoding.catalog);
+    std::thread::scope(|scope| {
+        scope.spawn(|| Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false)));
+        let (app, _) = App::new(options, MONOCHROME, &index, scope);
+        test(&mut TestUi { terminal: Terminal::new(TestBackend::new(width, height)).unwrap(), app }, resume);
+    });
 }
 
 /// The text of the terminal, then a letter per cell for its style, and a legend.
@@ -253,7 +329,7 @@ fn secrets_are_neither_shown_nor_found() {
             ui.press(keys);
             let text = ui.text();
             assert!(text.contains("Password text = <withheld: 9 bytes>"), "{text}");
-            assert!(text.contains("6c  69 63 65 00 ** ** ** **  ") && text.contains("alice.****"), "{text}");
+            assert!(text.contains("6c  69 63 65│00│** ** ** **  ") && text.contains("alice.****"), "{text}");
             assert!(!text.contains("74 68 72 6f") && !text.contains("thro"), "{text}");
         }
         // The user name before it is found, but not together with the password.

@@ -18,7 +18,7 @@ use crate::model::{Follower, Listener, Models, Observations, Observer, Partition
 use crate::observation::{Batch, Field, Needs, Observation, Place, Row};
 
 /// The history of the records in a message.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct History {
     pub role: Role,
     /// The request that sent them before.

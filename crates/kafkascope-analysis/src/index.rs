@@ -15,12 +15,14 @@ mod checker;
 mod entry;
 mod events;
 mod find;
+pub mod histogram;
 mod indexer;
 pub mod matching;
 mod message_index;
 mod notifier;
 mod page;
 mod read;
+pub mod records;
 pub mod scan;
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,7 @@
 mod batch;
 mod collector;
 mod coverage;
+mod feed;
 mod filtering;
 mod relay;
 mod replay;
@@ -21,7 +22,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Damage, PacketCounters};
-use kafkascope_traffic::conversation::{self, Event, Message, MessageReader, MessageSink, ProxyCounters};
+use kafkascope_traffic::conversation::{self, Event, Message, MessageReader, ProxyCounters};
 use kafkascope_traffic::stream::Transport;
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
 
@@ -29,6 +30,7 @@ use crate::filter::{Matcher, RowFilter};
 use crate::history::{History, Patience};
 use crate::pool::{Feeder, Pool};
 use collector::{Collector, PoolOf};
+pub(crate) use feed::run_fed;
 pub use relay::run_relayed;
 pub use replay::Replay;
 pub use selection::{Numbers, Selection};
@@ -282,19 +284,15 @@ pub fn run<'p, R: Report<'p>>(input: Input<'_, 'p>, report: &mut R) -> io::Resul
             if let Some(start) = start {
                 report.start(start);
             }
-            let pool = &Pool::new(jobs, Feeder::Busy);
-            let mut collector = Collector::new(report, pool, catalog, Selection::new(Vec::new(), None), None);
-            pool.run(collector.workers(), || {
+            run_fed(report, (catalog, jobs), None, |feed| {
                 let mut events = events.into_iter().peekable();
                 read(&mut |message| {
                     while let Some((_, event)) = events.next_if(|(before, _)| *before <= message.index) {
-                        collector.event(event);
+                        feed.event(event);
                     }
-                    collector.message(message);
-                    collector.wants_more()
+                    feed.message(message)
                 });
-                events.for_each(|(_, event)| collector.event(event));
-                collector.finish()
+                events.for_each(|(_, event)| feed.event(event));
             })
         }
     }

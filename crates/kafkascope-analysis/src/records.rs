@@ -38,6 +38,13 @@ pub struct Batch {
     pub history: BatchHistory,
 }
 
+impl Batch {
+    /// Position of the record that was found last, from 0.
+    pub fn position(&self) -> u32 {
+        u32::try_from(self.records.saturating_sub(1)).unwrap_or(u32::MAX)
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Record {
     /// Like [`Batch::base_offset`].

@@ -96,6 +96,8 @@ impl ApiKey {
     pub const FETCH_SNAPSHOT: Self = Self(59);
     /// Joins, keeps alive and leaves a group of the protocol `consumer` (KIP-848).
     pub const CONSUMER_GROUP_HEARTBEAT: Self = Self(68);
+    /// Tells the controller that a broker is alive.
+    pub const BROKER_HEARTBEAT: Self = Self(63);
     /// Looks up offsets by time.
     pub const LIST_OFFSETS: Self = Self(2);
     /// Asks where a leader epoch ends.

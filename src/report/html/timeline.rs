@@ -6,16 +6,12 @@ use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 
+use crate::report::time_format::{interval_label, round_lengths};
+
 const MAX_BARS: i128 = 150;
 const MAX_TICKS: i64 = 8;
 /// Periods that are drawn in a lane. Later ones are joined to the last.
 const MAX_MARKS: usize = 300;
-/// Round lengths of time in milliseconds, up to a day.
-const LENGTHS: [i64; 22] = [
-    1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 600_000, 1_800_000,
-    3_600_000, 21_600_000, DAY,
-];
-const DAY: i64 = 86_400_000;
 
 /// A range of time, divided into intervals of a round length.
 #[derive(Debug, Clone, Copy)]
@@ -25,11 +21,6 @@ pub(crate) struct Scale {
     /// The number of the first interval, counted from 1970.
     first: i64,
     count: i64,
-}
-
-/// Lengths in nanoseconds, from the shortest to about 150 years.
-fn round_lengths() -> impl Iterator<Item = i64> {
-    LENGTHS.into_iter().chain((1..=16).map(|doublings| DAY << doublings)).map(|length| length * Time::MILLISECOND)
 }
 
 impl Scale {
@@ -49,20 +40,6 @@ impl Scale {
     fn position(self, time: Time) -> i128 {
         let since = i128::from(time.nanoseconds()) - i128::from(self.first) * i128::from(self.length);
         (since * WHOLE / (i128::from(self.count) * i128::from(self.length))).clamp(0, WHOLE)
-    }
-
-    /// Formats a time as precisely as times `step` nanoseconds apart need it.
-    fn label(time: Time, step: i64, zone: &Zone) -> String {
-        let mut text = String::new();
-        zone.write(&mut text, time);
-        let range = match step / Time::MILLISECOND {
-            ..100 => 11..23,
-            100..1000 => 11..21,
-            1000..3_600_000 => 11..19,
-            3_600_000..DAY => 5..16,
-            _ => 0..10,
-        };
-        text.get(range).unwrap_or_default().replace('T', " ")
     }
 }
 
@@ -159,7 +136,7 @@ impl Timeline {
             let position = scale.position(time);
             // At the edges, a label would be cut off.
             let is_tick = time.nanoseconds() % step == 0 && (300..WHOLE - 300).contains(&position);
-            is_tick.then(|| Tick { position: percent(position), label: Scale::label(time, step, zone) })
+            is_tick.then(|| Tick { position: percent(position), label: interval_label(time, step, zone) })
         };
         let mut names: Vec<&'static str> = Vec::new();
         for period in periods {
@@ -189,7 +166,7 @@ fn plot(scale: Scale, intervals: &Table<i64, Interval>, &(name, class, value, te
             x: percent(scale.position(start)),
             y: percent(WHOLE - height),
             width: percent(WHOLE * 9 / 10 / i128::from(scale.count)),
-            title: format!("{}: {}", Scale::label(start, scale.length, zone), text(value)),
+            title: format!("{}: {}", interval_label(start, scale.length, zone), text(value)),
         }
     };
     let scale = highest.map_or_else(|| "none".to_owned(), |highest| format!("up to {}", text(highest)));
@@ -207,7 +184,7 @@ fn marks<'a>(scale: Scale, periods: impl Iterator<Item = &'a Period>, zone: &Zon
             width: percent((scale.position(end) - x).max(MIN_WIDTH)),
             class: period.class,
             anchor: period.anchor.clone(),
-            title: format!("{}: {text}", Scale::label(start, scale.length, zone)),
+            title: format!("{}: {text}", interval_label(start, scale.length, zone)),
         }
     };
     let (single, rest) = periods.split_at(periods.len().min(MAX_MARKS));

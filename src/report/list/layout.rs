@@ -1,6 +1,8 @@
 //! The columns of the message list, on any kind of display.
 #![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
 
+use std::borrow::Cow;
+
 use kafkascope_analysis::row::Pace;
 use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_base::width::{end, start, width};
@@ -238,9 +240,10 @@ impl Layout {
         columns.map(|width| if *width > 0 { width + 1 } else { 0 }).sum::<usize>() + MARK_AND_ARROW
     }
 
-    pub(crate) fn draw_header(&self, canvas: &mut impl Canvas, mark_width: usize, time: &str) {
+    /// `renamed` has the columns whose header isn't the usual one.
+    pub(crate) fn draw_header(&self, canvas: &mut impl Canvas, mark_width: usize, renamed: &[(Column, &str)]) {
         for (column, _, header) in Column::ALL {
-            let header = if column == Column::Time { time } else { header };
+            let header = renamed.iter().find(|(other, _)| *other == column).map_or(header, |(_, header)| header);
             self.cell(canvas, column, header, Ink::Header, &mut 0);
             match column {
                 Column::Number => canvas.blanks(mark_width + 1),
@@ -296,13 +299,7 @@ impl Layout {
         self.client(canvas, row);
         canvas.put(arrow, ink);
         self.cell(canvas, Column::Broker, row.get(Cell::Broker), Ink::Plain, excess);
-        let api = row.get(Cell::Api);
-        if self.truncates && api.len() > self.widths.get(Column::Api) {
-            let room = self.room_for_api(canvas.room(), row, latency);
-            self.cell(canvas, Column::Api, &start(api, room), ink, excess);
-        } else {
-            self.cell(canvas, Column::Api, api, ink, excess);
-        }
+        self.cell(canvas, Column::Api, row.get(Cell::Api), ink, excess);
         self.cell(canvas, Column::Version, row.get(Cell::Version), Ink::Plain, excess);
         self.cell(canvas, Column::Correlation, row.get(Cell::Correlation), Ink::Plain, excess);
         self.cell(canvas, Column::Size, row.get(Cell::Size), Ink::Plain, excess);
@@ -314,29 +311,6 @@ impl Layout {
         };
         self.cell(canvas, Column::Latency, latency, latency_ink, excess);
         canvas.blanks(1);
-    }
-
-    /// Width of a long API name. It can use what later columns and the summary don't need.
-    fn room_for_api(&self, room: usize, row: &Row, latency: &str) -> usize {
-        let columns = self.widths.get(Column::Api);
-        let texts = [
-            (Column::Version, row.get(Cell::Version)),
-            (Column::Correlation, row.get(Cell::Correlation)),
-            (Column::Size, row.get(Cell::Size)),
-            (Column::Latency, latency),
-        ];
-        let shown = texts.into_iter().map(|(column, text)| (self.widths.get(column), text));
-        let (mut spare, mut later) = (0, 2);
-        for (columns, text) in shown.filter(|(columns, _)| *columns > 0) {
-            spare += columns.saturating_sub(width(text));
-            later += columns + 1;
-        }
-        let summary =
-            [Cell::Errors, Cell::Summary, Cell::Notes, Cell::Comment].map(|cell| match width(row.get(cell)) {
-                0 => 0,
-                width => width + GAP,
-            });
-        columns + spare + room.saturating_sub(columns + later + summary.iter().sum::<usize>())
     }
 
     /// Draws the client's id and address. Where there isn't room for both, the port stands for the address.
@@ -375,8 +349,12 @@ impl Layout {
         }
         let cut;
         let (mut text, mut used) = (text, width(text));
-        if used > columns && self.truncates && column != Column::Api {
-            cut = if column == Column::Broker { end(text, columns) } else { start(text, columns) };
+        if used > columns && self.truncates {
+            cut = match column {
+                Column::Broker => end(text, columns),
+                Column::Api => shorten_api(text, columns),
+                _ => start(text, columns),
+            };
             (text, used) = (&cut, width(&cut));
         }
         let mut padding = columns.saturating_sub(used);
@@ -391,6 +369,15 @@ impl Layout {
         // The marks follow the number directly.
         canvas.blanks(after + usize::from(column != Column::Number));
     }
+}
+
+/// Leaves out the middle of an API's name, because both ends tell it from others: `Cons…Heartbeat`, `Share…Offsets`.
+fn shorten_api(name: &str, columns: usize) -> Cow<'_, str> {
+    const MIN_START: usize = 4;
+    let last_word = name.rfind(|letter: char| letter.is_ascii_uppercase()).and_then(|at| name.get(at..));
+    let tail = end(last_word.unwrap_or_default(), columns.saturating_sub(MIN_START + 1) + 1);
+    let tail = tail.trim_start_matches('…');
+    (start(name, columns.saturating_sub(width(tail))).into_owned() + tail).into()
 }
 
 /// Writes errors, summary, warnings and comments. Warnings are kept where there isn't room for everything.
@@ -427,6 +414,8 @@ fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
 
 #[cfg(test)]
 mod tests {
+    use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
     use super::*;
 
     /// The summary gets its minimum width where other columns can be narrowed.
@@ -441,6 +430,18 @@ mod tests {
             let [usual, full] = [&Widths::NARROW, &full].map(|widths| Layout::new(Some(window), widths, |_| true));
             assert_eq!(shown(&usual), shown(&full), "{window}");
             assert!(window < 100 || usual.total() + MIN_SUMMARY <= window, "{window} {usual:?}");
+        }
+    }
+
+    #[test]
+    fn shortened_api_names_stay_distinct() {
+        let catalog = Catalog::builtin();
+        for columns in 14..20 {
+            let mut seen = std::collections::HashSet::new();
+            for api in (0..200).filter_map(|key| catalog.api(ApiKey(key))).filter(|api| api.name.len() > columns) {
+                let short = shorten_api(&api.name, columns);
+                assert!(width(&short) == columns && seen.insert(short.to_string()), "{short} {}", api.name);
+            }
         }
     }
 }

@@ -10,19 +10,19 @@ use ratatui::symbols::line::{HORIZONTAL_DOWN, VERTICAL};
 use ratatui::widgets::{Clear, Widget as _};
 use unicode_width::UnicodeWidthStr;
 
+use super::status_bar::needs_status_line;
 use super::{App, Mode};
 use crate::config::action::Action;
 use crate::report::tls_notes::tls_notes;
 use crate::tui::draw::layout::{Areas, Demands, Pane};
-use crate::tui::draw::text::{FOCUS_MARK, Pen, draw_title, keep_end};
+use crate::tui::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
 use crate::tui::input::prompt::{Prompt, Question};
 use crate::tui::jobs::save::{help_of, name_of, tables};
 use crate::tui::message::condition::Condition;
-use crate::tui::message::copy::COPY_MENU;
+use crate::tui::message::copy::{COPY_MENU, Source, range_menu};
 use crate::tui::panes::columns::Columns;
 use crate::tui::panes::list::{ListOptions, NO_RESPONSE};
-use crate::tui::panes::{detail, menu};
-use crate::tui::views::ViewKind;
+use crate::tui::panes::{detail, inspector, menu};
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
@@ -40,14 +40,17 @@ impl App<'_, '_> {
     pub(in crate::tui) fn draw(&mut self, buffer: &mut Buffer) -> Option<Position> {
         self.resize(buffer.area);
         self.refresh();
-        if self.resize(buffer.area) {
-            // The list may have more rows now.
+        if self.replay() {
+            self.resize(buffer.area);
             self.refresh();
         }
+        // Updates can move the focus, and with it a pane.
+        self.resize(buffer.area);
         let areas = self.panes.areas;
-        match self.views.shown {
-            ViewKind::Messages | ViewKind::Exchanges => self.draw_list(buffer),
-            _ => self.draw_page(buffer),
+        if self.views.shown.is_list() {
+            self.draw_list(buffer);
+        } else {
+            self.draw_view(buffer);
         }
         // The position is known after the page was laid out.
         self.draw_status_bar(areas.status_bar, buffer);
@@ -66,13 +69,9 @@ impl App<'_, '_> {
         cursor
     }
 
-    /// Returns whether the list has another height now.
-    pub(super) fn resize(&mut self, window: Rect) -> bool {
-        let before = self.panes.areas.list.height;
-        let (hex, options) = (self.panes.areas.hex, self.message.hex);
-        self.panes.fit(self.message.view.as_ref().map(|view| (view.message.number, view.height(hex, options))));
-        self.panes.resize(window, Demands { status_line: self.needs_status_line(window), hex_width: options.width });
-        self.panes.areas.list.height != before
+    pub(super) fn resize(&mut self, window: Rect) {
+        self.panes
+            .resize(window, Demands { status_line: needs_status_line(window), hex_width: self.message.hex.width });
     }
 
     fn draw_list(&mut self, buffer: &mut Buffer) {
@@ -85,10 +84,10 @@ impl App<'_, '_> {
             [index.outcome(request).is_lost().then_some(NO_RESPONSE), resent.contains(&request).then_some("resent")]
         });
         let options = ListOptions {
-            no_answer: &|request| index.outcome(request).instead_of_response(),
+            index,
             theme: self.theme,
             has_focus: self.panes.focus == Pane::List,
-            sorted_by: self.sorting.by,
+            sorted_by: self.sorting.by.filter(|_| self.list.messages.order.is_some()),
             start: self.capture.status.first,
             counterpart: self.list.counterpart,
             marks: &self.navigation.marks,
@@ -99,12 +98,10 @@ impl App<'_, '_> {
 
     /// Whether the settings and warnings of a proxy take the place of all panes.
     fn shows_proxy(&self) -> bool {
-        let is_list = matches!(self.views.shown, ViewKind::Messages | ViewKind::Exchanges);
-        self.subject.proxy.is_some() && is_list && self.list.len() == 0
+        self.subject.proxy.is_some() && self.views.shown.is_list() && self.list.len() == 0
     }
 
-    /// Explains why there are no messages.
-    fn draw_empty_list(&self, buffer: &mut Buffer) {
+    pub(super) fn why_no_messages(&self) -> String {
         let status = &self.capture.status;
         let mut text = match (self.filter.text.is_some(), status.finished) {
             (true, true) if !self.is_filtering() => "no message matches the filter; press Esc to clear it",
@@ -119,6 +116,11 @@ impl App<'_, '_> {
                 text.extend([", ", &note]);
             }
         }
+        text
+    }
+
+    fn draw_empty_list(&self, buffer: &mut Buffer) {
+        let text = self.why_no_messages();
         // If only one pane is visible, it's shown there.
         let areas = self.panes.areas;
         let mut area =
@@ -144,6 +146,10 @@ impl App<'_, '_> {
         let Some(view) = &mut self.message.view else {
             draw_title(&["tree".to_owned()], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
             draw_title(&["bytes".to_owned()], 0, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+            if let Some(error) = &self.message.unreadable {
+                let area = if areas.tree.is_empty() { areas.hex } else { areas.tree };
+                draw_wrapped(error, theme.warning(), area, buffer);
+            }
             return;
         };
         let message = &*view.message;
@@ -161,13 +167,16 @@ impl App<'_, '_> {
         draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
         let selected = view.tree.selected();
         let style = (theme, has_focus(Pane::Hex));
+        view.hex.draw_ruler(message, areas.ruler, buffer, self.message.hex, style);
         view.hex.draw(message, selected, areas.hex, buffer, self.message.hex, style);
-        let is_list =
-            self.panes.focus == Pane::List && matches!(self.views.shown, ViewKind::Messages | ViewKind::Exchanges);
+        let is_list = self.panes.focus == Pane::List && self.views.shown.is_list();
         if is_list && areas.detail.height == 1 {
             self.list.draw_status(areas.detail, buffer, theme);
+        } else if has_focus(Pane::Hex) {
+            inspector::draw(view, self.message.hex.offsets, areas.detail, buffer, theme);
         } else if !areas.detail.is_empty() {
-            detail::draw(self.decoding.catalog, message, selected, areas.detail, buffer, theme);
+            let node = (selected, self.message.hex.offsets);
+            detail::draw(self.decoding.catalog, message, node, areas.detail, buffer, theme);
         }
     }
 
@@ -178,6 +187,11 @@ impl App<'_, '_> {
         pen.skip(1);
         self.hints.clear();
         match (&self.mode, &self.notice) {
+            _ if let Some(what) = self.typeahead.obstacle() => {
+                let cancel = self.keymap.keys_of(Action::Cancel).into_iter().next();
+                let cancel = cancel.map(|key| format!("; {key} cancels")).unwrap_or_default();
+                pen.put(&format!("your keys are waiting for {what}{cancel}"), theme.heading());
+            }
             (Mode::Prompt(prompt), _) => {
                 let (label, (before, after)) = (prompt.question.label(), prompt.parts());
                 if label.len() + MIN_INPUT <= usize::from(area.width) {
@@ -272,9 +286,11 @@ impl App<'_, '_> {
                 return;
             }
             Mode::CopyMenu => {
-                let view = self.message.view.as_ref();
-                let name = view.map(|view| view.message.name(view.tree.selected())).unwrap_or_default();
-                (format!("Copy {}", sanitize(&name)), items(&COPY_MENU), "capital letter: save to a file; Esc: close")
+                let Some(view) = &self.message.view else { return };
+                let source = self.copy_source(view);
+                let menu = if matches!(source, Source::Range(_)) { range_menu() } else { COPY_MENU };
+                let title = format!("Copy {}", sanitize(&source.label(&view.message)));
+                (title, items(&menu), "capital letter: save to a file; Esc: close")
             }
             Mode::ColumnMenu => {
                 let items = Columns::menu(self.list.layout().as_ref());

@@ -12,7 +12,8 @@ use crate::tui::input::prompt::Question;
 use crate::tui::jobs::messages::MessageList;
 use crate::tui::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
 use crate::tui::jobs::target::Target;
-use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, copy};
+use crate::tui::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, Source, copy};
+use crate::tui::panes::view::View;
 
 impl App<'_, '_> {
     pub(super) fn open_copy_menu(&mut self) {
@@ -23,7 +24,13 @@ impl App<'_, '_> {
         }
     }
 
-    /// Copies the selected field in a form of the menu; with a capital letter, to a file.
+    /// The selected range of bytes, or else the selected field. The viewer hides the range.
+    pub(super) fn copy_source(&self, view: &View<'_>) -> Source {
+        let range = view.hex.selection().filter(|_| !self.reading.is_open());
+        range.map_or(Source::Node(view.tree.selected()), Source::Range)
+    }
+
+    /// Copies the selection in a form of the menu; with a capital letter, to a file.
     pub(super) fn copy(&mut self, letter: char) {
         let (index, decoding) = (self.index, self.decoding.impatient());
         let form = letter.to_ascii_lowercase();
@@ -31,6 +38,7 @@ impl App<'_, '_> {
         else {
             return;
         };
+        let source = self.copy_source(view);
         let json = |number| {
             let mut buffer = MessageBuffer::default();
             let message = index.message(number, &mut buffer).map_err(|error| error.to_string())?;
@@ -46,7 +54,7 @@ impl App<'_, '_> {
                 content: lines.concat(),
             })
         } else {
-            copy(form, &view.message, view.tree.selected(), || json(view.message.number), is_file)
+            copy(form, &view.message, source, || json(view.message.number), is_file)
         };
         match copied {
             Ok(copied) => self.deliver(copied, is_file),

@@ -17,7 +17,7 @@ impl App<'_, '_> {
         self.sorting.worker.cancel();
         (self.sorting.by, self.list.messages.order) = (None, None);
         self.filter.worker.cancel();
-        self.filter.progress = 0;
+        (self.filter.progress, self.filter.is_filling) = (0, filter.is_some());
         (self.filter.parsed, self.filter.again) = (filter.clone(), None);
         self.filter.text = filter.as_ref().map(|filter| filter.text.to_string());
         self.list.messages.subset = filter.is_some().then(Vec::new);
@@ -124,6 +124,7 @@ impl App<'_, '_> {
                 ));
             }
         }
+        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !self.is_live();
     }
 
     /// Notes requests that were sent again. The search for them waits until a file was read.
@@ -139,6 +140,11 @@ impl App<'_, '_> {
         for reply in self.resent.worker.replies() {
             self.resent.requests.extend(reply.changes.into_iter().filter_map(|(request, is)| is.then_some(request)));
         }
+    }
+
+    /// Whether the input has no known end.
+    pub(super) fn is_live(&self) -> bool {
+        self.capture.status.total.is_none() && !self.capture.status.finished
     }
 
     /// Whether the filter hasn't seen all messages yet.

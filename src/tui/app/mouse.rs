@@ -9,6 +9,7 @@ use super::{App, Mode};
 use crate::config::action::Action;
 use crate::tui::draw::layout::{Border, Pane};
 use crate::tui::jobs::sort::SortBy;
+use crate::tui::views::ViewKind;
 
 /// Rows per step of the wheel.
 const WHEEL: u16 = 3;
@@ -41,11 +42,12 @@ impl App<'_, '_> {
         match event.kind {
             _ if is_click => self.click(at),
             MouseEventKind::Drag(MouseButton::Left) => {
+                self.select_to(at);
                 self.panes.drag_to(at);
                 self.list.columns.drag(at.x);
             }
             MouseEventKind::Up(_) => {
-                self.panes.dragged = None;
+                (self.panes.dragged, self.panes.selecting) = (None, None);
                 if let Some(column) = self.list.columns.release() {
                     // A second click restores the order of the capture.
                     self.sort(SortBy::of_column(column).filter(|by| self.sorting.by != Some(*by)));
@@ -85,7 +87,8 @@ impl App<'_, '_> {
                 is_hit
             }
             (Pane::Hex, Some(view)) => {
-                view.hex.click(&view.message, inside, areas.hex, self.message.hex);
+                (view.hex.anchor, self.panes.selecting) = (None, Some(Pane::Hex));
+                view.hex.point(&view.message, at, areas.hex, self.message.hex);
                 view.sync_tree(areas.tree.height);
                 false
             }
@@ -100,6 +103,21 @@ impl App<'_, '_> {
         }
     }
 
+    /// Extends a range from where the button was pressed.
+    fn select_to(&mut self, at: Position) {
+        let areas = self.panes.areas;
+        match (self.panes.selecting, &mut self.message.view) {
+            (Some(Pane::Hex), Some(view)) => {
+                let before = view.hex.cursor;
+                view.hex.point(&view.message, at, areas.hex, self.message.hex);
+                view.hex.anchor = view.hex.anchor.or(Some(before).filter(|before| *before != view.hex.cursor));
+                view.sync_tree(areas.tree.height);
+            }
+            (Some(Pane::List), _) => self.views.traffic.drag(at.y),
+            _ => {}
+        }
+    }
+
     /// Runs the action of a key in the bottom line.
     fn click_hint(&mut self, at: Position) -> bool {
         let is_hit = |columns: &Range<u16>| self.panes.areas.bottom.contains(at) && columns.contains(&at.x);
@@ -107,14 +125,33 @@ impl App<'_, '_> {
             return false;
         };
         self.notice = None;
-        self.act(action);
+        self.submit(action);
         true
     }
 
     /// Handles a click if a page is there.
     fn click_page(&mut self, at: Position) -> bool {
         let is_covered = self.is_covered();
-        let Some(pane) = self.page().filter(|pane| is_covered || pane.page.area().contains(at)) else { return false };
+        let is_inside = self.page_area().contains(at);
+        let is_second = match self.views.shown {
+            ViewKind::Traffic if is_inside => {
+                self.panes.selecting = Some(Pane::List);
+                Some(self.views.traffic.click(at.y))
+            }
+            ViewKind::Records if is_inside => Some(self.click_record(at)),
+            _ => None,
+        };
+        if let Some(is_second) = is_second {
+            self.capture.follow = false;
+            self.panes.focus(Pane::List);
+            if is_second {
+                self.submit(Action::Open);
+            }
+            return true;
+        }
+        let Some(pane) = self.page().filter(|pane| is_covered || pane.page.area().contains(at)) else {
+            return is_covered;
+        };
         let before = pane.page.position();
         if pane.page.area().contains(at) && pane.page.click(at.y) {
             let is_second = pane.page.position() == before;
@@ -124,6 +161,14 @@ impl App<'_, '_> {
             }
         }
         true
+    }
+
+    /// Returns whether the record was selected already.
+    fn click_record(&mut self, at: Position) -> bool {
+        let Some(y) = at.y.checked_sub(self.views.records.area().y) else { return false };
+        let before = self.views.records.position();
+        self.move_in_records(|scroll, len, height| scroll.jump(scroll.top + u64::from(y), len, height));
+        self.views.records.position() == before
     }
 
     fn click_list(&mut self, Position { x, y: row }: Position) -> bool {
@@ -142,6 +187,13 @@ impl App<'_, '_> {
         if let Some(pane) = self.page().filter(|pane| pane.page.area().contains(at)) {
             pane.page.scroll(down, WHEEL.into());
             return;
+        }
+        if matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) && self.page_area().contains(at) {
+            self.capture.follow = false;
+            return match self.views.shown {
+                ViewKind::Traffic => self.views.traffic.scroll(down, WHEEL.into()),
+                _ => self.move_in_records(|scroll, len, height| scroll.scroll(down, WHEEL.into(), len, height)),
+            };
         }
         let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
         let areas = self.panes.areas;

@@ -5,7 +5,8 @@ use kafkascope_base::time::Time;
 
 use super::App;
 use crate::report::list::TimeFormat;
-use crate::tui::input::place::{Place, message_at};
+use crate::tui::draw::layout::Pane;
+use crate::tui::input::place::{Offset, Place, message_at};
 use crate::tui::message::pattern::Pattern;
 use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
@@ -127,7 +128,15 @@ impl App<'_, '_> {
         }
     }
 
-    pub(super) fn go_to_message(&mut self, text: &str) {
+    /// Goes to the byte or the message that was entered.
+    pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) {
+        match Offset::parse(text, in_bytes) {
+            Some(offset) => self.go_to_offset(offset),
+            None => self.go_to_message(text),
+        }
+    }
+
+    fn go_to_message(&mut self, text: &str) {
         let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
         let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
         match Place::parse(text, start, end, &self.list.zone) {
@@ -147,18 +156,21 @@ impl App<'_, '_> {
                 }
                 None => self.fail("the capture ends before that"),
             },
-            None => self.fail("enter a message number, a time like 18:33:50 or +1.2s, or a correlation id like c42"),
+            None => self.fail("expected a message (#42), time (18:33:50, +1.2s), id (c42) or offset (0x2a)"),
         }
     }
 
-    pub(super) fn go_to_offset(&mut self, text: &str) {
-        let offset = u64::from_str_radix(text.trim_start_matches("0x"), 16).ok();
-        if let (Some(view), Some(offset)) = (&mut self.message.view, offset)
-            && view.hex.go_to(&view.message, offset, self.message.hex)
-        {
-            view.sync_tree(self.panes.areas.tree.height);
-        } else {
-            self.fail(format!("no byte at offset {text:?}; enter a hex offset, or #N for message N"));
+    fn go_to_offset(&mut self, offset: Offset) {
+        let Some(number) = self.selected() else { return };
+        let offsets = self.message.hex.offsets;
+        let Some(view) = self.message.decoded(number) else { return self.fail("this message isn't decoded") };
+        if let Err(error) = view.hex.go_to(&view.message, offset, offsets) {
+            return self.fail(error);
         }
+        view.sync_tree(self.panes.areas.tree.height);
+        self.message.remember_field();
+        self.capture.follow = false;
+        // Only this pane has a cursor on a byte.
+        self.panes.focus(Pane::Hex);
     }
 }

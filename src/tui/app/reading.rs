@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step, Wanted};
 use kafkascope_base::units::counted;
-use kafkascope_protocol::dissect::{DecodeOptions, DecodedValue, Member, NodeKind, Value};
+use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
 use kafkascope_protocol::protocol::Side;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -22,7 +22,7 @@ use crate::tui::panes::viewer::Viewer;
 /// What covers the panes.
 pub(in crate::tui) struct Reading<'p> {
     /// An open value.
-    pub(super) viewer: Option<Viewer>,
+    pub(super) viewer: Option<Viewer<'p>>,
     comparison: Option<Comparison<'p>>,
     /// Compares two messages; true for a request and its response.
     pub(in crate::tui) worker: Worker<(u64, u64, bool), Compared<'p>>,
@@ -131,7 +131,7 @@ impl App<'_, '_> {
     fn open_value(&mut self, node: u32) {
         let height = self.panes.areas.tree.height;
         let Some(view) = &mut self.message.view else { return };
-        let Some(viewer) = viewer(&view.message, node) else { return };
+        let Some(viewer) = Viewer::new(&view.message, node) else { return };
         view.select(node, height);
         self.reading.viewer = Some(viewer);
         self.message.remember_field();
@@ -143,7 +143,7 @@ impl App<'_, '_> {
         let y = areas.status_bar.bottom();
         let area = Rect { y, height: areas.bottom.y.saturating_sub(y), ..buffer.area };
         if let Some(viewer) = &mut self.reading.viewer {
-            viewer.draw(area, buffer, self.theme);
+            viewer.draw(area, buffer, self.theme, self.message.hex.offsets);
         } else if let Some(comparison) = &mut self.reading.comparison {
             comparison.draw(area, buffer, self.theme);
         }
@@ -224,7 +224,7 @@ impl App<'_, '_> {
         match action {
             Action::Move(motion) => comparison.apply(motion),
             Action::Open | Action::View if comparison.leaf().is_some() => {
-                let found = comparison.leaf().and_then(|(message, node)| viewer(message, node));
+                let found = comparison.leaf().and_then(|(message, node)| Viewer::new(message, node));
                 if found.is_none() {
                     self.notify("this value has no text");
                 }
@@ -268,36 +268,16 @@ impl App<'_, '_> {
                 }
             }
             Action::GoTo => self.ask(Question::Element, ""),
-            Action::Search | Action::Copy => return false,
+            Action::Search | Action::Copy | Action::Offsets => return false,
             _ => {}
         }
         true
     }
 }
 
-/// Opens a value if it's a text or bytes.
-fn viewer(message: &DecodedMessage<'_>, node: u32) -> Option<Viewer> {
-    let content = content(message, node)?;
-    let decoded = match message.describer().decoded(node as usize).and_then(|decoded| decoded.value) {
-        Some(DecodedValue::Text(text) | DecodedValue::Json(text)) => Some(text),
-        None => None,
-    };
-    let parent = message.parent(node).map(|parent| message.name(parent)).unwrap_or_default();
-    let name = format!("#{} {parent} {}", message.number, message.name(node));
-    Some(Viewer::new(&name, content, decoded.as_deref()))
-}
-
 /// Whether a node has a text or bytes to read.
 fn is_readable(message: &DecodedMessage<'_>, node: u32) -> bool {
-    content(message, node).is_some_and(|content| !content.is_empty())
-}
-
-/// The bytes of a text, a byte array, or a key or value whose fields are its children.
-fn content<'m>(message: &'m DecodedMessage<'_>, node: u32) -> Option<&'m [u8]> {
-    match message.value(node) {
-        Some(Value::String(content) | Value::Bytes(content)) => content,
-        _ => message.tree.schema_value(&message.frame, node as usize).map(|value| value.bytes),
-    }
+    message.content(node).is_some_and(|content| !content.is_empty())
 }
 
 /// The value to open for a node: itself, or the value of the first record in it, or the longest text.

@@ -12,6 +12,7 @@ use super::App;
 use crate::config::action::Action;
 use crate::tui::draw::text::{Pen, keep_end};
 use crate::tui::views::ViewKind;
+use crate::tui::views::findings::severity_style;
 
 /// Priority of the number of messages. What has a higher one matters more than the name of the capture.
 const TOTAL: u8 = 20;
@@ -34,24 +35,19 @@ enum Tabs {
     Full,
 }
 
+/// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
+pub(super) fn needs_status_line(window: Rect) -> bool {
+    (60..160).contains(&window.width) && window.height >= 20
+}
+
 impl App<'_, '_> {
-    /// Whether the status needs a line of its own, because it stays too long for the room beside the views.
-    pub(super) fn needs_status_line(&self, window: Rect) -> bool {
-        self.has_long_status() && (60..140).contains(&window.width) && window.height >= 20
-    }
-
-    fn has_long_status(&self) -> bool {
-        self.filter.text.is_some() || self.capture.rate.is_some()
-    }
-
     pub(super) fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
         buffer.set_style(area, self.theme.status_bar());
-        let tabs = match area.width {
-            ..60 => Tabs::None,
-            60..72 if area.height == 1 => Tabs::Keys,
-            72..120 if area.height == 1 && self.has_long_status() => Tabs::Keys,
-            60..120 => Tabs::Short,
-            120..160 => Tabs::Long,
+        let tabs = match (area.width, area.height > 1) {
+            (..60, _) => Tabs::None,
+            (..68, true) | (..120, false) => Tabs::Keys,
+            (..100, true) | (..160, false) => Tabs::Short,
+            (..180, false) => Tabs::Long,
             _ => Tabs::Full,
         };
         let mut status = Rect { height: area.height.min(1), ..area };
@@ -138,8 +134,10 @@ impl App<'_, '_> {
     fn position(&mut self, columns: usize) -> (String, usize) {
         let (mut len, total) = (self.list.len(), self.list.messages.total);
         let mut at = (self.list.scroll.cursor + 1).min(len);
-        if let Some(pane) = self.page() {
-            (at, len) = pane.page.position();
+        match self.views.shown {
+            ViewKind::Traffic => (at, len) = self.views.traffic.position(),
+            ViewKind::Records => (at, len) = self.views.records.position(),
+            _ => (at, len) = self.page().map_or((at, len), |pane| pane.page.position()),
         }
         let mut position = String::new();
         if len > 0 || self.filter.text.is_some() {
@@ -147,7 +145,7 @@ impl App<'_, '_> {
         }
         if let Some(filter) = &self.filter.text {
             let filter = sanitize(filter);
-            let total = if self.page().is_some() { String::new() } else { format!(" of {total}") };
+            let total = if self.views.shown.is_list() { format!(" of {total}") } else { String::new() };
             position = format!("{position}{total}  filter: {}", keep_end(&filter, columns / 2));
         }
         if let Some(by) = self.sorting.by {
@@ -197,10 +195,16 @@ impl App<'_, '_> {
         } else if let Some(file) = &self.subject.recording {
             add(12, format!("recording to {}", sanitize(file)), Style::new());
         }
+        match self.views.findings.findings() {
+            Some((count, Some(worst))) => add(22, counted(count, "finding", "findings"), severity_style(worst, theme)),
+            Some(_) if total > 0 => add(22, "no findings".to_owned(), Style::new()),
+            None if self.views.findings.worker.is_busy() => add(22, "checking…".to_owned(), theme.faint()),
+            None if self.views.is_check_cancelled => add(22, "not checked".to_owned(), theme.faint()),
+            _ => {}
+        }
         for (priority, count, one, many) in [
             (25, status.drops, "dropped", "dropped"),
             (24, status.faulty, "fault", "faults"),
-            (22, status.failed, "error", "errors"),
             (18, status.conversation.truncated, "truncated", "truncated"),
             (17, status.streams.gaps, "gap", "gaps"),
             (16, status.conversation.unconfirmed, "guess", "guesses"),
@@ -208,8 +212,7 @@ impl App<'_, '_> {
             (15, status.streams.before_start, "packet ignored", "packets ignored"),
         ] {
             if count > 0 {
-                let style = if one == "error" { theme.error() } else { theme.warning() };
-                add(priority, counted(count, one, many), style);
+                add(priority, counted(count, one, many), theme.warning());
             }
         }
         if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {

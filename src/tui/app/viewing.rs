@@ -8,15 +8,15 @@ use ratatui::layout::Rect;
 
 use super::App;
 use crate::config::action::{
-    Action, CLIENT_HINTS, CONNECTIONS_HINTS, EVIDENCE_HINTS, FINDINGS_HINTS, GROUP_HINTS, LIST_HINTS, MESSAGE_HINTS,
-    Motion, OVERVIEW_HINTS,
+    Action, BYTES_HINTS, CLIENT_HINTS, CONNECTIONS_HINTS, EVIDENCE_HINTS, FINDINGS_HINTS, GROUP_HINTS, LIST_HINTS,
+    Motion, OVERVIEW_HINTS, RANGE_HINTS, RECORDS_HINTS, TRAFFIC_HINTS, TREE_HINTS,
 };
 use crate::tui::draw::layout::Pane;
-use crate::tui::draw::text::{Pen, draw_title};
+use crate::tui::draw::text::{Pen, draw_title, draw_wrapped};
 use crate::tui::jobs::exchanges;
 use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
-use crate::tui::views::{Cited, LadderScope, PagePane, ViewKind, findings, ladder};
+use crate::tui::views::{Cited, LadderScope, PagePane, Readiness, ViewKind, findings, ladder};
 
 /// Lines for the details of a connection. Most need no more, so the table keeps its height while the selection moves.
 const DETAIL_LINES: usize = 9;
@@ -27,6 +27,11 @@ impl App<'_, '_> {
             let Some(scope) = self.next_ladder_scope() else { return };
             self.views.ladder_scope = scope;
         }
+        if view == ViewKind::Records && self.views.shown != view {
+            self.views.records.start(self.filter.parsed.as_ref(), None);
+            self.views.records.select(self.list.selected());
+        }
+        self.views.is_check_cancelled &= view != ViewKind::Findings;
         self.views.shown = view;
         self.views.opened = None;
         self.views.cited = None;
@@ -43,7 +48,7 @@ impl App<'_, '_> {
     /// its group.
     fn next_ladder_scope(&mut self) -> Option<LadderScope> {
         if self.views.shown == ViewKind::Ladder
-            && let Some(Target::Message(number)) = self.views.ladder.page.target()
+            && let Some(Target::Message(number) | Target::Expand(number)) = self.views.ladder.page.target()
         {
             return Some(LadderScope { messages: vec![*number], by_client: !self.views.ladder_scope.by_client });
         }
@@ -66,8 +71,12 @@ impl App<'_, '_> {
             ViewKind::Findings if is_list => &EVIDENCE_HINTS,
             ViewKind::Ladder if self.is_covered() && self.views.ladder_scope.by_client => &CLIENT_HINTS,
             ViewKind::Ladder if self.is_covered() => &GROUP_HINTS,
+            ViewKind::Traffic => &TRAFFIC_HINTS,
+            ViewKind::Records if is_list => &RECORDS_HINTS,
             _ if is_list => &LIST_HINTS,
-            _ => &MESSAGE_HINTS,
+            _ if self.panes.focus == Pane::Tree => &TREE_HINTS,
+            _ if self.message.view.as_ref().is_some_and(|view| view.hex.anchor.is_some()) => &RANGE_HINTS,
+            _ => &BYTES_HINTS,
         }
     }
 
@@ -114,29 +123,47 @@ impl App<'_, '_> {
     pub(super) fn is_covered(&self) -> bool {
         match self.views.shown {
             ViewKind::Messages | ViewKind::Exchanges => false,
-            ViewKind::Overview | ViewKind::Connections => true,
-            ViewKind::Findings | ViewKind::Ladder => self.views.opened.is_none(),
+            ViewKind::Overview | ViewKind::Connections | ViewKind::Traffic => true,
+            ViewKind::Findings | ViewKind::Ladder | ViewKind::Records => self.views.opened.is_none(),
         }
     }
 
     /// The shown page.
     pub(super) fn page(&mut self) -> Option<&mut PagePane> {
-        match self.views.shown {
-            ViewKind::Messages | ViewKind::Exchanges => None,
-            ViewKind::Overview => Some(&mut self.views.overview),
-            ViewKind::Findings => Some(&mut self.views.findings),
-            ViewKind::Ladder => Some(&mut self.views.ladder),
-            ViewKind::Connections => Some(&mut self.views.connections),
-        }
+        self.views.page(self.filter.text.is_some())
     }
 
-    /// Runs an action if it is for the shown page.
+    /// Where the shown view is, unless it is a list of messages.
+    pub(super) fn page_area(&self) -> Rect {
+        let (areas, top) = (self.panes.areas, self.panes.areas.status_bar.bottom());
+        let all = Rect { y: top, height: areas.bottom.y.saturating_sub(top), ..areas.status_bar };
+        if self.is_covered() { all } else { areas.list }
+    }
+
+    /// Stops computing the shown view, and closes it.
+    pub(super) fn cancel_view(&mut self) {
+        match self.views.shown {
+            ViewKind::Traffic => self.views.traffic.reset(),
+            ViewKind::Records => self.views.records.reset(),
+            shown => {
+                self.views.is_check_cancelled |= shown == ViewKind::Findings && self.filter.text.is_none();
+                self.page().into_iter().for_each(PagePane::reset);
+            }
+        }
+        self.show(ViewKind::Messages);
+    }
+
+    /// Runs an action if it is for the shown view.
     pub(super) fn act_on_page(&mut self, action: Action) -> bool {
         if self.panes.focus != Pane::List {
             return false;
         }
-        if self.page().is_none() {
-            return self.leave_exchanges(action);
+        let shown = self.views.shown;
+        match shown {
+            _ if shown.is_list() => return self.leave_exchanges(action),
+            ViewKind::Traffic if self.act_on_traffic(action) => return true,
+            ViewKind::Records if self.act_on_records(action) => return true,
+            _ => {}
         }
         match action {
             Action::Move(motion) => self.move_on_page(motion),
@@ -159,7 +186,8 @@ impl App<'_, '_> {
         let Some(pane) = self.page() else { return };
         let before = pane.page.position();
         pane.page.apply(motion);
-        if pane.page.position() != before && self.views.opened.is_some() {
+        let is_folded = matches!(pane.page.target(), Some(Target::Expand(_)));
+        if pane.page.position() != before && !is_folded && self.views.opened.is_some() {
             self.show_evidence(0);
         }
     }
@@ -179,7 +207,7 @@ impl App<'_, '_> {
                 }
                 None => self.notify("no Kafka messages were found on this connection"),
             },
-            Some(Target::Expand(section)) => pane.expand(section),
+            Some(Target::Expand(part)) => pane.expand(part),
             Some(Target::Message(number)) if self.views.opened.is_some() => {
                 self.panes.focus(Pane::Tree);
                 self.scroll_to(number);
@@ -254,47 +282,75 @@ impl App<'_, '_> {
         }
     }
 
-    /// Processes updates of the shown page.
+    /// Checks the whole capture for the status bar. That waits until a file was read, unless the findings are shown.
+    pub(super) fn refresh_check(&mut self) {
+        let status = &self.capture.status;
+        if (status.finished || status.opened && status.total.is_none()) && !self.views.is_check_cancelled {
+            self.views.findings.start(None, None, status.finished, LadderScope::default());
+        }
+        if !self.capture.paused || self.views.findings.readiness() != Readiness::Complete {
+            self.views.findings.take_replies();
+        }
+    }
+
+    /// Processes updates of the shown page or histogram.
     pub(super) fn refresh_page(&mut self) {
+        self.fall_back_to_connections();
         // An incomplete selection would look complete.
-        if self.is_filtering() {
+        if self.filter.is_filling {
             return;
         }
-        self.fall_back_to_connections();
+        let (area, theme, filter) = (self.page_area(), self.theme, self.filter.text.clone());
+        if self.views.shown == ViewKind::Traffic {
+            self.views.traffic.update(self.index, (&self.list, filter.as_deref()), area, self.capture.follow);
+        }
         let is_finished = self.capture.status.finished;
         let scope = match self.views.shown {
             ViewKind::Ladder => self.views.ladder_scope.clone(),
             _ => LadderScope::default(),
         };
-        let (pane, filter) = match self.views.shown {
-            ViewKind::Messages | ViewKind::Exchanges => return,
-            ViewKind::Overview => (&mut self.views.overview, &self.filter),
-            ViewKind::Findings => (&mut self.views.findings, &self.filter),
-            ViewKind::Ladder => (&mut self.views.ladder, &self.filter),
-            ViewKind::Connections => (&mut self.views.connections, &self.filter),
-        };
-        pane.start(filter.text.as_deref(), self.list.messages.subset.as_deref(), is_finished, scope);
-        pane.take_replies();
+        if let Some(pane) = self.views.page(filter.is_some()) {
+            pane.start(filter.as_deref(), self.list.messages.subset.as_deref(), is_finished, scope);
+            pane.take_replies();
+            pane.fit(area.width, theme);
+        }
     }
 
-    /// Draws the shown page, if there is one.
-    pub(super) fn draw_page(&mut self, buffer: &mut Buffer) {
-        let (areas, theme, is_covered) = (self.panes.areas, self.theme, self.is_covered());
+    /// Draws the shown view, unless it is a list of messages.
+    pub(super) fn draw_view(&mut self, buffer: &mut Buffer) {
+        let (area, theme) = (self.page_area(), self.theme);
+        let is_drawn = match self.views.shown {
+            ViewKind::Records => return self.draw_records(buffer),
+            // What there is belongs to the previous filter.
+            _ if self.filter.is_filling => false,
+            ViewKind::Traffic => self.views.traffic.draw(area, buffer, &self.list, theme),
+            _ => self.draw_page(buffer),
+        };
+        if !is_drawn && !area.is_empty() {
+            let reason = match self.readiness().1 {
+                _ if self.filter.is_filling => "filtering…".to_owned(),
+                Readiness::Complete => self.why_no_messages(),
+                _ => "examining messages…".to_owned(),
+            };
+            let has_focus = self.panes.focus == Pane::List;
+            draw_title(&[self.views.shown.name().to_owned()], 0, Rect { height: 1, ..area }, buffer, theme, has_focus);
+            draw_wrapped(&reason, theme.faint(), Rect { y: area.y + 1, height: area.height - 1, ..area }, buffer);
+        }
+    }
+
+    /// Draws the shown page. Returns false if it is empty.
+    fn draw_page(&mut self, buffer: &mut Buffer) -> bool {
+        let (all, theme, is_covered) = (self.page_area(), self.theme, self.is_covered());
         let has_focus = self.panes.focus == Pane::List;
         let total = self.list.messages.len();
-        let (is_filtering, name) = (self.is_filtering(), self.views.shown.name());
+        let name = self.views.shown.name();
         let is_ladder = self.views.shown == ViewKind::Ladder;
         let is_connections = self.views.shown == ViewKind::Connections;
         if let Some(cited) = self.views.cited.as_mut().filter(|cited| !cited.is_settled) {
-            self.views.connections.fit(areas.status_bar.width, theme);
             cited.is_settled = self.views.connections.page.select_packet(cited.packet);
         }
-        let Some(pane) = self.page() else { return };
-        // Without the messages, there is room for all lines between the first and the last one.
-        let top = areas.status_bar.bottom();
-        let all = Rect { y: top, height: areas.bottom.y.saturating_sub(top), ..areas.status_bar };
-        let mut area = if is_covered { all } else { areas.list };
-        pane.fit(area.width, theme);
+        let Some(pane) = self.page().filter(|pane| pane.page.height() > 0) else { return false };
+        let mut area = all;
         // The title and lines of what is shown below the page.
         let about = match pane.page.target() {
             Some(Target::Finding(finding)) if is_covered => {
@@ -312,12 +368,11 @@ impl App<'_, '_> {
             _ => None,
         };
         if area.is_empty() {
-            return;
+            return true;
         }
         let name = if pane.page.title().is_empty() { name } else { pane.page.title() };
         let progress = match pane.progress {
             _ if is_ladder => String::new(),
-            _ if is_filtering => "filtering…".to_owned(),
             progress if pane.worker.is_busy() && progress < total => format!("{progress} of {total} messages examined"),
             _ if is_connections => String::new(),
             progress => format!("{} examined", counted(progress, "message", "messages")),
@@ -338,5 +393,6 @@ impl App<'_, '_> {
                 }
             }
         }
+        true
     }
 }

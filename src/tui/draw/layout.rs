@@ -57,8 +57,8 @@ pub(crate) struct Panes {
     pub(crate) lower: Pane,
     /// The border that the mouse is dragging.
     pub(crate) dragged: Option<Border>,
-    /// The shown message, and the rows that it and the ones before it needed.
-    needed: Option<(u64, u16)>,
+    /// The pane in which the mouse is selecting a range.
+    pub(crate) selecting: Option<Pane>,
 }
 
 /// A border between panes.
@@ -70,7 +70,7 @@ pub(crate) enum Border {
 
 impl Panes {
     pub(crate) fn new(layout: Layout) -> Self {
-        Self { layout, areas: Areas::default(), focus: Pane::List, lower: Pane::Tree, dragged: None, needed: None }
+        Self { layout, areas: Areas::default(), focus: Pane::List, lower: Pane::Tree, dragged: None, selecting: None }
     }
 
     pub(crate) fn focus(&mut self, pane: Pane) {
@@ -82,19 +82,7 @@ impl Panes {
 
     pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
         self.layout.demands = demands;
-        self.areas = self.layout.areas(window, self.focus, self.lower, self.needed.map(|(_, rows)| rows));
-    }
-
-    /// Gives the list the rows that a message doesn't need. They are taken slowly, and not while the user steps to
-    /// neighboring messages, so that the border doesn't move back and forth.
-    pub(crate) fn fit(&mut self, message: Option<(u64, u16)>) {
-        const STEP: u16 = 4;
-        let Some((number, rows)) = message else { return };
-        self.needed = Some(match self.needed {
-            None => (number, rows),
-            Some((shown, needed)) if shown.abs_diff(number) <= 2 => (number, needed.max(rows)),
-            Some((_, needed)) => (number, rows.max(needed.saturating_sub(STEP))),
-        });
+        self.areas = self.layout.areas(window, self.focus, self.lower);
     }
 
     /// The pane at a position, and the position relative to it.
@@ -151,7 +139,7 @@ pub(crate) struct Layout {
     pub(crate) arrangement: Option<Arrangement>,
     /// Only the focused pane is shown.
     pub(crate) zoomed: bool,
-    /// Height of the list in thousandths. `None`: a third, or what the other panes leave.
+    /// Height of the list in thousandths. `None`: chosen by the arrangement, whatever the message needs.
     pub(crate) list: Option<u16>,
     /// Width of the tree in thousandths. `None`: what the bytes leave.
     pub(crate) tree: Option<u16>,
@@ -176,6 +164,8 @@ pub(crate) struct Areas {
     pub(crate) tree_title: Rect,
     pub(crate) tree: Rect,
     pub(crate) hex_title: Rect,
+    /// The column numbers above the bytes. Empty in a low pane.
+    pub(crate) ruler: Rect,
     pub(crate) hex: Rect,
     pub(crate) detail: Rect,
     /// Keys, messages and prompts.
@@ -193,6 +183,8 @@ const NARROW_TREE: u16 = 48;
 /// Width of 16 bytes per row with their text, and of 8 without it. Both include the divider.
 const WIDE_HEX: u16 = 76;
 const NARROW_HEX: u16 = 32;
+/// Rows that the tree and the bytes keep, with their title, before the list gets more than a third.
+const LOWER_PANES: u16 = 8;
 const MIN_HEIGHT: u16 = 3;
 const MIN_WIDTH: u16 = 20;
 
@@ -209,8 +201,7 @@ impl Layout {
         others.find(|arrangement| *arrangement != Arrangement::fitting(window, self.demands.hex_width))
     }
 
-    /// `needed` is the number of rows that the panes below the list can use.
-    fn areas(&self, window: Rect, focus: Pane, lower: Pane, needed: Option<u16>) -> Areas {
+    fn areas(&self, window: Rect, focus: Pane, lower: Pane) -> Areas {
         let mut areas = Areas::default();
         let (status_bar, rest) = split(window, 1 + u16::from(self.demands.status_line));
         let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
@@ -231,7 +222,9 @@ impl Layout {
         let list = match self.list {
             Some(list) => (u32::from(panes.height) * u32::from(list) / 1000) as u16,
             None if arrangement == Arrangement::Stacked => panes.height / 3,
-            None => needed.map_or(0, |rows| panes.height.saturating_sub(rows.saturating_add(1))).max(panes.height / 3),
+            // Details take their rows from the panes above them, unless those get too low.
+            None => (rest.height.saturating_sub(1) * 2 / 5)
+                .min(panes.height.saturating_sub(LOWER_PANES).max(panes.height / 3)),
         };
         let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
         areas.list = list;
@@ -254,7 +247,7 @@ impl Layout {
                 areas.place(tree, Pane::Tree);
                 areas.place(hex, Pane::Hex);
                 // An empty column after the divider.
-                areas.hex = split_columns(areas.hex, 1).1;
+                [areas.ruler, areas.hex] = [areas.ruler, areas.hex].map(|area| split_columns(area, 1).1);
             }
         }
         areas
@@ -294,7 +287,10 @@ impl Areas {
         match pane {
             Pane::List => self.list = area,
             Pane::Tree => (self.tree_title, self.tree) = (title, below),
-            Pane::Hex => (self.hex_title, self.hex) = (title, below),
+            Pane::Hex => {
+                self.hex_title = title;
+                (self.ruler, self.hex) = split(below, (below.height > MIN_HEIGHT).into());
+            }
         }
     }
 }
@@ -346,13 +342,14 @@ mod tests {
                     let demands = Demands { status_line: detail, ..Demands::default() };
                     let layout = Layout { arrangement, zoomed: false, list, tree, detail, demands };
                     let window = Rect::new(0, 0, width, height);
-                    let areas = layout.areas(window, Pane::Tree, Pane::Tree, Some(7));
+                    let areas = layout.areas(window, Pane::Tree, Pane::Tree);
                     let all = [
                         areas.status_bar,
                         areas.list,
                         areas.tree_title,
                         areas.tree,
                         areas.hex_title,
+                        areas.ruler,
                         areas.hex,
                         areas.detail,
                         areas.bottom,

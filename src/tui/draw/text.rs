@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use kafkascope_base::table::wrap;
 use kafkascope_base::width::end;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -106,6 +107,13 @@ pub(crate) fn draw_title(
         pen.skip(1);
     }
     pen.put(&line.repeat(pen.room().into()), theme.faint());
+}
+
+/// Draws a text on as many lines of an area as it needs.
+pub(crate) fn draw_wrapped(text: &str, style: Style, area: Rect, buffer: &mut Buffer) {
+    for (y, line) in (area.y..area.bottom()).zip(wrap(text, usize::from(area.width).saturating_sub(1).max(2), 1)) {
+        Pen::new(buffer, Rect { y, height: 1, ..area }).put(&line, style);
+    }
 }
 
 /// Draws an empty popup in the middle of the window and returns the area inside its border.

@@ -1,4 +1,4 @@
-//! Places that the user can go to: a message, a time, or a correlation id.
+//! Places that the user can go to: a message, a time, a correlation id, or a byte.
 
 use kafkascope_analysis::filter::TimeRange;
 use kafkascope_analysis::index::{MessageIndex, Step};
@@ -32,6 +32,31 @@ impl Place {
     }
 }
 
+/// A byte of the selected message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Offset {
+    At(u64),
+    /// A distance from the cursor.
+    By(i64),
+}
+
+impl Offset {
+    /// Parses `0x2a`, `+0x10` or `-4`. In the bytes pane also `2a` and `+4`, which elsewhere are a message and a time.
+    /// Distances are decimal, like the sizes of fields.
+    pub(crate) fn parse(text: &str, in_bytes: bool) -> Option<Self> {
+        let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+        let (is_distance, is_backward) = (unsigned.len() < text.len(), text.starts_with('-'));
+        let (digits, radix) = match unsigned.strip_prefix("0x").or_else(|| unsigned.strip_prefix("0X")) {
+            Some(digits) => (digits, 16),
+            None if in_bytes || is_backward => (unsigned, if is_distance { 10 } else { 16 }),
+            None => return None,
+        };
+        let number = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+'))?;
+        let distance = i64::try_from(number).unwrap_or(i64::MAX);
+        Some(if is_distance { Self::By(if is_backward { -distance } else { distance }) } else { Self::At(number) })
+    }
+}
+
 /// The first message at or after a time, if there is one. Messages are almost sorted by time.
 pub(crate) fn message_at(index: &MessageIndex<'_>, time: Time) -> Option<u64> {
     let is_before = |number| index.entry(number).is_some_and(|entry| entry.time < time);
@@ -50,6 +75,26 @@ pub(crate) fn message_at(index: &MessageIndex<'_>, time: Time) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn parses_offsets() {
+        use Offset::{At, By};
+        for (text, in_bytes, elsewhere) in [
+            ("0x2a", Some(At(42)), Some(At(42))),
+            ("0X2A", Some(At(42)), Some(At(42))),
+            ("20", Some(At(32)), None),
+            ("+16", Some(By(16)), None),
+            ("+0x10", Some(By(16)), Some(By(16))),
+            ("-10", Some(By(-10)), Some(By(-10))),
+            ("+1.5s", None, None),
+            ("#20", None, None),
+            ("0x", None, None),
+            ("0x+1", None, None),
+            ("+-1", None, None),
+        ] {
+            assert_eq!((Offset::parse(text, true), Offset::parse(text, false)), (in_bytes, elsewhere), "{text}");
+        }
+    }
 
     #[test]
     fn parses_places() {

@@ -53,9 +53,9 @@ pub(crate) enum Question {
 impl Question {
     pub(crate) fn label(self) -> &'static str {
         match self {
-            Self::Message => "go to message, time (18:33:50, +1.2s) or correlation id (c42): ",
+            Self::Message => "go to message, time (+1.2s), id (c42) or offset (0x2a): ",
             Self::Element => "go to record or element, from 0: ",
-            Self::Offset => "go to offset (hex) or #message: ",
+            Self::Offset => "go to offset (hex), +4 or -4 bytes, or #message: ",
             Self::Search => "search: ",
             Self::Filter => "filter: ",
             Self::File => "save as: ",

@@ -16,6 +16,8 @@ pub(crate) struct ActiveFilter {
     pub(crate) text: Option<String>,
     /// Number of messages checked.
     pub(crate) progress: u64,
+    /// It hasn't reached the newest message once yet.
+    pub(crate) is_filling: bool,
     /// The message that stays selected while the list fills with matches or exchanges, until the next key.
     pub(crate) anchor: Option<u64>,
     /// The matches so far while messages are checked again. The list stays as it is until these have caught up.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use kafkascope_analysis::index::{IndexError, MessageBuffer, MessageIndex};
+use kafkascope_analysis::index::{IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_analysis::pipeline::{Input, MessageInput};
 
 /// Message numbers by row: all messages of a capture, or some of them.
@@ -39,6 +39,15 @@ impl MessageList {
         match &self.order {
             Some(order) => order.iter().position(|listed| *listed == number).unwrap_or(0) as u64,
             None => self.place_of(number),
+        }
+    }
+
+    /// The listed message after or before a number, in the order of the capture.
+    pub(crate) fn next(&self, from: u64, step: Step) -> Option<u64> {
+        let place = if step == Step::Forward { self.place_of(from + 1) } else { self.place_of(from).checked_sub(1)? };
+        match &self.subset {
+            Some(subset) => subset.get(place as usize).copied(),
+            None => Some(place + 1).filter(|number| *number <= self.total),
         }
     }
 

@@ -16,7 +16,6 @@ use super::target::{Target, sentence};
 use super::worker::{JobContext, Worker};
 use crate::os::files::Output;
 use crate::report::format::{Format, FormatOptions};
-use crate::report::list::TimeFormat;
 use crate::report::tables::{self, Table, TableFormat, TableLayout};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::{self, Level};
@@ -247,10 +246,7 @@ impl<'p> Saver<'_, 'p> {
             // They say why a request has no response.
             input.events = self.index.events(0, u64::MAX).0;
         }
-        let (decoding, zone) = (self.decoding, self.zone.clone());
-        let time = TimeFormat::default();
-        let options = FormatOptions { decoding, zone, time, width: None, color: false, verbose: false, is_live: false };
-        write(input, &options).map_err(|error| sentence(&error))?;
+        write(input, &FormatOptions::plain(self.decoding, self.zone.clone())).map_err(|error| sentence(&error))?;
         failed.map_or(Ok(()), Err)
     }
 }

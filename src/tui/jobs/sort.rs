@@ -37,6 +37,16 @@ impl SortBy {
         }
     }
 
+    /// The column that shows the key, and its header.
+    pub(crate) fn header(self) -> (Column, &'static str) {
+        match self {
+            Self::Delay => (Column::Latency, "Delay ▼"),
+            Self::Size => (Column::Size, "Size ▼"),
+            Self::Api => (Column::Api, "API ▲"),
+            Self::Connection => (Column::Client, "Client ▲"),
+        }
+    }
+
     /// The order when the user clicks on a column's header; `None` is that of the capture.
     pub(crate) fn of_column(column: Column) -> Option<Self> {
         match column {

@@ -1,6 +1,7 @@
-//! The forms in which a field can be copied.
+//! The forms in which a field or a range of bytes can be copied.
 
-use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Value, uuid_text, value_of};
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
 
 use super::decoded::DecodedMessage;
 use super::node_path;
@@ -19,6 +20,47 @@ pub(crate) const COPY_MENU: [(char, &str); 9] = [
     ('m', "the message, or all selected ones, as NDJSON"),
 ];
 
+/// The menu for a range of bytes. It has the same keys.
+pub(crate) fn range_menu() -> [(char, &'static str); COPY_MENU.len()] {
+    COPY_MENU.map(|(key, text)| match key {
+        'v' => (key, "text, or the bytes themselves in a file"),
+        'p' => (key, "path of the field that contains them"),
+        'j' => (key, "JSON array of numbers"),
+        _ => (key, text),
+    })
+}
+
+/// What is copied.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Source {
+    Node(u32),
+    Range(Span),
+}
+
+impl Source {
+    pub(crate) fn label(self, message: &DecodedMessage<'_>) -> String {
+        match self {
+            Self::Node(0) => message.title.0.clone(),
+            Self::Node(node) => message.name(node),
+            Self::Range(_) => "the selection".to_owned(),
+        }
+    }
+
+    fn bytes<'m>(self, message: &'m DecodedMessage<'_>, label: &str) -> Result<&'m [u8], String> {
+        let (bytes, has_secret) = match self {
+            Self::Node(node) => (message.bytes(node), message.contains_secret(node)),
+            Self::Range(span) => {
+                (message.tree.bytes(&message.frame, span), message.overlaps_secret(span.buffer, span.start, span.len))
+            }
+        };
+        match bytes {
+            _ if has_secret => Err(format!("{label} contains a secret; use --show-secrets to copy it")),
+            [] => Err(format!("{label} has no bytes")),
+            bytes => Ok(bytes),
+        }
+    }
+}
+
 /// Maximum number of bytes to copy to the clipboard. Terminals ignore sequences of more than 100,000 characters, and
 /// Base64 has four for three bytes.
 pub(crate) const MAX_CLIPBOARD: usize = 74_000;
@@ -33,21 +75,25 @@ pub(crate) struct Copied {
     pub(crate) content: Vec<u8>,
 }
 
-/// Renders a node in one of the [`COPY_MENU`]. `json` is the whole message as NDJSON. `is_file` allows binary content.
+/// Renders a source in one of the [`COPY_MENU`]. `json` is the whole message as NDJSON. `is_file` allows binary content.
 ///
 /// # Errors
-/// Why the node doesn't have this form, as a sentence.
+/// Why the source doesn't have this form, as a sentence.
 pub(crate) fn copy(
     form: char,
     message: &DecodedMessage<'_>,
-    node: u32,
+    source: Source,
     json: impl FnOnce() -> Result<Vec<u8>, String>,
     is_file: bool,
 ) -> Result<Copied, String> {
-    let label = if node == 0 { message.title.0.clone() } else { message.name(node) };
+    let label = source.label(message);
     let number = message.number;
     let copied = |what: &str, extension: &str, content: Vec<u8>| {
-        let name = if node == 0 { String::new() } else { format!("-{}", file_name(&label)) };
+        let name = match source {
+            Source::Node(0) => String::new(),
+            Source::Node(_) => format!("-{}", file_name(&label)),
+            Source::Range(_) => "-bytes".to_owned(),
+        };
         Ok(Copied {
             what: format!("{what} of {label}"),
             file_name: format!("message-{number}{name}.{extension}"),
@@ -55,27 +101,32 @@ pub(crate) fn copy(
         })
     };
     let code = |language: &str, extension: &str, start: &str, indent: &str, end: &str| {
-        let bytes = bytes(message, node, &label)?;
+        let bytes = source.bytes(message, &label)?;
         let start = start.replace("LEN", &bytes.len().to_string());
         let rows = bytes.chunks(12).map(|row| format!("{indent}{}\n", hex_row(row, "0x", ",")));
         copied(language, extension, format!("{start}\n{}{end}\n", rows.collect::<String>()).into_bytes())
     };
-    match form {
-        'h' => copied("hex", "hex", hex(bytes(message, node, &label)?)),
-        'r' => code("Rust code", "rs", "let bytes: [u8; LEN] = [", "    ", "];"),
-        'g' => code("Go code", "go", "bytes := []byte{", "\t", "}"),
-        'y' => code("Python code", "py", "data = bytes([", "    ", "])"),
-        'c' => code("C code", "c", "static const unsigned char bytes[LEN] = {", "    ", "};"),
-        'v' => match value(message, node)? {
-            content if std::str::from_utf8(&content).is_ok() => copied("value", "txt", content),
-            content if is_file => copied("value", "bin", content),
-            content => copied("binary value (as hex)", "hex", hex(&content)),
-        },
-        'p' => match node_path::path(message, node) {
-            path if path.is_empty() => Err("the whole message has no path".to_owned()),
-            path => copied("path", "txt", path.into_bytes()),
-        },
-        'j' => {
+    let text = |content: Vec<u8>| match std::str::from_utf8(&content) {
+        // In a range of the wire format, control characters are numbers.
+        Ok(text) if matches!(source, Source::Node(_)) || !text.contains(is_unsafe) => copied("value", "txt", content),
+        _ if is_file => copied("value", "bin", content),
+        _ => copied("binary value (as hex)", "hex", hex(&content)),
+    };
+    let path = |node: u32| match node_path::path(message, node) {
+        path if path.is_empty() => Err("the whole message has no path".to_owned()),
+        path => copied("path", "txt", path.into_bytes()),
+    };
+    match (form, source) {
+        ('h', _) => copied("hex", "hex", hex(source.bytes(message, &label)?)),
+        ('r', _) => code("Rust code", "rs", "let bytes: [u8; LEN] = [", "    ", "];"),
+        ('g', _) => code("Go code", "go", "bytes := []byte{", "\t", "}"),
+        ('y', _) => code("Python code", "py", "data = bytes([", "    ", "])"),
+        ('c', _) => code("C code", "c", "static const unsigned char bytes[LEN] = {", "    ", "};"),
+        ('v', Source::Node(node)) => text(value(message, node)?),
+        ('v', Source::Range(_)) => text(source.bytes(message, &label)?.to_vec()),
+        ('p', Source::Node(node)) => path(node),
+        ('p', Source::Range(span)) => path(message.node_with(span).unwrap_or(0)),
+        ('j', Source::Node(node)) => {
             // Fields that aren't part of the message's JSON, such as lengths, are copied as tree nodes.
             let mut content = node_path::find_json(message, node, &json()?).unwrap_or_default().into_bytes();
             if content.is_empty() {
@@ -83,19 +134,12 @@ pub(crate) fn copy(
             }
             copied("JSON", "json", content)
         }
+        ('j', Source::Range(_)) => copied("JSON", "json", format!("{:?}", source.bytes(message, &label)?).into_bytes()),
         _ => Ok(Copied {
             what: format!("message {number} as NDJSON"),
             file_name: format!("message-{number}.ndjson"),
             content: json()?,
         }),
-    }
-}
-
-fn bytes<'m>(message: &'m DecodedMessage<'_>, node: u32, label: &str) -> Result<&'m [u8], String> {
-    match message.bytes(node) {
-        _ if message.contains_secret(node) => Err(format!("{label} contains a secret; use --show-secrets to copy it")),
-        [] => Err(format!("{label} has no bytes")),
-        bytes => Ok(bytes),
     }
 }
 

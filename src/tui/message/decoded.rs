@@ -151,10 +151,10 @@ impl<'p> DecodedMessage<'p> {
         self.span(leaf).filter(|span| span.start <= offset).map(|_| leaf)
     }
 
-    /// The innermost node that contains a range of the frame.
-    pub(crate) fn node_with(&self, offset: u32, length: u32) -> Option<u32> {
-        let mut node = self.node_at(0, offset)?;
-        while self.span(node).is_some_and(|span| span.buffer != 0 || span.end() < offset.saturating_add(length)) {
+    /// The innermost node that contains a range.
+    pub(crate) fn node_with(&self, Span { buffer, start, len }: Span) -> Option<u32> {
+        let mut node = self.node_at(buffer, start)?;
+        while self.span(node).is_some_and(|span| span.buffer != buffer || span.end() < start.saturating_add(len)) {
             node = self.parent(node)?;
         }
         Some(node)
@@ -175,15 +175,27 @@ impl<'p> DecodedMessage<'p> {
 
     /// Whether a range of bytes overlaps a secret that must not be shown.
     pub(crate) fn overlaps_secret(&self, buffer: u32, start: u32, len: u32) -> bool {
-        let (mut at, end) = (start, start.saturating_add(len));
+        self.first_secret(buffer, start, start.saturating_add(len)).is_some()
+    }
+
+    /// The offset of the first secret byte in a range.
+    fn first_secret(&self, buffer: u32, start: u32, end: u32) -> Option<u32> {
+        let mut at = start;
         while self.has_secrets && at < end {
-            let Some(leaf) = self.node_at(buffer, at) else { return false };
+            let leaf = self.node_at(buffer, at)?;
             if self.is_secret(leaf) {
-                return true;
+                return Some(at);
             }
             at = self.span(leaf).map_or(end, Span::end).max(at + 1);
         }
-        false
+        None
+    }
+
+    /// The bytes from an offset to the end of the buffer, or to the next secret.
+    pub(crate) fn bytes_from(&self, buffer: u32, start: u32) -> &[u8] {
+        let bytes = self.buffer(buffer);
+        let end = self.first_secret(buffer, start, u32::MAX).map_or(bytes.len(), |end| end as usize);
+        bytes.get(start as usize..end).unwrap_or_default()
     }
 
     /// The bytes of a node; none if they contain a secret.
@@ -203,6 +215,14 @@ impl<'p> DecodedMessage<'p> {
     /// The value of a node, if it has one.
     pub(crate) fn value(&self, node: u32) -> Option<Value<'_>> {
         self.tree.value(&self.frame, self.tree.nodes().get(node as usize)?)
+    }
+
+    /// The bytes of a text, a byte array, or a key or value whose fields are its children.
+    pub(crate) fn content(&self, node: u32) -> Option<&[u8]> {
+        match self.value(node) {
+            Some(Value::String(content) | Value::Bytes(content)) => content,
+            _ => self.tree.schema_value(&self.frame, node as usize).map(|value| value.bytes),
+        }
     }
 
     /// The error codes in a node that report a failure.

@@ -2,7 +2,7 @@
 
 use kafkascope_analysis::names::interface_label;
 use kafkascope_base::text::one_line;
-use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Value, value_of};
+use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Span, Value, value_of};
 use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Field, SchemaField, Side, Type};
 use kafkascope_protocol::render::encoding;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
@@ -77,6 +77,11 @@ fn location(message: &DecodedMessage<'_>, node: u32) -> String {
             if is_compressed { format!("decompressed from {}: ", message.name(parent)) } else { String::new() };
         return source + &location(message, parent);
     }
+    captured_at(message, span)
+}
+
+/// The packets that have a range of the frame, and its offsets in the stream and the file.
+pub(crate) fn captured_at(message: &DecodedMessage<'_>, span: Span) -> String {
     let Some(first) = message.chunk(span.start) else { return String::new() };
     let last = message.chunk(span.end().saturating_sub(1)).unwrap_or(first);
     let packets = match (first.packet, last.packet) {

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use super::decoded::DecodedMessage;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Segment {
+pub(crate) enum Segment {
     Key(String),
     Index(u32),
 }
@@ -110,6 +110,32 @@ fn value_segments(message: &DecodedMessage<'_>, node: u32, segments: &mut Vec<Se
         }
     }
     true
+}
+
+/// The innermost node of a key or value with a schema that is on a path in its JSON.
+pub(crate) fn node_in_value(message: &DecodedMessage<'_>, value: u32, path: &[Segment]) -> u32 {
+    let (mut best, mut pending) = ((0, value), vec![(0, value)]);
+    while let Some((matched, node)) = pending.pop() {
+        for child in message.tree.children(node as usize).map(|child| child as u32) {
+            let mut steps = Vec::new();
+            // Lengths, keys and markers aren't in the JSON.
+            if matches!(message.kind(child), Some(NodeKind::Part(_) | NodeKind::Fault(_)))
+                || !value_segments(message, child, &mut steps)
+                || !path.get(matched..).is_some_and(|rest| rest.starts_with(&steps))
+            {
+                continue;
+            }
+            let found = (matched + steps.len(), child);
+            // Of Protobuf fields that occur twice, the last one counts.
+            if !steps.is_empty() {
+                best = best.max(found);
+            }
+            if found.0 < path.len() {
+                pending.push(found);
+            }
+        }
+    }
+    best.1
 }
 
 /// The member of a record's JSON that has its decoded key and value.

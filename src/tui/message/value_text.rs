@@ -4,6 +4,8 @@
 use kafkascope_base::text::is_unsafe;
 use serde::de::IgnoredAny;
 
+use super::node_path::Segment;
+
 /// A text and where it comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ValueText {
@@ -76,12 +78,7 @@ impl ValueText {
         let mut depth = 0_usize;
         let mut rest = source.trim_start();
         while let Some(first) = rest.chars().next() {
-            let token = match first {
-                '"' => string_length(rest),
-                '{' | '[' | '}' | ']' | ',' | ':' => 1,
-                _ => rest.find([',', '}', ']', ' ', '\n', '\r', '\t']).unwrap_or(rest.len()),
-            };
-            let (token, after) = rest.split_at_checked(token).unwrap_or((rest, ""));
+            let (token, after) = split_token(rest);
             let at = start + source.len() - rest.len();
             rest = after.trim_start();
             if matches!(first, '}' | ']') {
@@ -110,6 +107,38 @@ impl ValueText {
         self.text.push('\n');
         self.text.extend(std::iter::repeat_n("  ", depth.min(MAX_INDENT)));
     }
+}
+
+/// The path of the member or element at an offset in valid JSON. Brackets belong to their object or array.
+pub(crate) fn json_path(json: &str, at: usize) -> Vec<Segment> {
+    // `None` in an object before the next key.
+    let mut path: Vec<Option<Segment>> = Vec::new();
+    let mut rest = json.trim_start();
+    while !rest.is_empty() && json.len() - rest.len() <= at {
+        let (token, after) = split_token(rest);
+        rest = after.trim_start();
+        match (token, path.last_mut()) {
+            ("{" | "[", _) if json.len() - rest.len() > at => {}
+            ("{", _) => path.push(None),
+            ("[", _) => path.push(Some(Segment::Index(0))),
+            ("}" | "]", _) => drop(path.pop()),
+            (",", Some(Some(Segment::Index(index)))) => *index += 1,
+            (",", Some(key)) => *key = None,
+            (_, Some(key @ None)) => *key = serde_json::from_str(token).ok().map(Segment::Key),
+            _ => {}
+        }
+    }
+    path.into_iter().flatten().collect()
+}
+
+/// Splits off the first token of JSON.
+fn split_token(json: &str) -> (&str, &str) {
+    let length = match json.as_bytes().first() {
+        Some(b'"') => string_length(json),
+        Some(b'{' | b'[' | b'}' | b']' | b',' | b':') => 1,
+        _ => json.find([',', '}', ']', ' ', '\n', '\r', '\t']).unwrap_or(json.len()),
+    };
+    json.split_at_checked(length).unwrap_or((json, ""))
 }
 
 /// Length of the JSON string at the beginning, with its quotes.
@@ -149,6 +178,24 @@ mod tests {
             let at = source.windows(token.len()).position(|window| window == token.as_bytes()).unwrap();
             let shown = expected.find(token).unwrap();
             assert_eq!((text.source(shown), text.target(at)), (at, shown), "{token}");
+        }
+    }
+
+    #[test]
+    fn finds_the_path_of_an_offset() {
+        let json = r#"{"a,":[7,{"b":"]"},[8]],"c":{}}"#;
+        let (key, index) = (|key: &str| Segment::Key(key.to_owned()), Segment::Index);
+        for (token, path) in [
+            (r#"{"a"#, vec![]),
+            (r#""a,""#, vec![key("a,")]),
+            ("7", vec![key("a,"), index(0)]),
+            (r#"{"b"#, vec![key("a,"), index(1)]),
+            (r#"]"}"#, vec![key("a,"), index(1), key("b")]),
+            ("8", vec![key("a,"), index(2), index(0)]),
+            (r#"],"c"#, vec![key("a,")]),
+            (r#""c""#, vec![key("c")]),
+        ] {
+            assert_eq!(json_path(json, json.find(token).unwrap()), path, "{token}");
         }
     }
 

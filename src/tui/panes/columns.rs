@@ -36,6 +36,8 @@ const KEYS: [(char, Column); Column::ALL.len()] = [
     ('l', Column::Latency),
 ];
 const MAX_WIDTH: usize = 200;
+/// Width of a column that the window has no room for, but that the list is sorted by.
+const MAX_ADDED: usize = 17;
 
 impl Columns {
     pub(crate) fn new(shown: Vec<Column>) -> Self {
@@ -57,12 +59,11 @@ impl Columns {
         };
         let mut layout = Layout::new(Some(window), widths, is_shown);
         // These matter even in a narrow window.
-        let key = match sorted_by {
-            Some(SortBy::Size) if !are_pairs => Some(Column::Size),
-            _ => (are_pairs || sorted_by == Some(SortBy::Delay)).then_some(Column::Latency),
-        };
-        if let Some(column) = key.filter(|column| self.shown.contains(column)) {
-            layout.set_width(column, widths.get(column));
+        let latency = Some(Column::Latency).filter(|column| are_pairs && self.shown.contains(column));
+        for column in latency.into_iter().chain(sorted_by.map(|by| by.header().0)) {
+            if layout.width(column) == 0 {
+                layout.set_width(column, widths.get(column).min(MAX_ADDED));
+            }
         }
         for (column, width) in &self.chosen {
             layout.set_width(*column, width.unwrap_or(widths.get(*column)));

@@ -1,6 +1,7 @@
 //! Two messages side by side: a request and its response, or any two with their differences.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -18,8 +19,8 @@ use crate::tui::message::decoded::DecodedMessage;
 /// Two messages whose fields are folded alike.
 #[derive(Debug)]
 pub(crate) struct Comparison<'p> {
-    left: DecodedMessage<'p>,
-    right: DecodedMessage<'p>,
+    left: Arc<DecodedMessage<'p>>,
+    right: Arc<DecodedMessage<'p>>,
     pub(crate) is_exchange: bool,
     pairs: Vec<Pair>,
     /// Visible pairs by row, in order.
@@ -38,8 +39,8 @@ impl<'p> Comparison<'p> {
     pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
         let pairs = align(&left, &right, is_exchange);
         let mut comparison = Self {
-            left,
-            right,
+            left: Arc::new(left),
+            right: Arc::new(right),
             is_exchange,
             pairs,
             rows: Vec::new(),
@@ -92,7 +93,7 @@ impl<'p> Comparison<'p> {
     }
 
     /// The selected field if there is nothing below it; on the right if it's in both messages.
-    pub(crate) fn leaf(&self) -> Option<(&DecodedMessage<'p>, u32)> {
+    pub(crate) fn leaf(&self) -> Option<(&Arc<DecodedMessage<'p>>, u32)> {
         let pair = self.pair(self.selected()).filter(|pair| pair.descendants == 0)?;
         let right = pair.right.map(|node| (&self.right, node));
         right.or(pair.left.map(|node| (&self.left, node)))

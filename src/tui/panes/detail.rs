@@ -2,16 +2,16 @@
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::one_line;
-use kafkascope_protocol::dissect::{Member, NodeKind};
+use kafkascope_protocol::dissect::{Member, NodeKind, Span};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::encoding;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_protocol::render::tree_text::write_span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
+use super::hex::Offsets;
 use crate::tui::draw::layout::TWO_COLUMNS;
 use crate::tui::draw::text::{Pen, draw_title, keep_end};
 use crate::tui::draw::theme::Theme;
@@ -27,22 +27,20 @@ const MIN_HEIGHT_FOR_BYTES: usize = 4;
 pub(crate) fn draw(
     catalog: &Catalog,
     message: &DecodedMessage<'_>,
-    node: u32,
+    (node, offsets): (u32, Offsets),
     area: Rect,
     buffer: &mut Buffer,
     theme: Theme,
 ) {
     let line = message.describer().line(node as usize);
     if area.height <= 1 {
-        draw_line(message, node, &line, area, buffer, theme);
+        draw_line(message, (node, offsets), &line, &mut Pen::new(buffer, area), theme);
         return;
     }
     let rows = |y: u16, height: u16| Rect { y, height, ..area };
-    let path = message.path(node).join(" / ");
-    let path = if path.is_empty() { message.name(0) } else { path };
-    let title = keep_end(&path, usize::from(area.width.saturating_sub(4)));
-    draw_title(&[title.into_owned()], 0, rows(area.y, 1), buffer, theme, false);
-    let used = draw_head(message, node, &line, rows(area.y + 1, 1), buffer, theme);
+    draw_path(message, node, area, buffer, theme);
+    let mut pen = Pen::new(buffer, rows(area.y + 1, 1));
+    let used = draw_head(message, (node, offsets), &line, &mut pen, theme);
     let below = rows(area.y + 2, area.height - 2);
     let mut meaning = describe_meaning(catalog, message, node, &line);
     let mut encoding = describe_encoding(message, node);
@@ -63,20 +61,25 @@ pub(crate) fn draw(
     }
 }
 
+/// Draws the path of a node as the title of the pane.
+pub(super) fn draw_path(message: &DecodedMessage<'_>, node: u32, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let path = message.path(node).join(" / ");
+    let path = if path.is_empty() { message.name(0) } else { path };
+    let title = keep_end(&path, usize::from(area.width.saturating_sub(4)));
+    draw_title(&[title.into_owned()], 0, Rect { height: 1, ..area }, buffer, theme, false);
+}
+
 /// Draws name, type, value and position of a node. Returns the width that they would need.
-fn draw_head(
+pub(super) fn draw_head(
     message: &DecodedMessage<'_>,
-    node: u32,
+    (node, offsets): (u32, Offsets),
     line: &NodeLine,
-    area: Rect,
-    buffer: &mut Buffer,
+    pen: &mut Pen<'_>,
     theme: Theme,
 ) -> usize {
     let is_fault = matches!(message.kind(node), Some(NodeKind::Fault(_)));
-    let mut span = "  ".to_owned();
-    if let Some(at) = message.span(node) {
-        write_span(&mut span, at);
-    }
+    let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
+    let span = message.span(node).map(place).unwrap_or_default();
     let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
     let equals = match line.value.as_str() {
         "" => "",
@@ -90,7 +93,6 @@ fn draw_head(
         (line.value.clone(), Style::new()),
         (span, theme.faint()),
     ];
-    let mut pen = Pen::new(buffer, area);
     for (text, style) in &texts {
         pen.put(text, *style);
     }
@@ -98,10 +100,14 @@ fn draw_head(
 }
 
 /// Draws everything in one line.
-fn draw_line(message: &DecodedMessage<'_>, node: u32, line: &NodeLine, area: Rect, buffer: &mut Buffer, theme: Theme) {
-    let used = draw_head(message, node, line, area, buffer, theme);
-    let mut pen = Pen::new(buffer, area);
-    pen.skip(used as u16);
+fn draw_line(
+    message: &DecodedMessage<'_>,
+    (node, offsets): (u32, Offsets),
+    line: &NodeLine,
+    pen: &mut Pen<'_>,
+    theme: Theme,
+) {
+    draw_head(message, (node, offsets), line, pen, theme);
     let ty = message.kind(node).and_then(NodeKind::member).map(Member::ty);
     let reading = ty.and_then(|ty| encoding::interpretations(ty, message.bytes(node)).into_iter().next());
     let comments = message.comments.iter().filter(|_| node == 0).map(|comment| one_line(comment));

@@ -4,11 +4,13 @@ use kafkascope_protocol::dissect::Span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
+use ratatui::symbols::line::VERTICAL;
 
 use crate::config::action::Motion;
 use crate::config::screen::HexWidth;
 use crate::tui::draw::text::Pen;
 use crate::tui::draw::theme::Theme;
+use crate::tui::input::place::Offset;
 use crate::tui::message::decoded::DecodedMessage;
 
 /// The visible bytes and the cursor.
@@ -18,6 +20,8 @@ pub(crate) struct HexPane {
     pub(crate) buffer: u32,
     /// Offset of the byte at the cursor.
     pub(crate) cursor: u32,
+    /// The other end of the selected range.
+    pub(crate) anchor: Option<u32>,
     /// The first visible row.
     top: u32,
     /// The last byte of a newly selected node, which is scrolled into view as far as the cursor allows.
@@ -90,6 +94,21 @@ impl Offsets {
             _ => offset.into(),
         }
     }
+
+    /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
+    pub(crate) fn text(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> String {
+        let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
+        format!("{name}0x{:04x}", self.label(message, buffer, offset))
+    }
+
+    /// The heading of the offsets, if they don't count from the start of the shown buffer.
+    fn heading(self, buffer: u32) -> &'static str {
+        match self {
+            Self::Stream if buffer == 0 => "TCP",
+            Self::File if buffer == 0 => "file",
+            _ => "",
+        }
+    }
 }
 
 /// Columns of bytes in hexadecimal: three each, and a gap after eight.
@@ -146,8 +165,18 @@ impl HexPane {
         if span.buffer != self.buffer {
             self.top = 0;
         }
-        (self.buffer, self.cursor) = (span.buffer, span.start);
+        (self.buffer, self.cursor, self.anchor) = (span.buffer, span.start, None);
         self.last_selected = Some(span.end().saturating_sub(1));
+    }
+
+    /// The selected range, which includes the byte at the cursor.
+    pub(crate) fn selection(self) -> Option<Span> {
+        let span = |anchor: u32| Span {
+            buffer: self.buffer,
+            start: anchor.min(self.cursor),
+            len: anchor.abs_diff(self.cursor) + 1,
+        };
+        self.anchor.map(span)
     }
 
     pub(crate) fn next_buffer(&mut self, message: &DecodedMessage<'_>) {
@@ -180,17 +209,24 @@ impl HexPane {
         .min(last);
     }
 
-    /// Moves the cursor to an offset as it is shown. Returns false if there is no such byte.
-    pub(crate) fn go_to(&mut self, message: &DecodedMessage<'_>, offset: u64, options: HexOptions) -> bool {
-        let offset = match options.offsets {
-            Offsets::Stream if self.buffer == 0 => offset.checked_sub(message.stream_offset),
-            Offsets::File if self.buffer == 0 => message.frame_offset(offset),
-            _ => Some(offset),
+    /// Moves the cursor to an offset as it is shown, or by a distance.
+    ///
+    /// # Errors
+    /// If there is no such byte.
+    pub(crate) fn go_to(&mut self, message: &DecodedMessage<'_>, to: Offset, offsets: Offsets) -> Result<(), String> {
+        let offset = match (to, offsets) {
+            (Offset::By(distance), _) => u64::from(self.cursor).checked_add_signed(distance),
+            (Offset::At(offset), Offsets::Stream) if self.buffer == 0 => offset.checked_sub(message.stream_offset),
+            (Offset::At(offset), Offsets::File) if self.buffer == 0 => message.frame_offset(offset),
+            (Offset::At(offset), _) => Some(offset),
         };
-        let len = message.buffer(self.buffer).len() as u64;
-        let offset = offset.filter(|offset| *offset < len);
-        self.cursor = offset.map_or(self.cursor, |offset| offset as u32);
-        offset.is_some()
+        let len = message.buffer(self.buffer).len() as u32;
+        let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
+            let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, self.buffer, offset));
+            return Err(format!("no byte at this offset; #{} has {first} to {last}", message.number));
+        };
+        self.cursor = offset as u32;
+        Ok(())
     }
 
     /// Scrolls without the cursor, which only moves to stay visible.
@@ -211,27 +247,44 @@ impl HexPane {
         self.cursor = (cursor_row * row + self.cursor % row).min(len.saturating_sub(1));
     }
 
-    /// Moves the cursor to the byte at a position in the area. Returns false if there is none.
-    pub(crate) fn click(
-        &mut self,
-        message: &DecodedMessage<'_>,
-        at: Position,
-        area: Rect,
-        options: HexOptions,
-    ) -> bool {
+    /// Moves the cursor to the byte that is closest to a position in the window. Above or below the area, that is in
+    /// the next hidden row, so that dragging scrolls.
+    pub(crate) fn point(&mut self, message: &DecodedMessage<'_>, at: Position, area: Rect, options: HexOptions) {
         let grid = self.grid(message, area, options);
-        let (bytes, x, (hex, text)) = (grid.bytes, usize::from(at.x), grid.starts());
-        let byte = (0..bytes).find(|byte| {
-            let end = hex + columns(*byte + 1);
-            (end - 3..end).contains(&x) || grid.has_text && text + *byte as usize == x
-        });
-        let offset = byte.map(|byte| (self.top + u32::from(at.y)) * bytes + byte);
-        let offset = offset.filter(|offset| *offset < message.buffer(self.buffer).len() as u32);
-        self.cursor = offset.unwrap_or(self.cursor);
-        offset.is_some()
+        let (x, (hex, text)) = (usize::from(at.x.saturating_sub(area.x)), grid.starts());
+        let column = if grid.has_text && x >= text {
+            (x - text) as u32
+        } else {
+            (1..grid.bytes).take_while(|byte| hex + columns(*byte) <= x).count() as u32
+        };
+        let row = match at.y.checked_sub(area.y) {
+            Some(y) => self.top + u32::from(y.min(area.height)),
+            None => self.top.saturating_sub(1),
+        };
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        self.cursor = row.saturating_mul(grid.bytes).saturating_add(column.min(grid.bytes - 1)).min(last);
     }
 
-    /// Draws the visible rows. Secrets are masked.
+    /// Draws the distance of each column from the start of its row.
+    pub(crate) fn draw_ruler(
+        self,
+        message: &DecodedMessage<'_>,
+        area: Rect,
+        buffer: &mut Buffer,
+        options: HexOptions,
+        (theme, has_focus): (Theme, bool),
+    ) {
+        let grid = self.grid(message, area, options);
+        let mut pen = Pen::new(buffer, area);
+        pen.put(&format!("{:1$}", options.offsets.heading(self.buffer), grid.starts().0), theme.faint());
+        for column in 0..grid.bytes {
+            pen.skip(u16::from(column > 0) + u16::from(column > 0 && column % 8 == 0));
+            let is_at_cursor = has_focus && column == self.cursor % grid.bytes;
+            pen.put(&format!("{column:+>2x}"), if is_at_cursor { theme.heading() } else { theme.faint() });
+        }
+    }
+
+    /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked.
     pub(crate) fn draw(
         &mut self,
         message: &DecodedMessage<'_>,
@@ -259,7 +312,14 @@ impl HexPane {
         // Highlighting all bytes wouldn't say anything.
         let is_part = |span: &Span| span.buffer == self.buffer && (span.len as usize) < bytes.len();
         let visible = |node: u32| message.span(node).filter(is_part);
-        let (span, parent) = (visible(selected), message.parent(selected).and_then(visible));
+        let (span, parent) = match self.selection() {
+            Some(range) => (Some(range), None),
+            None => (visible(selected), message.parent(selected).and_then(visible)),
+        };
+        let boundary = |at: u32| {
+            let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));
+            if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }
+        };
         let contains = |span: Option<Span>, at: u32| span.is_some_and(|span| (span.start..span.end()).contains(&at));
         let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);
         for (y, (line, row)) in (area.y..area.bottom()).zip(lines) {
@@ -282,14 +342,16 @@ impl HexPane {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             let offset = options.offsets.label(message, self.buffer, start);
             pen.put(&format!("{offset:0digits$x}", digits = grid.digits), theme.faint());
-            pen.skip(grid.gap as u16);
+            pen.skip(grid.gap as u16 - 1);
+            pen.put(boundary(start), theme.faint());
             for (at, (byte, style)) in cells.iter().enumerate() {
                 pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
                 // The gap is highlighted if the bytes on both sides are.
                 let is_same = |next: &(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
                 let Some(next) = cells.get(at + 1) else { break };
                 let gap = if is_same(next) { Style { fg: None, ..*style } } else { Style::new() };
-                pen.put(if (at + 1) % 8 == 0 { "  " } else { " " }, gap);
+                pen.put(if (at + 1) % 8 == 0 { " " } else { "" }, gap);
+                pen.put(boundary(start + at as u32 + 1), theme.faint().patch(gap));
             }
             if !grid.has_text {
                 continue;

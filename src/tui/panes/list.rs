@@ -4,9 +4,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use arrayvec::ArrayString;
+use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
+use kafkascope_base::units;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::regions::Region;
 use ratatui::buffer::Buffer;
@@ -170,7 +172,7 @@ impl ListPane {
     }
 
     /// Draws the header and the visible rows.
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_>) {
+    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_, '_>) {
         self.widths.grow(Column::Number, self.messages.total.to_string().len());
         let window = usize::from(area.width);
         let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), options.sorted_by);
@@ -179,7 +181,10 @@ impl ListPane {
         let header = Rect { height: area.height.min(1), ..area };
         let mark_width = if options.marks.is_empty() && options.rows.is_empty() { 1 } else { 2 };
         let mut canvas = PenCanvas { pen: Pen::new(buffer, header), theme, base: heading };
-        layout.draw_header(&mut canvas, mark_width, &self.time_header());
+        let time = self.time_header();
+        let renamed: Vec<_> =
+            options.sorted_by.map(SortBy::header).into_iter().chain([(Column::Time, &*time)]).collect();
+        layout.draw_header(&mut canvas, mark_width, &renamed);
         self.header = Some((layout, mark_width));
         if options.has_focus && !area.is_empty() {
             buffer.set_string(area.x, area.y, FOCUS_MARK, heading);
@@ -206,9 +211,12 @@ impl ListPane {
                         .min(),
                 );
                 let marks = format!("{marks:mark_width$}");
+                let row = &with_sort_key(row, response, options);
                 if self.exchanges.is_some() {
                     let response = response.and_then(|response| self.rows.get(&response));
-                    draw_exchange(&mut canvas, &layout, (row, response), (&time, &marks), (options.no_answer)(number));
+                    let response = response.map(|response| with_sort_key(response, None, options));
+                    let no_answer = options.index.outcome(number).instead_of_response();
+                    draw_exchange(&mut canvas, &layout, (row, response.as_deref()), (&time, &marks), no_answer);
                 } else {
                     layout.draw(&mut canvas, row, &time, &marks);
                 }
@@ -225,7 +233,7 @@ impl ListPane {
         }
     }
 
-    fn time_header(&self) -> String {
+    pub(crate) fn time_header(&self) -> String {
         match self.time {
             TimeFormat::Relative => "Elapsed".to_owned(),
             TimeFormat::Delta => "Delta".to_owned(),
@@ -289,6 +297,27 @@ pub(crate) fn shorten_members(summary: &str) -> Cow<'_, str> {
     format!("{before}{LABEL}{}…{after}", uuid.get(..MEMBER_ID).unwrap_or(uuid)).into()
 }
 
+/// A row with the value that the list is sorted by: the delay instead of the latency, or the size of the larger half
+/// of an exchange.
+fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<'_, '_>) -> Cow<'r, Row> {
+    let (index, mut row, mut text) = (options.index, Cow::Borrowed(row), String::new());
+    match options.sorted_by {
+        Some(SortBy::Delay) => {
+            if let Some(delay) = index.entry(row.index).and_then(|entry| index.delay(&entry)) {
+                units::latency(&mut text, delay);
+            }
+            row.to_mut().replace(Cell::Latency, &text);
+        }
+        Some(SortBy::Size) if response.is_some() => {
+            let sizes = [Some(row.index), response].into_iter().filter_map(|number| Some(index.entry(number?)?.size));
+            units::short_bytes(&mut text, sizes.max().unwrap_or_default());
+            row.to_mut().replace(Cell::Size, &text);
+        }
+        _ => {}
+    }
+    row
+}
+
 /// Draws a request and its response in one row. The row can also be a response without a request.
 fn draw_exchange(
     canvas: &mut PenCanvas<'_>,
@@ -312,7 +341,8 @@ fn draw_exchange(
 }
 
 /// What the list shows besides its rows.
-pub(crate) struct ListOptions<'a> {
+pub(crate) struct ListOptions<'a, 'p> {
+    pub(crate) index: &'a MessageIndex<'p>,
     pub(crate) theme: Theme,
     pub(crate) has_focus: bool,
     pub(crate) sorted_by: Option<SortBy>,
@@ -320,8 +350,6 @@ pub(crate) struct ListOptions<'a> {
     pub(crate) start: Option<Time>,
     /// The other message of the selected exchange.
     pub(crate) counterpart: Option<u64>,
-    /// Why a request has no response.
-    pub(crate) no_answer: &'a dyn Fn(u64) -> &'static str,
     /// Marked messages by letter.
     pub(crate) marks: &'a HashMap<char, u64>,
     /// Rows that the user has selected.

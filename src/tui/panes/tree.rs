@@ -63,11 +63,6 @@ impl TreePane {
         pane
     }
 
-    /// Number of rows.
-    pub(crate) fn len(&self) -> usize {
-        self.rows.len()
-    }
-
     pub(crate) fn selected(&self) -> u32 {
         self.rows.get(self.scroll.cursor as usize).copied().unwrap_or_default()
     }
@@ -236,8 +231,7 @@ fn places(message: &DecodedMessage<'_>, nodes: &[u32], offsets: Offsets, width: 
     let sizes = nodes.iter().map(|node| size(node).len()).max().unwrap_or_default();
     let place = |node: &u32| match message.span(*node) {
         Some(Span { buffer, start, .. }) if width >= WIDE_TREE => {
-            let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
-            format!("[{name}0x{:04x}, {:>sizes$}]", offsets.label(message, buffer, start), size(node))
+            format!("[{}, {:>sizes$}]", offsets.text(message, buffer, start), size(node))
         }
         _ if width >= MIN_WIDTH_FOR_SIZES => size(node),
         _ => String::new(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_analysis::index::Step;
-use ratatui::layout::Rect;
+use kafkascope_protocol::dissect::Span;
 use unicode_width::UnicodeWidthStr;
 
 use super::hex::{HexOptions, HexPane};
@@ -16,8 +16,8 @@ pub(crate) struct MessagePanes<'p> {
     pub(crate) view: Option<View<'p>>,
     /// The message to show, which may still be being decoded.
     pub(crate) wanted: Option<u64>,
-    /// The wanted message can't be read.
-    pub(crate) is_unreadable: bool,
+    /// Why the wanted message can't be read.
+    pub(crate) unreadable: Option<String>,
     pub(crate) hex: HexOptions,
     /// What to select in a message once it's decoded.
     pub(crate) destination: Option<(u64, Destination)>,
@@ -31,6 +31,8 @@ pub(crate) enum Destination {
     Node(u32),
     /// The field with these bytes of the frame: offset and length.
     Bytes(u32, u32),
+    /// A record, by the offset of its batch and its position there.
+    Record(u32, u32),
     /// The first fault or error code, or the last one when going backward.
     Problem(Step),
 }
@@ -46,7 +48,7 @@ pub(crate) struct View<'p> {
 impl<'p> MessagePanes<'p> {
     pub(crate) fn is_loading(&self) -> bool {
         self.wanted.is_some()
-            && !self.is_unreadable
+            && self.unreadable.is_none()
             && self.view.as_ref().map(|view| view.message.number) != self.wanted
     }
 
@@ -75,7 +77,8 @@ impl<'p> MessagePanes<'p> {
         };
         let node = match destination {
             Destination::Node(node) => Some(node),
-            Destination::Bytes(offset, length) => view.message.node_with(offset, length),
+            Destination::Bytes(start, len) => view.message.node_with(Span { buffer: 0, start, len }),
+            Destination::Record(batch, position) => view.message.tree.record_node(batch, position),
             Destination::Problem(Step::Forward) => view.message.next_problem(0, true),
             Destination::Problem(Step::Backward) => view.message.next_problem(u32::MAX, false),
         };
@@ -93,14 +96,6 @@ impl<'p> MessagePanes<'p> {
 }
 
 impl View<'_> {
-    /// Rows that both panes need. `hex` is the area of the bytes.
-    pub(crate) fn height(&self, hex: Rect, options: HexOptions) -> u16 {
-        // If the bytes are hidden, they will have the whole width.
-        let per_row = if hex.is_empty() { 16 } else { self.hex.bytes_per_row(&self.message, hex, options) };
-        let bytes = self.message.buffer(self.hex.buffer).len().div_ceil(per_row as usize);
-        u16::try_from(self.tree.len().max(bytes)).unwrap_or(u16::MAX)
-    }
-
     /// The title of the tree in at most `room` columns. If the tree is scrolled, it says where the selected node is.
     pub(crate) fn tree_title(&self, room: usize) -> String {
         let (message, number) = (&self.message, format!("#{}", self.message.number));

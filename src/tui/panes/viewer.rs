@@ -1,28 +1,39 @@
 //! A viewer for long values: wrapped text, JSON indented, with its bytes.
 
+use std::sync::Arc;
+
 use kafkascope_base::units::byte_count;
+use kafkascope_protocol::dissect::{DecodedValue, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
+use super::hex::Offsets;
 use crate::config::action::Motion;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{Pen, draw_title};
 use crate::tui::draw::theme::Theme;
+use crate::tui::message::decoded::DecodedMessage;
+use crate::tui::message::node_path::node_in_value;
 use crate::tui::message::pattern::Pattern;
-use crate::tui::message::value_text::ValueText;
+use crate::tui::message::value_text::{ValueText, json_path};
 
 /// An open value.
 #[derive(Debug)]
-pub(crate) struct Viewer {
+pub(crate) struct Viewer<'p> {
     title: String,
-    content: Vec<u8>,
+    message: Arc<DecodedMessage<'p>>,
+    node: u32,
+    /// The shown bytes, without a length prefix.
+    span: Span,
     /// `None` for binary data, of which only the bytes are shown.
     text: Option<ValueText>,
-    /// The text isn't that of the bytes, but was decoded from them.
-    is_decoded: bool,
+    /// What was decoded from the bytes, if they aren't the text themselves.
+    decoded: Option<String>,
+    /// The line whose bytes were looked up last, and their range.
+    highlighted: Option<(Line, (usize, usize))>,
     /// The text or, if there is none, rows of bytes. Wrapped for `width`.
     lines: Vec<Line>,
     width: u16,
@@ -51,9 +62,14 @@ const BESIDE: u16 = 100;
 /// Width from which there are 16 bytes per row beside the text.
 const WIDE: u16 = 150;
 
-impl Viewer {
-    /// Opens a value. `decoded` is its text if it was decoded in a user-defined format.
-    pub(crate) fn new(name: &str, content: &[u8], decoded: Option<&str>) -> Self {
+impl<'p> Viewer<'p> {
+    /// Opens a value if it's a text or bytes.
+    pub(crate) fn new(message: &Arc<DecodedMessage<'p>>, node: u32) -> Option<Self> {
+        let (content, span) = (message.content(node)?, message.span(node)?);
+        let decoded = message.describer().decoded(node as usize).and_then(|decoded| decoded.value);
+        let decoded = decoded.map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text);
+        let parent = message.parent(node).map(|parent| message.name(parent)).unwrap_or_default();
+        let name = format!("#{} {parent} {}", message.number, message.name(node));
         let shown = content.get(..MAX_CONTENT).unwrap_or(content);
         // The end may be in the middle of a character.
         let shown = match std::str::from_utf8(shown) {
@@ -62,7 +78,11 @@ impl Viewer {
             }
             _ => shown,
         };
-        let text = ValueText::new(decoded.map_or(shown, str::as_bytes));
+        let literal = ValueText::new(shown);
+        let text = decoded.as_ref().map_or_else(|| literal.clone(), |decoded| ValueText::new(decoded.as_bytes()));
+        // JSON with a schema id is its own text, and every line has its exact bytes.
+        let is_literal = literal.as_ref().map(|text| &text.text) == text.as_ref().map(|text| &text.text);
+        let (text, decoded) = if is_literal { (literal, None) } else { (text, decoded) };
         let mut title = format!("{name}, {}", byte_count(content.len() as u64));
         title += match &text {
             Some(text) if text.is_json => ", JSON",
@@ -72,18 +92,25 @@ impl Viewer {
         if shown.len() < content.len() {
             title = format!("{title}, only the first {} shown", byte_count(shown.len() as u64));
         }
-        Self {
+        Some(Self {
             title,
-            content: shown.to_vec(),
+            message: Arc::clone(message),
+            node,
+            span: Span { start: span.end().saturating_sub(content.len() as u32), len: shown.len() as u32, ..span },
             text,
-            is_decoded: decoded.is_some_and(|decoded| decoded.as_bytes() != shown),
+            decoded,
+            highlighted: None,
             lines: Vec::new(),
             width: 0,
             height: 0,
             scroll: Scroll::default(),
             matches: Vec::new(),
             current: None,
-        }
+        })
+    }
+
+    fn content(&self) -> &[u8] {
+        self.message.tree.bytes(&self.message.frame, self.span)
     }
 
     pub(crate) fn apply(&mut self, motion: Motion) {
@@ -99,14 +126,16 @@ impl Viewer {
         let text = self.text.as_ref();
         let ranges: Vec<(usize, usize)> = match pattern {
             Pattern::Text(regex) => {
-                let searched = text.map_or(self.content.as_slice(), |text| text.text.as_bytes());
+                let searched = text.map_or(self.content(), |text| text.text.as_bytes());
                 let found = regex.find_iter(searched).filter(|found| !found.is_empty());
                 found.take(MAX_MATCHES).map(|found| (found.start(), found.end())).collect()
             }
-            Pattern::Bytes(_) if self.is_decoded => return Err("only text can be found in decoded values".to_owned()),
+            Pattern::Bytes(_) if self.decoded.is_some() => {
+                return Err("only text can be found in decoded values".to_owned());
+            }
             Pattern::Bytes(bytes) => {
                 let target = |at: usize| text.map_or(at, |text| text.target(at));
-                let found = memchr::memmem::find_iter(&self.content, bytes).take(MAX_MATCHES);
+                let found = memchr::memmem::find_iter(self.content(), bytes).take(MAX_MATCHES);
                 found.map(|at| (target(at), target(at + bytes.len()))).collect()
             }
             Pattern::Correlation(_) => Vec::new(),
@@ -135,20 +164,20 @@ impl Viewer {
     }
 
     /// Draws the text and its bytes.
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
         Clear.render(area, buffer);
         let title = Rect { height: area.height.min(1), ..area };
         draw_title(std::slice::from_ref(&self.title), 0, title, buffer, theme, true);
         let area = Rect { y: area.y + title.height, height: area.height - title.height, ..area };
         if self.text.is_none() {
             let per_row = [32, 16, 8].into_iter().find(|count| hex_width(*count) <= area.width).unwrap_or(4);
-            let rows = (0..self.content.len()).step_by(per_row.into());
-            let line = |start| Line { start, end: (start + usize::from(per_row)).min(self.content.len()), indent: 0 };
+            let rows = (0..self.content().len()).step_by(per_row.into());
+            let line = |start| Line { start, end: (start + usize::from(per_row)).min(self.content().len()), indent: 0 };
             self.lines = rows.map(line).collect();
             self.height = area.height;
             self.scroll.reveal_cursor(self.lines.len() as u64, area.height.into());
             let selected = self.lines.get(self.scroll.cursor as usize).map_or((0, 0), |line| (line.start, line.end));
-            draw_bytes(&self.content, self.scroll.top as usize, per_row, selected, area, buffer, theme);
+            self.draw_bytes((self.scroll.top as usize, per_row), selected, area, buffer, (theme, offsets));
             return;
         }
         let (text_area, bytes_area, per_row) = if area.width >= BESIDE {
@@ -162,7 +191,8 @@ impl Viewer {
             let per_row = if area.width >= hex_width(16) { 16 } else { 8 };
             (above, Rect { y: above.bottom(), height: below, ..area }, per_row)
         };
-        let selected = self.draw_text(text_area, buffer, theme);
+        self.draw_text(text_area, buffer, theme);
+        let selected = self.highlighted();
         let mut bytes_area = bytes_area;
         if bytes_area.x == area.x && bytes_area.height > 0 {
             let title = Rect { height: 1, ..bytes_area };
@@ -170,15 +200,34 @@ impl Viewer {
             bytes_area = Rect { y: bytes_area.y + 1, height: bytes_area.height - 1, ..bytes_area };
         }
         // The selected bytes stay a few rows below the top.
-        let rows = self.content.len().div_ceil(per_row.into());
+        let rows = self.content().len().div_ceil(per_row.into());
         let top = (selected.0 / usize::from(per_row)).saturating_sub(usize::from(bytes_area.height / 3));
         let top = top.min(rows.saturating_sub(bytes_area.height.into()));
-        draw_bytes(&self.content, top, per_row, selected, bytes_area, buffer, theme);
+        self.draw_bytes((top, per_row), selected, bytes_area, buffer, (theme, offsets));
     }
 
-    /// Draws the text and returns the range of the bytes in the cursor's line.
-    fn draw_text(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) -> (usize, usize) {
-        let Some(text) = &self.text else { return (0, 0) };
+    /// The range of the bytes that the cursor's line shows.
+    fn highlighted(&mut self) -> (usize, usize) {
+        let Some(line) = self.lines.get(self.scroll.cursor as usize).copied() else { return (0, 0) };
+        let known = self.highlighted.filter(|(known, _)| *known == line).map(|(_, range)| range);
+        let range = known.or_else(|| self.bytes_of(line)).unwrap_or_default();
+        self.highlighted = Some((line, range));
+        range
+    }
+
+    fn bytes_of(&self, line: Line) -> Option<(usize, usize)> {
+        let text = self.text.as_ref()?;
+        let Some(json) = &self.decoded else { return Some((text.source(line.start), text.source(line.end))) };
+        let path = if text.is_json { json_path(json, text.source(line.start)) } else { Vec::new() };
+        let field = node_in_value(&self.message, self.node, &path);
+        // The fields of a compressed value are in another buffer.
+        let span = self.message.span(field).filter(|span| field != self.node && span.buffer == self.span.buffer)?;
+        let start = span.start.checked_sub(self.span.start)? as usize;
+        Some((start, start + span.len as usize))
+    }
+
+    fn draw_text(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+        let Some(text) = &self.text else { return };
         if self.width != area.width {
             // The same text stays selected.
             let at = self.lines.get(self.scroll.cursor as usize).map_or(0, |line| line.start);
@@ -188,7 +237,6 @@ impl Viewer {
         }
         self.height = area.height;
         self.scroll.reveal_cursor(self.lines.len() as u64, area.height.into());
-        let mut selected = (0, 0);
         let lines = self.lines.iter().zip(0..).skip(self.scroll.top as usize);
         for (y, (line, number)) in (area.y..area.bottom()).zip(lines) {
             let row = Rect { y, height: 1, ..area };
@@ -209,47 +257,43 @@ impl Viewer {
             pen.put(text.text.get(at..line.end).unwrap_or_default(), Style::new());
             if number == self.scroll.cursor {
                 buffer.set_style(Rect { width: 1, ..row }, theme.selection(true));
-                if !self.is_decoded {
-                    selected = (text.source(line.start), text.source(line.end));
-                }
             }
         }
-        selected
+    }
+
+    fn draw_bytes(
+        &self,
+        (top, per_row): (usize, u16),
+        (start, end): (usize, usize),
+        area: Rect,
+        buffer: &mut Buffer,
+        (theme, offsets): (Theme, Offsets),
+    ) {
+        let rows = self.content().chunks(per_row.into()).enumerate().skip(top);
+        for (y, (row, bytes)) in (area.y..area.bottom()).zip(rows) {
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            let first = row * usize::from(per_row);
+            let offset = offsets.label(&self.message, self.span.buffer, self.span.start + first as u32);
+            pen.put(&format!("{:7} ", format!("{offset:06x}")), theme.faint());
+            let style = |at: usize| {
+                if (start..end).contains(&(first + at)) { theme.selected_bytes() } else { Style::new() }
+            };
+            for (at, byte) in bytes.iter().enumerate() {
+                pen.put(&format!("{byte:02x}"), style(at));
+                pen.put(" ", Style::new());
+            }
+            pen.skip((per_row - bytes.len() as u16) * 3 + 1);
+            for (at, byte) in bytes.iter().enumerate() {
+                let letter = if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' };
+                pen.put(letter.encode_utf8(&mut [0; 4]), style(at).remove_modifier(Modifier::UNDERLINED));
+            }
+        }
     }
 }
 
 /// Columns of a row of bytes: offset, hexadecimal, text.
 fn hex_width(bytes: u16) -> u16 {
     6 + 2 + bytes * 3 + 1 + bytes
-}
-
-fn draw_bytes(
-    content: &[u8],
-    top: usize,
-    per_row: u16,
-    (start, end): (usize, usize),
-    area: Rect,
-    buffer: &mut Buffer,
-    theme: Theme,
-) {
-    let rows = content.chunks(per_row.into()).enumerate().skip(top);
-    for (y, (row, bytes)) in (area.y..area.bottom()).zip(rows) {
-        let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-        let first = row * usize::from(per_row);
-        pen.put(&format!("{first:06x}  "), theme.faint());
-        let style = |at: usize| {
-            if (start..end).contains(&(first + at)) { theme.selected_bytes() } else { Style::new() }
-        };
-        for (at, byte) in bytes.iter().enumerate() {
-            pen.put(&format!("{byte:02x}"), style(at));
-            pen.put(" ", Style::new());
-        }
-        pen.skip((per_row - bytes.len() as u16) * 3 + 1);
-        for (at, byte) in bytes.iter().enumerate() {
-            let letter = if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' };
-            pen.put(letter.encode_utf8(&mut [0; 4]), style(at).remove_modifier(Modifier::UNDERLINED));
-        }
-    }
 }
 
 /// Wraps text, at spaces if possible. Continued lines are indented like the first one, and a bit more.

@@ -5,11 +5,18 @@ use crate::tui::app::Request;
 
 impl TestUi<'_, '_> {
     /// Clicks on the first occurrence of a text.
-    fn click(&mut self, text: &str) {
+    pub(super) fn click(&mut self, text: &str) {
+        self.drag(text, text);
+    }
+
+    /// Drags the mouse from the first occurrence of a text to that of another.
+    pub(super) fn drag(&mut self, from: &str, to: &str) {
         let screen = self.text();
-        let (row, line) = screen.lines().enumerate().find(|(_, line)| line.contains(text)).unwrap();
-        let column = line.split_once(text).unwrap().0.chars().count() as u16;
-        for kind in [MouseEventKind::Down(MouseButton::Left), MouseEventKind::Up(MouseButton::Left)] {
+        let moved = (from != to).then_some((MouseEventKind::Drag(MouseButton::Left), to));
+        let pressed = [(MouseEventKind::Down(MouseButton::Left), from)].into_iter();
+        for (kind, text) in pressed.chain(moved).chain([(MouseEventKind::Up(MouseButton::Left), to)]) {
+            let (row, line) = screen.lines().enumerate().find(|(_, line)| line.contains(text)).expect(&screen);
+            let column = line.split_once(text).unwrap().0.chars().count() as u16;
             self.app.mouse(MouseEvent { kind, column, row: row as u16, modifiers: KeyModifiers::NONE });
         }
         self.settle();

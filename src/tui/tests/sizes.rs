@@ -8,10 +8,10 @@ const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
     for (size, place, bytes) in [
-        ((80, 24), "", "0080  00 0c 6b 65 79 2d 33 36"),
-        ((100, 30), "6B", "0080  00 0c 6b 65 79 2d 33 36  ..key-36"),
-        ((120, 35), "[0x0082,   6B]", "0080  00 0c 6b 65 79 2d 33 36  ..key-36"),
-        ((152, 40), "[0x0082,   6B]", "0080  00 0c 6b 65 79 2d 33 36  78 76 61 6c 75 65 20 33  ..key-36xvalue 3"),
+        ((80, 24), "", "0080 │00│0c│6b 65 79 2d 33 36"),
+        ((100, 30), "6B", "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
+        ((120, 35), "[0x0082,   6B]", "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
+        ((152, 40), "[0x0082,   6B]", "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
     ] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             ui.press(TO_KEY);
@@ -30,8 +30,8 @@ fn bytes_are_beside_the_tree_from_80_columns() {
 #[test]
 fn views_keep_their_names_with_a_filter() {
     for (size, tabs) in [
-        ((80, 24), " 1 msgs 2 exch 3 stats 4 check 5 ladder 6 conns "),
-        ((120, 35), " 1 messages 2 exchanges 3 overview 4 findings 5 ladder 6 conns "),
+        ((80, 24), " 1 msgs 2 exch 3 stats 4 check 5 ladder 6 conns 7 traffic 8 records "),
+        ((120, 35), " 1 messages  2 exchanges  3 overview  4 findings  5 ladder  6 connections  7 traffic  8 records "),
     ] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             for keys in ["", "f \"joingroup\" enter", "4"] {

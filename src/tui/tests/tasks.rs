@@ -5,19 +5,12 @@ use std::fs;
 use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_protocol::protocol::Catalog;
 
-use super::{MONOCHROME, TestUi, capture, read, root, with_ui};
+use super::{MONOCHROME, capture, read, root, with_ui};
 
 const SIZE: (u16, u16) = (120, 40);
 
 fn finding(name: &str) -> std::path::PathBuf {
     root().join("tests/data/findings").join(name)
-}
-
-fn assert_shown(ui: &TestUi<'_, '_>, texts: &[&str]) {
-    let screen = ui.text();
-    for text in texts {
-        assert!(screen.contains(text), "{text:?} isn't shown:\n{screen}");
-    }
 }
 
 #[test]
@@ -34,14 +27,11 @@ fn slowest_produce_request_of_a_client() {
 fn what_failed_and_why() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press("4");
-        assert_shown(
-            ui,
-            &[
-                "denied got TOPIC_AUTHORIZATION_FAILED from Metadata for topic secret",
-                "Check that the client logs in as the right user, then add the missing ACL.",
-                "enter evidence",
-            ],
-        );
+        ui.assert_shown(&[
+            "denied got TOPIC_AUTHORIZATION_FAILED from Metadata for topic secret",
+            "Check that the client logs in as the right user, then add the missing ACL.",
+            "enter evidence",
+        ]);
     });
 }
 
@@ -50,7 +40,7 @@ fn first_finding_and_its_evidence() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press("4 enter");
         assert_eq!(ui.app.list.selected(), Some(324));
-        assert_shown(ui, &["ErrorCode int16 = 29 (TOPIC_AUTHORIZATION_FAILED)"]);
+        ui.assert_shown(&["ErrorCode int16 = 29 (TOPIC_AUTHORIZATION_FAILED)"]);
     });
 }
 
@@ -66,7 +56,7 @@ fn value_of_a_record_as_json() {
     fs::write(&file, bytes).unwrap();
     with_ui(&file, SIZE, MONOCHROME, |ui| {
         ui.press(": 9 enter v : 7 enter");
-        assert_shown(ui, &["records[7] value, 250 bytes", " \"order\": 7,  ", "     \"article\": \"pen\",  "]);
+        ui.assert_shown(&["records[7] value, 250 bytes", " \"order\": 7,  ", "     \"article\": \"pen\",  "]);
     });
 }
 
@@ -75,22 +65,21 @@ fn one_consumer_during_a_rebalance() {
     with_ui(&finding("rebalance-loop.pcap"), SIZE, MONOCHROME, |ui| {
         ui.press("4 enter 5");
         // `thumbnails-2` was started four times.
-        assert_shown(
-            ui,
-            &[
-                "► group thumbnails ═",
-                " thumbnails-1    thumbnails-2    broker:9792 ",
-                "│               ◄───────────────┤  JoinGroup generation 2, protocol range",
-                "5 only this client",
-            ],
-        );
+        ui.assert_shown(&[
+            "► group thumbnails ═",
+            " thumbnails-1    thumbnails-2    broker:9792 ",
+            "│               ◄───────────────┤  JoinGroup generation 2, protocol range",
+            "5 only this client",
+        ]);
         ui.press("5");
-        assert_shown(
-            ui,
-            &["► client thumbnails-1 ═", "Fetch photos[0]", "Heartbeat REBALANCE_IN_PROGRESS", "5 its group"],
-        );
+        ui.assert_shown(&[
+            "► client thumbnails-1 ═",
+            "Fetch photos[0]",
+            "Heartbeat REBALANCE_IN_PROGRESS",
+            "5 its group",
+        ]);
         ui.press("5");
-        assert_shown(ui, &["► group thumbnails ═"]);
+        ui.assert_shown(&["► group thumbnails ═"]);
     });
 }
 
@@ -109,7 +98,7 @@ fn what_happened_at_a_time() {
         ui.press(": \"10:00:17\" enter");
         // 17.08 s after the capture started at 10:00:00.
         assert_eq!(ui.app.list.selected(), Some(215));
-        assert_shown(ui, &["10:00:17.08"]);
+        ui.assert_shown(&["10:00:17.08"]);
     });
 }
 
@@ -141,9 +130,6 @@ fn two_exchanges_without_secrets() {
 fn clients_of_selected_rows() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press(": \"36\" enter space : \"277\" enter space 5");
-        assert_shown(
-            ui,
-            &["► clients adminclient-1, producer-tx-p ═", " adminclient-1   producer-tx-p   broker:9092 "],
-        );
+        ui.assert_shown(&["► clients adminclient-1, producer-tx-p ═", " adminclient-1   producer-tx-p   broker:9092 "]);
     });
 }

@@ -79,7 +79,7 @@ fn exchanges_have_one_row() {
 fn exchanges_can_be_sorted() {
     with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("2 S");
-        assert!(ui.text().contains("Latency"), "{}", ui.text());
+        assert!(ui.text().contains("Delay ▼"), "{}", ui.text());
         let index = ui.app.index;
         let rows = ui.app.list.exchanges.iter().flatten();
         let delays: Vec<i64> = rows.filter_map(|row| index.delay(&index.entry(row.response?)?)).collect();
@@ -114,8 +114,8 @@ fn ladder_goes_from_generation_to_generation() {
             ui.press(key);
             let text = ui.text();
             let lines: Vec<&str> = text.lines().collect();
-            assert_eq!(lines[3].trim_end(), "    Delta │            │            │  Message");
-            assert!(lines[4].starts_with(heading), "{text}");
+            assert_eq!(lines[4].trim_end(), "    Delta │            │            │  Message");
+            assert!(lines[5].starts_with(heading), "{text}");
         }
     });
 }

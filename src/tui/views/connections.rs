@@ -62,7 +62,7 @@ pub(in crate::tui) fn list<'p>(
 }
 
 impl Content for Connections {
-    fn page(&self, width: usize, theme: Theme, _: Option<usize>) -> Page {
+    fn page(&self, width: usize, theme: Theme, _: &[u64]) -> Page {
         let mut page = Page::default();
         let notes = wrap(&self.notes.join(", "), width.saturating_sub(1), 1);
         page.header.extend(notes.into_iter().map(|line| (line, theme.faint())));

@@ -18,6 +18,8 @@ use crate::tui::jobs::worker::JobContext;
 /// What was found.
 struct Findings {
     findings: Vec<Finding>,
+    /// The number of all findings, listed or not, and their highest severity.
+    totals: (u64, Option<Severity>),
     /// What was examined, and what is healthy.
     closing: Vec<String>,
 }
@@ -47,6 +49,7 @@ impl Findings {
     fn new(checker: &Checker<'_>, examined: &Examined, summary: &Summary) -> Self {
         let (mut findings, is_limited) = checker.findings();
         let mut closing = closing(checker, &findings, is_limited || examined.is_limited, summary);
+        let totals = (findings.len() as u64, findings.iter().map(|finding| finding.severity).max());
         if findings.len() > MAX_LISTED {
             closing.insert(0, format!("{} more; filter the messages to see them", findings.len() - MAX_LISTED));
             findings.truncate(MAX_LISTED);
@@ -54,12 +57,16 @@ impl Findings {
         if examined.unreadable > 0 {
             closing.push(counted(examined.unreadable, "unreadable message", "unreadable messages"));
         }
-        Self { findings, closing }
+        Self { findings, totals, closing }
     }
 }
 
 impl Content for Findings {
-    fn page(&self, width: usize, theme: Theme, _: Option<usize>) -> Page {
+    fn findings(&self) -> (u64, Option<Severity>) {
+        self.totals
+    }
+
+    fn page(&self, width: usize, theme: Theme, _: &[u64]) -> Page {
         let mut page = Page::default();
         for finding in &self.findings {
             let mut lines: Vec<Vec<(String, Style)>> = Vec::new();
@@ -106,7 +113,7 @@ impl Content for Findings {
     }
 }
 
-fn severity_style(severity: Severity, theme: Theme) -> Style {
+pub(in crate::tui) fn severity_style(severity: Severity, theme: Theme) -> Style {
     match severity {
         Severity::Error => theme.warning(),
         Severity::Warning => theme.region(Region::RecordBatch).add_modifier(Modifier::BOLD),

@@ -1,5 +1,7 @@
 //! Messages as arrows between clients and brokers.
 
+mod folding;
+
 use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 
@@ -17,12 +19,13 @@ use kafkascope_base::text::{escaped, sanitize};
 use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::{end, start, width};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 use ratatui::style::Style;
 
+use self::folding::MIN_FOLDED;
 use super::page::{Page, Target};
 use super::{Content, Job, Reply};
 use crate::tui::draw::theme::Theme;
@@ -50,6 +53,9 @@ struct Generation {
 
 struct Arrow {
     row: Row,
+    key: Option<ApiKey>,
+    /// Time since the arrow that it only repeats, in nanoseconds.
+    repeats: Option<i64>,
     text: String,
     /// Time since the first packet, and since the previous arrow, in nanoseconds.
     time: i64,
@@ -131,7 +137,7 @@ pub(in crate::tui) fn draw_up<'p>(
         ladder.title = format!("{}, {} messages around #{}", ladder.title, found.len(), anchor.index);
     }
     ladder.selected = anchor.index;
-    context.reply(Reply { content: Box::new(ladder), examined: found.len() as u64 });
+    context.reply(Reply { content: Box::new(ladder), examined: found.len() as u64, is_current: true });
 }
 
 /// A client on a host.
@@ -251,6 +257,8 @@ impl Reader<'_, '_> {
             arrows.push(Arrow {
                 text: shorten_members(row.get(Cell::Summary)).into_owned(),
                 row,
+                key: entry.key,
+                repeats: None,
                 time: first.map_or(0, |first| entry.time.since(first)),
                 gap: previous.replace(entry.time).map(|previous| entry.time.since(previous)),
                 client,
@@ -260,6 +268,7 @@ impl Reader<'_, '_> {
         for arrow in &mut arrows {
             arrow.broker += clients.len();
         }
+        folding::find_repeats(&mut arrows);
         let is_unique = |name: &String| clients.values().filter(|(other, _)| other == name).count() == 1;
         let column = |(name, port): &(String, u16)| {
             (name.clone(), if is_unique(name) { String::new() } else { format!(":{port}") })
@@ -328,9 +337,13 @@ const COLUMN: usize = 16;
 const MAX_COLUMN: usize = 32;
 
 impl Content for Ladder {
-    fn page(&self, window: usize, theme: Theme, _: Option<usize>) -> Page {
+    fn page(&self, window: usize, theme: Theme, expanded: &[u64]) -> Page {
         let mut page = Page::default();
         page.title.clone_from(&self.title);
+        if self.arrows.is_empty() {
+            page.text(" none of its messages match the filter", theme.faint());
+            return page;
+        }
         let times = if window >= WINDOW_FOR_TIMES { TIME + GAP } else { GAP };
         let room = window.saturating_sub(times + MIN_TEXT.max(window * 2 / 5));
         let longest = self.columns.iter().rev().skip(1).map(|(name, _)| width(name) + 2).max().unwrap_or_default();
@@ -344,16 +357,31 @@ impl Content for Ladder {
         let selected = self.arrows.iter().find(|arrow| arrow.row.index >= self.selected).map(|arrow| arrow.row.index);
         // Each generation is a section, so that left and right go from one to the next.
         let mut section = 0;
-        for arrow in &self.arrows {
-            if let Some(generation) = self.generations.get(&arrow.row.index) {
-                page.line(generation.line(window, theme));
-                section += 1;
+        let can_fold = |arrow: &Arrow| {
+            let number = arrow.row.index;
+            arrow.repeats.is_some() && Some(number) != selected && !self.generations.contains_key(&number)
+        };
+        for arrows in self.arrows.chunk_by(|arrow, next| can_fold(arrow) && can_fold(next)) {
+            let folded =
+                arrows.first().filter(|first| arrows.len() >= MIN_FOLDED && !expanded.contains(&first.row.index));
+            if let Some(first) = folded {
+                let mut line = first.times(window, theme);
+                let lifelines = format!("{:column$}", "┆").repeat(shown);
+                line.push((format!("{}  {}", lifelines.trim_end(), folding::describe(arrows)), theme.faint()));
+                page.item(vec![line], section, Target::Expand(first.row.index));
+                continue;
             }
-            if Some(arrow.row.index) == selected {
-                page.select_next();
+            for arrow in arrows {
+                if let Some(generation) = self.generations.get(&arrow.row.index) {
+                    page.line(generation.line(window, theme));
+                    section += 1;
+                }
+                if Some(arrow.row.index) == expanded.last().copied().or(selected) {
+                    page.select_next();
+                }
+                let line = arrow.line(window, shown, column, theme);
+                page.item(vec![line], section, Target::Message(arrow.row.index));
             }
-            let line = arrow.line(window, shown, column, theme);
-            page.item(vec![line], section, Target::Message(arrow.row.index));
         }
         page
     }
@@ -392,7 +420,8 @@ impl Ladder {
 }
 
 impl Arrow {
-    fn line(&self, window: usize, shown: usize, column: usize, theme: Theme) -> Vec<(String, Style)> {
+    /// The start of its line.
+    fn times(&self, window: usize, theme: Theme) -> Vec<(String, Style)> {
         let mut gap = String::new();
         if let Some(nanoseconds) = self.gap {
             units::latency(&mut gap, nanoseconds);
@@ -404,8 +433,11 @@ impl Arrow {
         }
         let gap_style = if is_long { theme.heading() } else { theme.faint() };
         line.push((format!("{gap:>GAP$} "), gap_style));
+        line
+    }
 
-        let is_request = self.row.side == Some(Side::Request);
+    fn line(&self, window: usize, shown: usize, column: usize, theme: Theme) -> Vec<(String, Style)> {
+        let (mut line, is_request) = (self.times(window, theme), self.is_request());
         let (from, to) = (self.client.min(shown - 1), self.broker.min(shown - 1));
         let lifelines = |count: usize| format!("│{}", " ".repeat(column - 1)).repeat(count);
         let shaft = "─".repeat(((to - from) * column).saturating_sub(1));

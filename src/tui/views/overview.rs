@@ -42,21 +42,24 @@ pub(in crate::tui) fn count<'p>(
 }
 
 impl Content for Overview {
-    fn page(&self, width: usize, theme: Theme, expanded: Option<usize>) -> Page {
+    fn page(&self, width: usize, theme: Theme, expanded: &[u64]) -> Page {
         let mut page = Page::default();
         self.totals.iter().for_each(|line| page.text(format!(" {line}"), Style::new()));
         for (section, table) in self.tables.iter().enumerate() {
-            let limit = if expanded == Some(section) { MAX_ROWS } else { ROWS };
+            let limit = if expanded.contains(&(section as u64)) { MAX_ROWS } else { ROWS };
             let mut lines = table.lines(width.saturating_sub(2), limit).into_iter();
             page.text("", Style::new());
             page.text(format!(" {}", lines.next().unwrap_or_default()), theme.heading());
             for (row, line) in lines.enumerate() {
+                if row == ROWS && expanded.last() == Some(&(section as u64)) {
+                    page.select_next();
+                }
                 let line = vec![vec![(format!(" {line}"), Style::new())]];
                 page.item(line, section, Target::Filter(table.filter(row)));
             }
             if table.len() > limit {
                 let more = format!(" … {} more", table.len() - limit);
-                page.item(vec![vec![(more, theme.faint())]], section, Target::Expand(section));
+                page.item(vec![vec![(more, theme.faint())]], section, Target::Expand(section as u64));
             }
         }
         page

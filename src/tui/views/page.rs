@@ -46,8 +46,8 @@ pub(in crate::tui) enum Target {
     Finding(Box<Finding>),
     Message(u64),
     Connection(ConnectionRow),
-    /// The rest of a section.
-    Expand(usize),
+    /// A folded part: the rest of a table by its number, or messages by that of the first.
+    Expand(u64),
 }
 
 /// A row of the table.

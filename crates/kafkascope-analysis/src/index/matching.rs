@@ -42,30 +42,18 @@ type Listener<'l> = &'l dyn Fn(&mut Matches, bool);
 /// Maximum number of characters of comments in a row.
 const MAX_COMMENT: usize = 400;
 /// Time between checks for new messages.
-const INTERVAL: Duration = Duration::from_millis(30);
+pub(super) const INTERVAL: Duration = Duration::from_millis(30);
 
 /// Finds all messages that match a filter, including those that arrive later. Returns what the listener left.
 pub fn follow<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
-    mut filter: Filter,
+    filter: Filter,
     cancelled: &AtomicBool,
     listener: Listener<'_>,
 ) -> Matches {
     let is_cancelled = || cancelled.load(Ordering::Relaxed);
-    let wait_for = |is_ready: &dyn Fn() -> bool| {
-        while !is_ready() && !index.status().finished && !is_cancelled() {
-            std::thread::sleep(INTERVAL);
-        }
-        is_ready()
-    };
-    wait_for(&|| index.status().first.is_some());
-    let Status { first, total, .. } = index.status();
-    if let Some(first) = first {
-        let has_reached = |time| index.entry(index.len()).is_some_and(|last| last.time >= time);
-        filter.resolve_times(first, &|time| total.map(|_| wait_for(&|| has_reached(time))));
-    }
-    let matcher = Matcher::new(Arc::new(filter), decoding);
+    let matcher = matcher(index, decoding, filter, cancelled);
     let (filter, exchanges) = (ExchangeFilter::new(matcher.filter()), Exchanges::default());
     // Any message can contain the user or software of its connection.
     let can_skip = matcher.filter().conditions_from(Source::Connection) == 0;
@@ -92,6 +80,28 @@ pub fn follow<'p>(
         std::thread::sleep(INTERVAL);
     }
     report.matches
+}
+
+/// Prepares a filter for an index. Waits for the messages that its times depend on.
+pub(super) fn matcher<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    mut filter: Filter,
+    cancelled: &AtomicBool,
+) -> Matcher<'p> {
+    let wait_for = |is_ready: &dyn Fn() -> bool| {
+        while !is_ready() && !index.status().finished && !cancelled.load(Ordering::Relaxed) {
+            std::thread::sleep(INTERVAL);
+        }
+        is_ready()
+    };
+    wait_for(&|| index.status().first.is_some());
+    let Status { first, total, .. } = index.status();
+    if let Some(first) = first {
+        let has_reached = |time| index.entry(index.len()).is_some_and(|last| last.time >= time);
+        filter.resolve_times(first, &|time| total.map(|_| wait_for(&|| has_reached(time))));
+    }
+    Matcher::new(Arc::new(filter), decoding)
 }
 
 /// Returns the messages of a complete index that match a filter.

@@ -4,17 +4,20 @@ use std::collections::{HashMap, HashSet};
 use std::sync::atomic::AtomicBool;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, Visitor, dissect};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_traffic::capture::{Captures, InterfaceId, Location, Reread};
-use kafkascope_traffic::conversation::{Chunk, Options, Timing, Wait};
+use kafkascope_traffic::conversation::{Chunk, Message, Options, Timing, Wait};
 use kafkascope_traffic::stream::ConnectionId;
 use proptest::prelude::*;
 
 use super::entry::{Entry, MessageType, Record};
 use super::page::{Packer, Page};
 use super::{Indexer, MessageBuffer, MessageIndex, Step, Wanted};
+use crate::filter::{Filter, Matcher};
+use crate::pipeline::{Renderer, Report, run_fed};
 use crate::summary::Summarizer;
+use crate::zone::Zone;
 
 fn types() -> [MessageType<'static>; 2] {
     [Side::Request, Side::Response].map(|side| MessageType {
@@ -262,4 +265,46 @@ fn finds_the_next_problem_or_message_of_a_connection() {
     }
     assert_eq!(index.find_next(index.len(), Step::Forward, Wanted::Request, |_| true), None);
     assert_eq!(index.find_next(1, Step::Backward, Wanted::Request, |_| true), None);
+}
+
+/// Responses to heartbeats don't name their group, so they only match through their requests.
+#[test]
+fn fed_responses_inherit_conditions_from_their_requests() {
+    struct Numbers(Vec<u64>);
+    impl<'p> Report<'p> for Numbers {
+        type Renderer = Self;
+        fn renderer(&self) -> Self {
+            Self(Vec::new())
+        }
+        fn merge(&mut self, part: &mut Vec<u8>) -> std::io::Result<()> {
+            self.0.extend(std::mem::take(part).as_chunks().0.iter().copied().map(u64::from_le_bytes));
+            Ok(())
+        }
+    }
+    impl<'p> Renderer<'p> for Numbers {
+        type Part = Vec<u8>;
+        fn message(
+            &mut self,
+            message: &Message<'_, 'p>,
+            part: &mut Vec<u8>,
+            _: &mut dyn FnMut(&mut Vec<u8>),
+        ) -> FaultSummary {
+            part.extend(message.index.to_le_bytes());
+            FaultSummary::default()
+        }
+    }
+    let catalog = Catalog::builtin();
+    let index = MessageIndex::new(&catalog);
+    Indexer::new(&index, captures(), Options::default()).run(&AtomicBool::new(false));
+    let filter = Filter::parse("api=Heartbeat group=*", &catalog, &Zone::utc()).unwrap();
+    let (matcher, mut report) = (Matcher::new(filter.into(), DecodeOptions::new(&catalog)), Numbers(Vec::new()));
+    let fed = run_fed(&mut report, (&catalog, index.jobs()), Some(matcher), |feed| {
+        let mut buffer = MessageBuffer::default();
+        (1..=index.len()).for_each(|number| _ = feed.message(&index.message(number, &mut buffer).unwrap()));
+    });
+    fed.unwrap();
+    let heartbeats: Vec<_> =
+        index.entries(0, Step::Forward).filter(|entry| entry.key == Some(ApiKey::HEARTBEAT)).collect();
+    assert!(heartbeats.iter().any(|entry| entry.side == Side::Response));
+    assert_eq!(report.0, Vec::from_iter(heartbeats.iter().map(|entry| entry.index)));
 }

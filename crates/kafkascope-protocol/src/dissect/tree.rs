@@ -30,6 +30,8 @@ pub struct Tree<'p> {
     formats: Vec<(u32, Format)>,
     /// Keys and values that have or name a schema, sorted by index.
     readings: Vec<SchemaNode<'p>>,
+    /// Nodes of records and of uncompressed legacy messages, in order.
+    records: Vec<u32>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
 }
@@ -212,6 +214,18 @@ impl<'p> Tree<'p> {
         value.reading.schema.ok().map(|schema| &schema.plan).filter(|_| index <= last as usize)
     }
 
+    /// The node of a record, by the offset of its batch in the frame and its position in that batch.
+    pub fn record_node(&self, batch_start: u32, position: u32) -> Option<u32> {
+        let is_batch = |node: &Node<'_>| {
+            matches!(node.kind, NodeKind::Scope(Scope::Batch(..)))
+                && (node.span.buffer, node.span.start) == (0, batch_start)
+        };
+        let batch = self.nodes.iter().position(is_batch)?;
+        let first = self.records.partition_point(|node| (*node as usize) < batch);
+        let node = self.records.get(first + position as usize).copied()?;
+        Some(node).filter(|node| (*node as usize) < batch + self.subtree(batch).len())
+    }
+
     /// All faults in wire order.
     pub fn faults(&self) -> &[Fault] {
         &self.faults
@@ -290,6 +304,7 @@ impl Default for Tree<'_> {
             max_nodes: MAX_NODES,
             formats: Vec::new(),
             readings: Vec::new(),
+            records: Vec::new(),
             cancel: None,
         }
     }
@@ -332,6 +347,10 @@ impl<'p> Visitor<'p> for Tree<'p> {
         // Unlike other types, raw bytes have no length prefix that marks them as null.
         let is_null = member.ty() == Type::Raw && value == Value::Bytes(None);
         self.push(if is_null { NodeKind::Null(member) } else { NodeKind::Value(member) }, span);
+    }
+
+    fn record(&mut self, _: i64, _: i64) {
+        self.records.extend(self.open_scopes.last());
     }
 
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {

@@ -217,6 +217,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 let shown = match content {
                     None => "null".to_owned(),
                     Some([]) => "0 bytes".to_owned(),
+                    Some(content) if member.field().is_some_and(Field::is_record_part) => display_content(content),
                     Some(content) => format!("{} {}", byte_count(content.len() as u64), display_bytes(content)),
                 };
                 format!("{shown} ({})", length_note(member.ty(), content.map(<[u8]>::len)))

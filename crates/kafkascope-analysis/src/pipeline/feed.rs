@@ -1,0 +1,65 @@
+//! Runs a report on messages that the caller supplies, such as those of an index.
+
+use std::io;
+use std::num::NonZeroUsize;
+
+use foldhash::HashMap;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_traffic::conversation::{Event, Message, MessageSink};
+
+use super::collector::Collector;
+use super::{Report, Selection, Summary};
+use crate::filter::Matcher;
+use crate::history::Patience;
+use crate::pool::{Feeder, Pool};
+
+/// Receives messages and events in capture order.
+pub(crate) struct Feed<'q, 'p, R: Report<'p>> {
+    collector: Collector<'q, 'p, R>,
+    /// The filter conditions that pending requests meet. A stored response doesn't carry those of its request.
+    tags: HashMap<u64, u64>,
+}
+
+/// Adds the messages that `read` supplies, and that match a filter, to a report.
+pub(crate) fn run_fed<'p, R: Report<'p>>(
+    report: &mut R,
+    (catalog, jobs): (&'p Catalog, NonZeroUsize),
+    filter: Option<Matcher<'p>>,
+    read: impl FnOnce(&mut Feed<'_, 'p, R>),
+) -> io::Result<Summary> {
+    let pool = &Pool::new(jobs, Feeder::Busy);
+    let collector = Collector::new(report, pool, catalog, Selection::new(Vec::new(), None), filter);
+    let mut feed = Feed { collector, tags: HashMap::default() };
+    pool.run(feed.collector.workers(), || {
+        read(&mut feed);
+        feed.collector.finish()
+    })
+}
+
+impl<'p, R: Report<'p>> Feed<'_, 'p, R> {
+    /// Returns whether the report wants more messages.
+    pub(crate) fn message(&mut self, message: &Message<'_, 'p>) -> bool {
+        let mut message = *message;
+        if let Some(request) = &mut message.envelope.request {
+            request.tag = self.tags.remove(&request.request).unwrap_or(0);
+        }
+        self.collector.message(&message);
+        if let (Side::Request, tag @ 1..) = (message.side(), self.collector.request_tag()) {
+            self.tags.insert(message.index, tag);
+        }
+        self.collector.wants_more()
+    }
+
+    pub(crate) fn event(&mut self, event: Event) {
+        if let Event::Unanswered(request, ..) = event {
+            self.tags.remove(&request);
+        }
+        self.collector.event(event);
+    }
+
+    /// Reports what has arrived so far, before waiting for live input.
+    pub(crate) fn pause(&mut self) {
+        self.collector.release(Patience::Live);
+        self.collector.settle();
+    }
+}
