@@ -11,14 +11,16 @@ mod batch;
 mod collect;
 mod example;
 mod json;
+mod message_set;
 mod minimal;
 mod random;
 mod write;
 
 pub use batch::{Record, RecordBatch};
 pub use collect::Collector;
-pub use example::example_frame;
+pub use example::{example_frame, tagged_example_frame};
 pub use json::from_json;
+pub use message_set::LegacyMessage;
 pub use minimal::minimal;
 pub use random::{RandomOptions, random, random_frame};
 pub use write::uvarint;

@@ -1,6 +1,14 @@
-//! Uncompressed record batches of format 2 (KIP-98). Sources: `DefaultRecordBatch` and `DefaultRecord` in Apache Kafka.
+//! Record batches of format 2 (KIP-98). Sources: `DefaultRecordBatch` and `DefaultRecord` in Apache Kafka.
+
+use std::io::Write;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
 
 use super::write::varlong;
+
+/// The codec in the attributes of batches and legacy messages.
+pub(super) const GZIP: u8 = 1;
 
 /// A record batch. Length, record count and CRC are computed when it is encoded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,9 +87,26 @@ impl RecordBatch {
 
     /// Encodes the batch: a header of 61 bytes, then the records.
     pub fn encode(&self) -> Vec<u8> {
+        self.with_header(self.attributes, &self.encoded_records())
+    }
+
+    /// Encodes the batch with its records compressed by gzip. `attributes` must not name a codec.
+    pub fn encode_gzip(&self) -> Vec<u8> {
+        self.with_header(self.attributes | i16::from(GZIP), &gzip(&self.encoded_records()))
+    }
+
+    fn encoded_records(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        for record in &self.records {
+            record.encode(&mut bytes);
+        }
+        bytes
+    }
+
+    fn with_header(&self, attributes: i16, records: &[u8]) -> Vec<u8> {
         // The CRC covers everything after it.
         let mut checked = Vec::new();
-        checked.extend(self.attributes.to_be_bytes());
+        checked.extend(attributes.to_be_bytes());
         checked.extend(self.last_offset_delta.to_be_bytes());
         checked.extend(self.base_timestamp.to_be_bytes());
         checked.extend(self.max_timestamp.to_be_bytes());
@@ -89,9 +114,7 @@ impl RecordBatch {
         checked.extend(self.producer_epoch.to_be_bytes());
         checked.extend(self.base_sequence.to_be_bytes());
         checked.extend((self.records.len() as u32).to_be_bytes());
-        for record in &self.records {
-            record.encode(&mut checked);
-        }
+        checked.extend(records);
 
         let mut batch = Vec::with_capacity(checked.len() + 21);
         batch.extend(self.base_offset.to_be_bytes());
@@ -119,6 +142,12 @@ impl Record {
         }
         sized(out, Some(&body));
     }
+}
+
+pub(super) fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+    // Writing into a vector cannot fail.
+    encoder.write_all(bytes).and_then(|()| encoder.finish()).unwrap_or_default()
 }
 
 fn sized(out: &mut Vec<u8>, bytes: Option<&[u8]>) {

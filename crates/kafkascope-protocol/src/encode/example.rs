@@ -1,5 +1,5 @@
 //! Example instances: typical values from `schemas/examples.json`, one element in most arrays. Tagged fields are
-//! absent.
+//! absent unless they are asked for.
 
 use std::sync::LazyLock;
 
@@ -7,7 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 
-use super::json::from_json;
+use super::Instance;
+use super::json::with_all_tags;
 use super::minimal::predates_batches;
 use super::write::{Header, frame, payload, prefix};
 use crate::protocol::{
@@ -23,15 +24,27 @@ const MAX_DEPTH: u32 = 3;
 /// Encodes an example of a request or response. `None` if the version is unknown, or a value doesn't fit its field,
 /// which is only possible with the user's schemas.
 pub fn example_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
-    request_or_response(catalog, key, side, version, 0)
+    Examples::new(catalog, catalog.api_plan(key, side, version)?, 0)?.frame(key, side)
 }
 
-fn request_or_response(catalog: &Catalog, key: ApiKey, side: Side, version: i16, depth: u32) -> Option<Vec<u8>> {
-    let plan = catalog.api_plan(key, side, version)?;
-    let schema = catalog.schema_for(&plan.name, version)?;
-    let body = from_json(schema, plan, &Examples { catalog, schema, plan, depth }.instance(plan.top())).ok()?;
-    let header = Header { correlation_id: 7, client_id: Some(b"checkout-1".to_vec()), tagged: Vec::new() };
-    frame(catalog, key, side, version, &header, &body).ok()
+/// Like [`example_frame`], but with every tagged field of the version, and without records. Also `None` if the version
+/// has no tagged fields.
+pub fn tagged_example_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
+    let plan = catalog.api_plan(key, side, version).filter(|plan| has_tags(plan, plan.top()))?;
+    Examples { with_tags: true, ..Examples::new(catalog, plan, 0)? }.frame(key, side)
+}
+
+/// Whether a struct, or one in it, has tagged fields.
+fn has_tags(plan: &Plan, of: &Struct) -> bool {
+    !plan.tagged(of).is_empty() || plan.untagged(of).iter().any(|field| contains_tags(plan, field.ty))
+}
+
+fn contains_tags(plan: &Plan, ty: Type) -> bool {
+    match ty {
+        Type::Struct(id) => has_tags(plan, plan.structure(id)),
+        Type::Array(id) | Type::CompactArray(id) => contains_tags(plan, plan.element(id).ty),
+        _ => false,
+    }
 }
 
 struct Examples<'c> {
@@ -39,18 +52,33 @@ struct Examples<'c> {
     schema: &'c Schema,
     plan: &'c Plan,
     depth: u32,
+    with_tags: bool,
 }
 
-impl Examples<'_> {
+impl<'c> Examples<'c> {
+    fn new(catalog: &'c Catalog, plan: &'c Plan, depth: u32) -> Option<Self> {
+        Some(Self { catalog, schema: catalog.schema_for(&plan.name, plan.version)?, plan, depth, with_tags: false })
+    }
+
+    fn frame(&self, key: ApiKey, side: Side) -> Option<Vec<u8>> {
+        let header = Header { correlation_id: 7, client_id: Some(b"checkout-1".to_vec()), tagged: Vec::new() };
+        frame(self.catalog, key, side, self.plan.version, &header, &self.body()?).ok()
+    }
+
+    fn body(&self) -> Option<Instance> {
+        with_all_tags(self.schema, self.plan, &self.instance(self.plan.top())).ok()
+    }
+
     fn instance(&self, of: &Struct) -> Value {
-        let fields = self.plan.untagged(of).iter();
+        let fields = self.plan.untagged(of).iter().chain(self.plan.tagged(of).iter().filter(|_| self.with_tags));
         Value::Object(fields.map(|field| (field.key().to_owned(), self.field(field))).collect::<Map<_, _>>())
     }
 
     fn field(&self, field: &Field) -> Value {
         if let Type::Array(id) | Type::CompactArray(id) = field.ty {
+            let needs_element = self.with_tags && (field.tag.is_some() || contains_tags(self.plan, field.ty));
             return match known_value(field, field.ty, false) {
-                Some(value @ Value::Array(_)) => value,
+                Some(value @ Value::Array(_)) if !needs_element => value,
                 _ => json!([self.value(field, self.plan.element(id).ty, false)]),
             };
         }
@@ -64,7 +92,7 @@ impl Examples<'_> {
             Type::Array(id) | Type::CompactArray(id) => {
                 return json!([self.value(field, self.plan.element(id).ty, false)]);
             }
-            Type::Records | Type::CompactRecords if predates_batches(self.plan) => return json!(""),
+            Type::Records | Type::CompactRecords if self.with_tags || predates_batches(self.plan) => return json!(""),
             _ => {}
         }
         let from_table = |table: &str, name: &str| EXAMPLES.get(table)?.get(name).cloned();
@@ -94,16 +122,14 @@ impl Examples<'_> {
         let depth = self.depth + 1;
         let bytes = if name == PayloadSchema::REQUEST {
             let version = self.catalog.current_versions("MetadataRequest").last;
-            let frame = request_or_response(self.catalog, ApiKey(3), Side::Request, version, depth)?;
-            frame.get(4..)?.to_vec()
+            let inner = Self::new(self.catalog, self.catalog.plan("MetadataRequest", version)?, depth)?;
+            inner.frame(ApiKey::METADATA, Side::Request)?.get(4..)?.to_vec()
         } else {
-            let version = self.catalog.current_versions(name).last;
-            let (plan, schema) = (self.catalog.plan(name, version)?, self.catalog.schema_for(name, version)?);
-            if matches!(schema.kind, SchemaKind::Token | SchemaKind::Protobuf) {
+            let plan = self.catalog.plan(name, self.catalog.current_versions(name).last)?;
+            if matches!(plan.kind, SchemaKind::Token | SchemaKind::Protobuf) {
                 return None;
             }
-            let inner = Examples { catalog: self.catalog, schema, plan, depth };
-            payload(plan, &prefix(plan), &from_json(schema, plan, &inner.instance(plan.top())).ok()?).ok()?
+            payload(plan, &prefix(plan), &Self::new(self.catalog, plan, depth)?.body()?).ok()?
         };
         Some(Value::String(STANDARD.encode(bytes)))
     }

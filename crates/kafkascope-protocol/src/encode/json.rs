@@ -16,12 +16,18 @@ type Converted<T> = Result<T, EncodeError>;
 
 /// Converts an object to the values of a message or header. `schema` is the one that `plan` was built from.
 pub fn from_json(schema: &Schema, plan: &Plan, json: &Value) -> Converted<Instance> {
-    Converter { schema, plan }.instance(plan.top(), json)
+    Converter { schema, plan, keeps_defaults: false }.instance(plan.top(), json)
+}
+
+/// Like [`from_json`], but a tagged field is also written if it has its default.
+pub(super) fn with_all_tags(schema: &Schema, plan: &Plan, json: &Value) -> Converted<Instance> {
+    Converter { schema, plan, keeps_defaults: true }.instance(plan.top(), json)
 }
 
 struct Converter<'p> {
     schema: &'p Schema,
     plan: &'p Plan,
+    keeps_defaults: bool,
 }
 
 impl Converter<'_> {
@@ -41,7 +47,7 @@ impl Converter<'_> {
         for field in tagged.iter().filter(|field| object.contains_key(field.key())) {
             let datum = self.field(field, object)?;
             // Like Kafka, omit tagged fields with their default.
-            if datum != self.field(field, &Object::new())? {
+            if self.keeps_defaults || datum != self.field(field, &Object::new())? {
                 instance.tagged.push(Tagged::Known(field.tag.unwrap_or_default(), datum));
             }
         }

@@ -262,6 +262,8 @@ impl Writer<'_> {
             Type::Int32 => self.out.extend(fit::<i32>(ty, number)?.to_be_bytes()),
             Type::Uint32 => self.out.extend(fit::<u32>(ty, number)?.to_be_bytes()),
             Type::Int64 => self.out.extend(number.to_be_bytes()),
+            Type::Varint => varlong(&mut self.out, fit::<i32>(ty, number)?.into()),
+            Type::Varlong => varlong(&mut self.out, number),
             _ => return mismatch(ty.as_str()),
         }
         Ok(())
