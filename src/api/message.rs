@@ -17,8 +17,8 @@ use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 
 /// A request or response.
 ///
-/// [`Display`](fmt::Display) prints it as an annotated tree, with the offset and length of each value; `{:#}` doesn't
-/// shorten the descriptions of fields. [`Message::fields`] walks the same tree.
+/// [`Display`](fmt::Display) prints it as an annotated tree, with the offset and length of each value.
+/// [`Message::fields`] walks the same tree.
 ///
 /// Passwords, tokens and other secrets are withheld unless [`Message::show_secrets`] is called.
 #[derive(Clone)]
@@ -277,8 +277,7 @@ impl fmt::Display for Message {
             layout_title(&SCHEMAS, &self.layout, self.api_key, self.version)
         };
         let mut text = String::new();
-        let options = TreeOptions { verbose: formatter.alternate(), width: None };
-        write_tree(&mut text, &self.formatter(&tree, (&name, &ty)), options);
+        write_tree(&mut text, &self.formatter(&tree, (&name, &ty)), TreeOptions::default());
         formatter.write_str(text.trim_end_matches('\n'))
     }
 }

@@ -83,7 +83,7 @@ pub(crate) struct Common {
     /// Print only results and errors
     #[arg(short, long)]
     pub(crate) quiet: bool,
-    /// Don't shorten notes in trees
+    /// Don't wrap notes in trees
     #[arg(short, long)]
     pub(crate) verbose: bool,
     #[command(flatten)]

@@ -199,7 +199,7 @@ pub(super) fn colors(common: &Common) -> Colors {
     Colors { enabled: has_colors(common) }
 }
 
-/// How trees are printed: on a terminal, notes are shortened to fit its width.
+/// How trees are printed: on a terminal, notes are wrapped to fit its width.
 pub(super) fn tree_options(common: &Common) -> TreeOptions {
     TreeOptions { verbose: common.verbose, width: terminal_width(common).map(|width| width.max(40)) }
 }

@@ -39,7 +39,7 @@ pub(crate) struct FormatOptions<'p> {
     /// Width of the terminal; None for files and pipes.
     pub(crate) width: Option<usize>,
     pub(crate) color: bool,
-    /// Don't truncate notes. For records: show all of them.
+    /// Don't wrap notes. For records: show all of them.
     pub(crate) verbose: bool,
     /// Results are read while the input grows, so they shouldn't be held back.
     pub(crate) is_live: bool,

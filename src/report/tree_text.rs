@@ -39,7 +39,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
         let FormatOptions { zone, width, verbose, .. } = self.options;
         let mut text = String::new();
         heading(&mut text, message, zone);
-        // On a terminal, notes are truncated to fit.
+        // On a terminal, notes are wrapped to fit.
         let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
         let ((), faults) = with_formatter(message, self.options, |formatter| {
             formatter.tree.count_problems(formatter.frame);

@@ -1,8 +1,8 @@
-//! Annotated trees as text, one line per node.
+//! Annotated trees as text.
 
 use std::fmt::Write;
 
-use unicode_width::UnicodeWidthStr;
+use kafkascope_base::table::{columns, wrap};
 
 use super::tree_formatter::TreeFormatter;
 use crate::dissect::{NodeKind, Span};
@@ -10,24 +10,21 @@ use crate::dissect::{NodeKind, Span};
 /// Options for printing trees.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TreeOptions {
-    /// Don't truncate notes. Those of faults are never truncated.
+    /// Keep each note on the line of its node, regardless of `width`.
     pub verbose: bool,
-    /// Truncate notes so that lines fit into this many columns, if possible. By default, notes are truncated to
-    /// [`NOTE_WIDTH`] characters.
+    /// Notes that don't fit into this many columns are wrapped below their node. By default, each node has one line.
     pub width: Option<usize>,
 }
 
-/// Maximum length of notes, unless lines have a maximum width.
-pub const NOTE_WIDTH: usize = 75;
-/// Length of a note that is kept even if the line becomes too wide.
-const MIN_NOTE: usize = 16;
+/// Columns that wrapped notes get even if the tree is too deep for the width.
+const MIN_NOTE: usize = 24;
 
 /// Writes a tree.
 pub fn write_tree(out: &mut String, formatter: &TreeFormatter<'_, '_>, options: TreeOptions) {
     write_tree_with(out, formatter, options, |_| {});
 }
 
-/// Writes a tree, calling `after_line` for each line. It may empty `out`: the text of a large tree is larger than the
+/// Writes a tree, calling `after_line` for each node. It may empty `out`: the text of a large tree is larger than the
 /// tree.
 pub fn write_tree_with(
     out: &mut String,
@@ -42,21 +39,38 @@ pub fn write_tree_with(
         let depth = usize::from(node.depth);
         last.truncate(depth);
         last.push(is_last_child(formatter, index));
-        for is_last in last.iter().take(depth).skip(1) {
-            out.push_str(if *is_last { "    " } else { "|   " });
-        }
+        let start = out.len();
+        push_guides(out, last.iter().take(depth));
         if depth > 0 {
             out.push_str("+-- ");
         }
-        write_line(out, formatter, index, options);
+        let note = write_node(out, formatter, index);
+        let is_too_long = |width: &usize| columns(out.get(start..).unwrap_or_default()) + 1 + columns(&note) > *width;
+        if let Some(width) = options.width.filter(|_| !options.verbose).filter(is_too_long) {
+            let mut guides = String::new();
+            push_guides(&mut guides, last.iter());
+            guides.push_str(if node.descendants > 0 { "| " } else { "  " });
+            for line in wrap(&note, width.saturating_sub(guides.len()).max(MIN_NOTE), 0) {
+                out.extend(["\n", &guides, &line]);
+            }
+        } else if !note.is_empty() {
+            out.extend([" ", &note]);
+        }
         out.push('\n');
         after_line(out);
     }
 }
 
-/// Writes the line of a node, without indentation and newline.
-pub fn write_line(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize, options: TreeOptions) {
-    let Some(node) = formatter.tree.nodes().get(index) else { return };
+/// Writes the vertical lines that lead to later siblings of each level but the root.
+fn push_guides<'l>(out: &mut String, is_last: impl Iterator<Item = &'l bool>) {
+    for is_last in is_last.skip(1) {
+        out.push_str(if *is_last { "    " } else { "|   " });
+    }
+}
+
+/// Writes the name, type, value and byte range of a node, and returns its note.
+fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize) -> String {
+    let Some(node) = formatter.tree.nodes().get(index) else { return String::new() };
     let line = formatter.line(index);
     out.push_str(&line.name);
     if !line.ty.is_empty() {
@@ -69,18 +83,7 @@ pub fn write_line(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: us
     }
     out.push(' ');
     write_span(out, node.span);
-    if !line.note.is_empty() {
-        out.push(' ');
-        if options.verbose || matches!(node.kind, NodeKind::Fault(_)) {
-            out.push_str(&line.note);
-            return;
-        }
-        let limit = options.width.map_or(NOTE_WIDTH, |width| {
-            let line = out.rsplit('\n').next().unwrap_or_default();
-            width.saturating_sub(line.width()).max(MIN_NOTE)
-        });
-        push_note(out, &line.note, limit, options.width.is_some());
-    }
+    line.note
 }
 
 /// Writes a byte range: `[0x0004, 2B]`, or `[#1:0x0004, 2B]` in a decompressed buffer.
@@ -90,17 +93,6 @@ pub fn write_span(out: &mut String, span: Span) {
         0 => write!(out, "[0x{:04x}, {}B]", span.start, span.len),
         buffer => write!(out, "[#{buffer}:0x{:04x}, {}B]", span.start, span.len),
     };
-}
-
-/// Writes a note, truncated to `limit` characters. If `is_strict`, the limit includes the `...`.
-fn push_note(out: &mut String, note: &str, limit: usize, is_strict: bool) {
-    // A character has at least one byte, so short notes needn't be counted.
-    if note.len() <= limit || note.chars().count() <= limit {
-        out.push_str(note);
-        return;
-    }
-    out.extend(note.chars().take(if is_strict { limit - 3 } else { limit }));
-    out.push_str("...");
 }
 
 fn is_last_child(formatter: &TreeFormatter<'_, '_>, index: usize) -> bool {
