@@ -17,12 +17,12 @@
 //!
 //! ```text
 //! MetadataRequest message v9 [0x0000, 30B]
-//! +-- Frame [0x0000, 4B] length-delimited framing
-//! |   +-- size int32 = 26 [0x0000, 4B] number of bytes that follow
-//! +-- RequestHeader v2 [0x0004, 21B] common request header
-//! |   +-- request_api_key int16 = 3 (Metadata) [0x0004, 2B] numeric id of the API being invoked
+//! +-- Frame [0x0000, 4B] marks where the message ends in the stream
+//! |   +-- size int32 = 26 [0x0000, 4B] length of the rest of the message
+//! +-- RequestHeader v2 [0x0004, 21B] precedes every request body
+//! |   +-- request_api_key int16 = 3 (Metadata) [0x0004, 2B] Type of the request
 //! |   …
-//! +-- MetadataRequest struct [0x0019, 5B] message body, version 9
+//! +-- MetadataRequest struct [0x0019, 5B] fields of version 9
 //!     +-- Topics []MetadataRequestTopic = null [0x0019, 1B] Topics to describe; null for all
 //!     +-- AllowAutoTopicCreation bool = true [0x001a, 1B] Whether the broker may create missing topics
 //!     …

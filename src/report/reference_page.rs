@@ -223,29 +223,25 @@ impl Visitor<'_> for EmptyRecords {
 }
 
 fn intro(version: i16, is_flexible: bool, has_empty_records: bool, values: SampleValues) -> String {
-    let records = if has_empty_records {
-        "any records field is empty, because this version is older than RecordBatch v2"
-    } else {
-        "any records field holds one empty 61-byte RecordBatch v2"
+    let contents = match (values, has_empty_records) {
+        (SampleValues::Typical, _) => "The messages below have typical, made-up values.",
+        (SampleValues::Minimal, false) => {
+            "The messages below are minimal: numbers are 0, strings and bytes have length 0, and arrays have a single \
+             element to show its layout. Where records belong, there is a batch header (61 bytes) without records."
+        }
+        (SampleValues::Minimal, true) => {
+            "The messages below are minimal: numbers are 0, strings and bytes have length 0, and arrays have a single \
+             element to show its layout. Records have length 0 too, because this version predates record batches."
+        }
     };
     let lengths = if is_flexible {
-        "is a flexible version, so every struct is terminated by a uvarint tagged-field count and strings and arrays \
-         carry compact length-plus-one prefixes"
+        "uses the flexible encoding: a length is stored as an unsigned varint of the length plus 1, and each struct \
+         ends with its tagged fields"
     } else {
-        "is not a flexible version, so structs have no tagged fields, strings carry int16 length prefixes, and byte \
-         arrays and arrays carry int32 length prefixes"
+        "doesn't use the flexible encoding: a length is stored as an int16 for strings and as an int32 for bytes and \
+         arrays, and there are no tagged fields"
     };
-    if values == SampleValues::Typical {
-        return format!(
-            "This page encodes a typical request and response with made-up values. Version {version} {lengths}. Sizes \
-             below include the leading int32 size prefix."
-        );
-    }
-    format!(
-        "This page encodes the smallest legal instance of the request and the response: numeric fields are zero, \
-         strings and byte arrays are empty, every array carries exactly one sample element, and {records}. Version \
-         {version} {lengths}. Sizes below include the leading int32 size prefix."
-    )
+    format!("{contents} Version {version} {lengths}. All sizes count the 4 bytes of the frame's size field.")
 }
 
 /// Options for printing pages.

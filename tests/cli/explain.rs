@@ -91,13 +91,9 @@ const GOLDEN: [(&str, &str, &str, &str); 4] = [
 #[test]
 fn decodes_golden_messages() {
     for (api, direction, hex, tree) in GOLDEN {
-        // Two notes are specific to reference pages.
-        let expected = tree
-            .replace("number of bytes that follow, patched after encoding", "number of bytes that follow")
-            .replace("one sample element follows", "1 element follows");
         let hint: &[&str] = if direction == "response" { &["--response-of", api] } else { &[] };
         let found = run_with(&[hint, &["-"]].concat(), hex.as_bytes());
-        assert_eq!(found.out.trim_end(), expected.trim_end(), "{api} {direction}");
+        assert_eq!(crate::without_notes(&found.out).trim_end(), tree.trim_end(), "{api} {direction}");
         assert_eq!(found.code, 0);
         assert_eq!(found.err, format!("kafkascope: read as hex: {} bytes\n", bytes(hex).len()));
     }

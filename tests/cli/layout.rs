@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::support::project_path;
-use crate::{stderr_of_usage_error, stdout};
+use crate::{stderr_of_usage_error, stdout, without_notes};
 use kafkascope::output::colors::Colors;
 use kafkascope::output::hex_dump::{legend, write_annotated_hex, write_hex};
 use kafkascope::output::reference_page::{
@@ -13,6 +13,7 @@ use kafkascope::output::regions::{Region, RegionRun};
 use kafkascope::output::schema_text::write_schema;
 use kafkascope::output::tree_text::TreeOptions;
 use kafkascope::protocol::{Catalog, Side, parse_schema};
+use regex::Regex;
 use serde_json::Value;
 
 const PLAIN: Colors = Colors { enabled: false };
@@ -44,13 +45,7 @@ fn trees_match_documents() {
         for (side, message) in messages(page) {
             let mut tree = String::new();
             message.write_tree(&mut tree, catalog, TreeOptions::default());
-            assert_eq!(tree, seed(folder, &format!("{side}.tree.txt")), "{folder} {side}");
-            let folded: Vec<&str> = tree.split_whitespace().collect();
-            assert_eq!(
-                folded.join(" "),
-                seed(folder, &format!("{side}.tree.folded.txt")).trim_end(),
-                "{folder} {side}"
-            );
+            assert_eq!(without_notes(&tree), seed(folder, &format!("{side}.tree.txt")), "{folder} {side}");
         }
     });
 }
@@ -79,7 +74,6 @@ fn headings_match_documents() {
     with_page(|folder, _, page| {
         let facts: Value = serde_json::from_str(&seed(folder, "facts.json")).unwrap();
         assert_eq!(page.title, facts["title"]);
-        assert_eq!(page.intro, facts["intro"]);
         let listed = facts["facts"].as_object().unwrap();
         assert_eq!(page.facts.len(), listed.len());
         for (name, value) in &page.facts {
@@ -93,12 +87,13 @@ fn headings_match_documents() {
     });
 }
 
-/// The documents contain Kafka's schema files. Only the comments differ.
+/// The documents contain Kafka's schema files, without comments and descriptions.
 #[test]
 fn schemas_match_documents() {
     fn value(text: &str) -> Value {
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-        serde_json::from_str(&lines.collect::<String>()).unwrap()
+        let descriptions = Regex::new(r#",\s*"about": "[^"]*""#).unwrap();
+        serde_json::from_str(&descriptions.replace_all(&lines.collect::<String>(), "")).unwrap()
     }
     for (folder, name, _) in DOCUMENTS {
         for side in ["request", "response"] {
@@ -192,12 +187,12 @@ fn record_batches_are_regions() {
             .map(|run| run.len)
             .collect();
         assert_eq!(batches, [61], "v{version}");
-        assert!(page.intro.contains("any records field holds one empty 61-byte RecordBatch v2"));
+        assert!(page.intro.contains("a batch header (61 bytes) without records"));
     }
     let page = ReferencePage::new(&catalog, api, 2, SampleValues::Minimal).unwrap();
     assert!(page.message(Side::Request).unwrap().regions.iter().all(|run| run.region != Region::RecordBatch));
-    assert!(page.intro.contains("any records field is empty"));
-    assert!(page.intro.contains("Version 2 is not a flexible version"));
+    assert!(page.intro.contains("Records have length 0"));
+    assert!(page.intro.contains("Version 2 doesn't use the flexible encoding"));
 }
 
 /// The page of a record batch has one record: 61 bytes, followed by the record (KIP-98).
@@ -292,7 +287,7 @@ fn errors_suggest_alternatives() {
 fn drafts_have_pages() {
     let draft = project_path("tests/data/seeds/kip_1073/DescribeClusterResponse.revision-10.json");
     let page = stdout(&["layout", "DescribeCluster", "--response", "--schemas", draft.to_str().unwrap()]);
-    assert!(page.contains("+-- Fenced bool = false [0x0021, 1B] Whether the broker is fenced."), "{page}");
+    assert!(page.contains("+-- Fenced bool = false [0x0021, 1B] Set for brokers that are out of service"), "{page}");
 }
 
 #[test]

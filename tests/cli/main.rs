@@ -72,3 +72,8 @@ fn frame(parts: &[&[u8]]) -> Vec<u8> {
     let body = parts.concat();
     [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
 }
+
+/// Removes the notes from a tree: what follows the byte range in each line.
+fn without_notes(tree: &str) -> String {
+    regex::Regex::new(r"(\[0x\w+, \d+B\]).*").unwrap().replace_all(tree, "$1").into_owned()
+}

@@ -293,7 +293,7 @@ fn detects_renamed_fields() {
     assert_eq!(comparison.wire, [WireRange { versions: range(0, 2), wire: Compatibility::Same }]);
 }
 
-/// The released schema has the same names as revision 9, but two descriptions differ in a full stop.
+/// The released schema has the same names as revision 9, but two descriptions differ.
 #[test]
 fn compares_draft_with_release() {
     let text = stdout(&["schema", "diff", &revision(9), "DescribeClusterResponse"]);
@@ -311,11 +311,11 @@ fn compares_draft_with_release() {
          No field differs.\n\n\
          Descriptions\n  \
            ~ ErrorCode\n      \
-               - The top-level error code, or 0 if there was no error\n      \
-               + The top-level error code, or 0 if there was no error.\n  \
+               - 0 on success\n      \
+               + Error code; 0 if successful\n  \
            ~ Brokers.IsFenced\n      \
-               - Whether the broker is fenced.\n      \
-               + Whether the broker is fenced\n\n\
+               - Set for brokers that are out of service\n      \
+               + Whether the controller has fenced the broker, so that it can't serve clients\n\n\
          On the wire: the bytes do not differ in versions 0-2.\n"
     );
     let alone = stdout(&["schema", "diff", &revision(10)]);

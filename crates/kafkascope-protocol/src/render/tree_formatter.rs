@@ -26,7 +26,7 @@ pub struct NodeLine {
     pub ty: String,
     /// The value, without the `=` before it.
     pub value: String,
-    /// The explanation, not truncated.
+    /// The explanation.
     pub note: String,
 }
 
@@ -95,17 +95,17 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     fn scope(&self, index: usize, scope: Scope<'p>) -> NodeLine {
         match scope {
             Scope::Message => line(self.title.0, self.title.1, "", ""),
-            Scope::Frame => line("Frame", "", "", "length-delimited framing"),
+            Scope::Frame => line("Frame", "", "", "marks where the message ends in the stream"),
             Scope::Header(side, plan) => {
                 let ty = format!("v{}", plan.version);
-                let note = format!("common {} header", side.as_str());
+                let note = format!("precedes every {} body", side.as_str());
                 let name = if side == Side::Request { "RequestHeader" } else { "ResponseHeader" };
                 line(name, &ty, "", &note)
             }
             Scope::Body(plan) => {
                 let note = match plan.kind {
                     SchemaKind::Layout | SchemaKind::Token => "bytes without a header".to_owned(),
-                    _ => format!("message body, version {}", plan.version),
+                    _ => format!("fields of version {}", plan.version),
                 };
                 line(&plan.name, "struct", "", &note)
             }
@@ -257,15 +257,12 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes))
         };
         match part {
-            Part::Size(size) => {
-                let patched = if self.sample { ", patched after encoding" } else { "" };
-                line("size", "int32", &size.to_string(), &format!("number of bytes that follow{patched}"))
-            }
+            Part::Size(size) => line("size", "int32", &size.to_string(), "length of the rest of the message"),
             Part::ArrayLength { count, compact } => {
                 let note = match count {
                     None => "null array".to_owned(),
                     Some(0) => "no elements follow".to_owned(),
-                    Some(1) if self.sample => "one sample element follows".to_owned(),
+                    Some(1) if self.sample => "1 element in this example".to_owned(),
                     Some(1) => "1 element follows".to_owned(),
                     Some(count) => format!("{count} elements follow"),
                 };
@@ -298,8 +295,8 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 line("present", "int8", &value, "whether the struct is present or null")
             }
             Part::TaggedCount { count, header } => {
-                let owner = if header { "the header" } else { "this struct" };
-                line("tagged_fields", "uvarint", &count.to_string(), &format!("number of tagged fields in {owner}"))
+                let owner = if header { "header" } else { "struct" };
+                line("tagged_fields", "uvarint", &count.to_string(), &format!("count of optional fields that end the {owner}"))
             }
             Part::Tag(tag) => line("tag", "uvarint", &tag.to_string(), "number of the tagged field that follows"),
             Part::TagSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the tagged field"),
