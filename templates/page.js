@@ -78,7 +78,7 @@ class Dissection {
     this.describe(undefined, undefined);
     this.tree.parentElement?.classList.add("linked");
     Object.assign(this.tree, { tabIndex: 0, role: "tree", ariaLabel: "Fields" });
-    Object.assign(this.pane, { tabIndex: 0, role: "application", ariaLabel: "Bytes" });
+    Object.assign(this.pane, { role: "application", ariaLabel: "Bytes" });
     root.addEventListener("mouseover", (event) => this.hover(event));
     root.addEventListener("mouseleave", (event) => this.hover(event));
     root.addEventListener("click", (event) => this.click(event));
@@ -185,7 +185,6 @@ class Dissection {
     this.status.replaceChildren(
       create("b", `${text(field, "b")} ${text(field, "i")} ${text(field, "code")}`),
       create("small", `${place}${text(field, "a")} ${path.join(" › ")}`),
-      create("span", text(field, "small")),
     );
   }
 
@@ -315,7 +314,7 @@ function follow() {
   const target =
     document.getElementById(name) ??
     all(document, ".tree b").find((field) => plain(field.textContent ?? "") === plain(name))?.closest("li") ??
-    // Examples leave out tagged fields.
+    // Examples with typical values have some empty arrays.
     all(document, ".schema span").find((line) => line.textContent?.includes(`"name": "${name}"`));
   if (!target) return;
   target.closest("details")?.setAttribute("open", "");
@@ -347,7 +346,7 @@ function plain(text) {
  */
 function matchingLinks(row, query) {
   const [link] = all(row, "a");
-  const file = (link.getAttribute("href") ?? "").replace(/#.*/, "");
+  const file = link.getAttribute("href") ?? "";
   /** @type {(text: string, version: string | undefined, anchor: string) => HTMLElement} */
   const linkTo = (text, version, anchor) => {
     const href = `${version ? file.replace(/\d+(?=\.html$)/, version) : file}#${anchor}`;
@@ -368,6 +367,25 @@ function matchingLinks(row, query) {
     );
 }
 
+/**
+ * Links to the sections and fields of a guide that match, one for each place. An exact match comes first.
+ * @param {HTMLElement} row Has `data-sections`, such as `zigzag#varints|ProducerId#ProducerId`.
+ * @param {string} query
+ * @returns {HTMLElement[]}
+ */
+function matchingSections(row, query) {
+  const file = all(row, "a")[0].getAttribute("href");
+  /** @type {(term: string) => boolean} */
+  const isExact = (term) => [query, `kip${query}`].includes(plain(term));
+  /** @type {(term: string) => boolean} */
+  const isPart = (term) => query.length > 2 && isNaN(Number(query)) && plain(term).includes(query);
+  const terms = (row.dataset.sections ?? "").split("|").map((term) => term.split("#"));
+  const found = [isExact, isPart].flatMap((matches) => terms.filter(([term]) => matches(term)));
+  return found
+    .filter(([, anchor], position) => found.findIndex(([, other]) => other === anchor) === position)
+    .map(([term, anchor]) => Object.assign(create("a", term), { href: `${file}#${anchor}` }));
+}
+
 /** @param {HTMLElement} box */
 function enableSearch(box) {
   const input = /** @type {HTMLInputElement} */ (box.querySelector("input"));
@@ -382,7 +400,7 @@ function enableSearch(box) {
   const filter = () => {
     const query = wanted();
     for (const { row, number, name, about, matches } of rows) {
-      matches.replaceChildren(...matchingLinks(row, query));
+      matches.replaceChildren(...(row.dataset.sections ? matchingSections : matchingLinks)(row, query));
       const isMatch = /^-?\d+$/.test(query) ? number === query : name.includes(query) || about.includes(query);
       row.hidden = !isMatch && !matches.hasChildNodes();
     }
@@ -396,9 +414,10 @@ function enableSearch(box) {
   input.addEventListener("keydown", (event) => {
     if (event.key !== "Enter") return;
     const found = rows.filter(({ row }) => !row.hidden);
-    const best = found.find(({ row }) => plain(all(row, "a")[0].textContent ?? "") === wanted());
-    const first = best?.row ?? (found[0]?.matches.hasChildNodes() ? found[0].matches : found[0]?.row);
-    first?.querySelector("a")?.click();
+    const names = found.map(({ row }) => all(row, "a")[0]);
+    const matches = found.flatMap(({ matches }) => all(matches, "a"));
+    const exact = [...names, ...matches].find((link) => plain(link.textContent ?? "") === wanted());
+    (exact ?? found[0]?.matches.querySelector("a") ?? names[0])?.click();
   });
   all(document, ".contents")[0].addEventListener("click", () => {
     input.value = "";

@@ -27,7 +27,7 @@ use crate::report::tables::{Table, TableFormat};
 use crate::report::{EXPORT_FORMATS, exchanges};
 use crate::slice::Level;
 pub(crate) use live::{LiveArgs, ProxyArgs, SessionArgs};
-pub(crate) use schema::{FetchArgs, SchemaCommand};
+pub(crate) use schema::{DiffFormat, FetchArgs, SchemaCommand};
 pub(crate) use values::ValueOptions;
 
 /// Maximum width of the help, in columns.
@@ -610,7 +610,10 @@ pub(crate) enum ExplainFormat {
 #[derive(Debug, Args)]
 #[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub(crate) struct LayoutArgs {
-    /// Name or key of an API, or `RecordBatch`
+    /// Name or key of an API, or a guide such as `Framing`, `Types` or `RecordBatch`
+    ///
+    /// The other guides are `Headers`, `Flexible` and `MessageSet`. A term that a guide explains, such as `varint` or
+    /// `crc`, also selects that guide.
     #[arg(required_unless_present = "all")]
     pub(crate) api: Option<String>,
     /// Show only one direction
@@ -624,7 +627,7 @@ pub(crate) struct LayoutArgs {
     /// The same as the argument `response`
     #[arg(long, conflicts_with = "side", hide_short_help = true)]
     pub(crate) response: bool,
-    /// Write web pages of all APIs and versions into the folder given with -o
+    /// Write web pages of all APIs and guides into the folder given with -o
     #[arg(long, conflicts_with_all = ["api", "side", "version", "request", "response"])]
     pub(crate) all: bool,
     /// Show typical values instead of zeros and empty strings

@@ -1,4 +1,4 @@
-//! `kafkascope layout`: shows the byte layout of a message type.
+//! `kafkascope layout`: shows the byte layout of a message type, or a guide to what all messages have in common.
 
 use std::fs;
 use std::io::Write;
@@ -11,18 +11,20 @@ use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
 use super::common::{self, End};
 use crate::os::files::Output;
 use crate::report::hex_dump::write_hex;
+use crate::report::html::guide::guide_page;
 use crate::report::html::reference;
+use crate::report::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};
 use crate::report::reference_page::{
-    BatchPage, PageOptions, ReferencePage, SampleValues, default_version, versions, write_batch_page, write_page,
+    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
 };
 
 pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;
     let Some(word) = &layout.api else { return all(catalog, layout, common) };
-    if ["RecordBatch", "Record"].iter().any(|name| name.eq_ignore_ascii_case(word)) {
-        return batch(catalog, word, layout, common);
-    }
-    let (api, named_side) = find(catalog, word)?;
+    let (api, named_side) = match find(catalog, word) {
+        Ok(found) => found,
+        Err(error) => return guide(Guide::find(word).ok_or(error)?, word, layout, common),
+    };
     let side = side(layout).or(named_side);
     let version = version(catalog, api, layout.version)?;
     let Some(page) = ReferencePage::new(catalog, api, version, values(layout)) else {
@@ -37,12 +39,7 @@ pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
         LayoutFormat::Html => text = reference::api_page(catalog, (api, version), &page, side, false)?,
         LayoutFormat::Hex => {
             let sides = side.map_or_else(|| vec![Side::Request, Side::Response], |side| vec![side]);
-            for half in sides.into_iter().filter_map(|side| page.message(side)) {
-                if !text.is_empty() {
-                    text.push('\n');
-                }
-                write_hex(&mut text, &half.frame);
-            }
+            text = hex(sides.into_iter().filter_map(|side| page.message(side)));
         }
     }
     common::print(&text, common)
@@ -63,22 +60,42 @@ fn all(catalog: &Catalog, layout: &LayoutArgs, common: &Common) -> anyhow::Resul
     Ok(End::Done)
 }
 
-/// Prints the page of a record batch and its records.
-fn batch(catalog: &Catalog, word: &str, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
+/// Prints a guide.
+fn guide(guide: &Guide, word: &str, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     if side(layout).is_some() {
-        bail!("{word} is part of Produce requests and Fetch responses; it has no request or response itself");
+        bail!("{word} isn't an API; it has no request or response itself");
     }
-    if layout.version.is_some_and(|version| version != BatchPage::VERSION) {
-        bail!("record batches have only version 2; for older formats: kafkascope schema show MessageSet");
+    let is_batch = guide.name == RECORD_BATCH.name;
+    match layout.version {
+        Some(BatchPage::VERSION) if is_batch => {}
+        Some(_) if is_batch => {
+            bail!("record batches have only version 2; for older formats: kafkascope layout MessageSet")
+        }
+        Some(_) => bail!("{word} isn't an API; its page covers all versions, so --version doesn't apply"),
+        None => {}
     }
-    let Some(page) = BatchPage::new(catalog, values(layout)) else { bail!("no schema for record batches") };
+    let sections = (guide.sections)(values(layout)).with_context(|| format!("cannot encode the examples of {word}"))?;
     let mut text = String::new();
     match layout.format {
-        LayoutFormat::Text => write_batch_page(&mut text, catalog, &page, options(None, common)),
-        LayoutFormat::Html => text = reference::batch_page(catalog, &page, false)?,
-        LayoutFormat::Hex => write_hex(&mut text, &page.batch.frame),
+        LayoutFormat::Text => write_guide(&mut text, guide, &sections, options(None, common)),
+        LayoutFormat::Html => text = guide_page(guide, &sections, false)?,
+        // Scripts use the output for RecordBatch as one batch.
+        LayoutFormat::Hex if is_batch => text = hex(sections.iter().flat_map(Section::examples).take(1)),
+        LayoutFormat::Hex => text = hex(sections.iter().flat_map(Section::examples)),
     }
     common::print(&text, common)
+}
+
+/// The bytes of examples, with empty lines between them.
+fn hex<'e, 'c: 'e>(examples: impl Iterator<Item = &'e MessageExample<'c>>) -> String {
+    let mut text = String::new();
+    for example in examples {
+        if !text.is_empty() {
+            text.push('\n');
+        }
+        write_hex(&mut text, &example.frame);
+    }
+    text
 }
 
 fn values(layout: &LayoutArgs) -> SampleValues {
@@ -115,7 +132,8 @@ fn find<'c>(catalog: &'c Catalog, word: &str) -> anyhow::Result<(&'c Api, Option
     if let Some(schema) = catalog.schema(word) {
         bail!("{} isn't an API; to see its schema: kafkascope schema show {}", schema.name, schema.name);
     }
-    let hint = did_you_mean(word, catalog.apis().iter().map(|api| api.name.as_str()));
+    let names = catalog.apis().into_iter().map(|api| api.name.as_str());
+    let hint = did_you_mean(word, names.chain(GUIDES.map(|guide| guide.name)));
     bail!("unknown API {word:?}{hint} (to list all: kafkascope schema list)")
 }
 

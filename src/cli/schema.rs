@@ -22,7 +22,9 @@ pub(super) fn run(command: &SchemaCommand, common: &Common) -> anyhow::Result<En
         }
         SchemaCommand::Error { codes, json } => codes::errors(catalog, codes, *json, style)?,
         SchemaCommand::Fetch(arguments) => return fetch::run(arguments, common),
-        SchemaCommand::Diff { what, descriptions } => diff::text(catalog, what, *descriptions, style, common)?,
+        SchemaCommand::Diff { what, descriptions, format } => {
+            diff::output(catalog, what, (*format, *descriptions), style, common)?
+        }
     };
     common::print(&text, common)
 }

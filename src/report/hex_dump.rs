@@ -60,6 +60,14 @@ pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], c
     }
 }
 
+/// Like [`write_annotated_hex`], for bytes without regions.
+pub(super) fn write_numbered_hex(out: &mut String, bytes: &[u8]) {
+    for (index, row) in bytes.chunks(ROW).enumerate() {
+        // Writing into a string cannot fail.
+        let _ = writeln!(out, "{:04x}  {}", index * ROW, hex_columns(row, 0));
+    }
+}
+
 /// Formats some bytes of a row, starting with byte `from`.
 fn hex_columns(bytes: &[u8], from: usize) -> String {
     let mut text = String::with_capacity(bytes.len() * 3 + 1);

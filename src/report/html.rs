@@ -5,8 +5,12 @@
 
 mod changes;
 mod dissection;
+mod edits;
+pub(crate) mod guide;
+mod listing;
 pub(crate) mod messages;
 pub(crate) mod reference;
+pub(crate) mod schema_diff;
 pub(super) mod table;
 pub(super) mod timeline;
 

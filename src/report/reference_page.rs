@@ -1,23 +1,24 @@
 //! Reference pages for `kafkascope layout`: the smallest valid or a typical request and response of an API, with hex
-//! dump, tree and schema.
+//! dump, tree and schema, and the guides to what all messages have in common.
 
 mod batch;
+pub(crate) mod guide;
 
-use std::fmt::Write;
-
-use kafkascope_base::table::{Align, Table, wrap};
-use kafkascope_protocol::dissect::{DecodeOptions, Member, MessageLayout, Part, Span, Tree, Value, Visitor, dissect};
+use kafkascope_base::table::{Align, Table, columns, wrap};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, MessageLayout, Node, NodeKind, Scope, Tree, Value, dissect, dissect_records,
+};
 use kafkascope_protocol::encode;
-use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Schema, Side, VersionNote, VersionRange};
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, Schema, SchemaKind, Side, VersionNote, VersionRange};
 use kafkascope_protocol::render::regions::{RegionRun, region_runs};
 use kafkascope_protocol::render::schema_text::write_annotated_schema;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
 
 use super::colors::Colors;
-use super::hex_dump::{legend, ruler, write_annotated_hex};
+use super::hex_dump::{legend, ruler, write_annotated_hex, write_numbered_hex};
 
-pub use batch::{BatchPage, write_batch_page};
+pub use batch::BatchPage;
 
 /// The reference page of an API in one version.
 #[derive(Debug)]
@@ -60,13 +61,14 @@ pub struct MessageExample<'c> {
     pub tree: Tree<'c>,
     /// The schema of the newest release that has this version, with descriptions.
     pub schema: Schema,
+    /// A second sample with all tagged fields, which this one leaves out. Only if the version has any.
+    pub tagged: Option<Box<Self>>,
     /// What each version of the message changed.
     pub(super) history: Vec<VersionNote>,
     /// Name and type of the tree's root.
     title: (String, String),
     header_version: i16,
     has_records: bool,
-    has_empty_records: bool,
     values: SampleValues,
 }
 
@@ -103,7 +105,7 @@ impl<'c> ReferencePage<'c> {
         for (name, example) in [("Request size", &request), ("Response size", &response)] {
             facts.extend(example.as_ref().map(|example| (name, format!("{} bytes", example.frame.len()))));
         }
-        let has_empty_records = known().any(|(_, example)| example.has_empty_records);
+        let has_empty_records = known().any(|(_, example)| example.has_empty_records());
         let is_flexible = either.schema.flexible.contains(version);
         let mut intro = intro(version, is_flexible, has_empty_records, values);
         if api.key == ApiKey::API_VERSIONS {
@@ -156,40 +158,89 @@ const API_VERSIONS_HEADER: &str = " Responses have header version 0 in every ver
 impl<'c> MessageExample<'c> {
     fn new(catalog: &'c Catalog, api: &Api, side: Side, version: i16, values: SampleValues) -> Option<Self> {
         let body = catalog.api_plan(api.key, side, version)?;
-        let header = catalog.header_for(body, side)?;
         let frame = match values {
             SampleValues::Minimal => encode::minimal_frame(catalog, api.key, side, version)?,
             SampleValues::Typical => encode::example_frame(catalog, api.key, side, version)?,
         };
-        let layout = MessageLayout { header: Some(header), body: Some(body), ..MessageLayout::unknown(side) };
-        let decoding = DecodeOptions::new(catalog);
-        let mut tree = Tree::with_options(decoding);
-        dissect(&layout, &frame, &mut tree);
-        let mut records = EmptyRecords::default();
-        dissect::<dyn Visitor>(&layout, &frame, &mut records);
-        let name = body.name.to_string();
+        let tagged = encode::tagged_example_frame(catalog, api.key, side, version).and_then(|frame| {
+            let headline = format!("{} v{version} with its tagged fields, {} bytes", body.name, frame.len());
+            Some(Box::new(Self { headline, ..Self::of_frame(catalog, body, side, frame, SampleValues::Typical)? }))
+        });
+        Some(Self { tagged, ..Self::of_frame(catalog, body, side, frame, values)? })
+    }
+
+    /// Decodes a request or response.
+    fn of_frame(
+        catalog: &'c Catalog,
+        body: &'c Plan,
+        side: Side,
+        frame: Vec<u8>,
+        values: SampleValues,
+    ) -> Option<Self> {
+        let (name, version, header_version) = (&body.name, body.version, catalog.header_for(body, side)?.version);
+        let mut tree = Tree::with_options(DecodeOptions::new(catalog));
+        dissect(&MessageLayout::new(catalog, body, side), &frame, &mut tree);
+        let headline =
+            format!("{name} v{version}, {} header v{header_version}, {} bytes on the wire", side.as_str(), frame.len());
+        let title = (name.to_string(), format!("message v{version}"));
+        Some(Self { header_version, ..Self::of_tree(catalog, body, (headline, title), frame, tree, values)? })
+    }
+
+    /// Decodes record batches or a message set.
+    fn of_records(catalog: &'c Catalog, what: &str, bytes: Vec<u8>, values: SampleValues) -> Option<Self> {
+        let mut tree = Tree::with_options(DecodeOptions::new(catalog));
+        dissect_records(&bytes, &mut tree);
+        let names = (format!("{what}, {} bytes", bytes.len()), ("Records".to_owned(), "records".to_owned()));
+        Self::of_tree(catalog, catalog.plan("RecordBatch", BatchPage::VERSION)?, names, bytes, tree, values)
+    }
+
+    fn of_tree(
+        catalog: &'c Catalog,
+        plan: &Plan,
+        (headline, title): (String, (String, String)),
+        frame: Vec<u8>,
+        tree: Tree<'c>,
+        values: SampleValues,
+    ) -> Option<Self> {
+        let name = plan.name.to_string();
         let current = catalog.current_versions(&name);
-        let versions = if current.contains(version) { current } else { catalog.versions(&name) };
-        let schema = catalog.schema_for(&name, version)?.within(versions);
+        let versions = if current.contains(plan.version) { current } else { catalog.versions(&name) };
+        let schema = catalog.schema_for(&name, plan.version)?.within(versions);
         Some(Self {
-            headline: format!(
-                "{name} v{version}, {} header v{}, {} bytes on the wire",
-                side.as_str(),
-                header.version,
-                frame.len()
-            ),
-            title: (name.clone(), format!("message v{version}")),
             regions: region_runs(&tree),
             history: catalog.history(&name),
             schema: catalog.glossary().explain(schema),
-            header_version: header.version,
-            has_records: body.has_records(),
-            has_empty_records: records.0,
+            tagged: None,
+            header_version: 0,
+            has_records: plan.has_records(),
+            headline,
+            title,
             values,
             name,
             frame,
             tree,
         })
+    }
+
+    /// Versions older than record batches have an empty records field.
+    fn has_empty_records(&self) -> bool {
+        let is_empty = |node: &Node<'_>| match node.kind {
+            NodeKind::Scope(Scope::Records(_, length)) => length == 0,
+            _ => matches!(self.tree.value(&self.frame, node), Some(Value::Records(Some([])))),
+        };
+        self.tree.nodes().iter().any(is_empty)
+    }
+
+    /// Introduces a sample with tagged fields, and names them.
+    pub(super) fn tagged_intro(&self) -> String {
+        let fields = self.tree.nodes().iter().filter_map(|node| node.kind.member()?.field());
+        let tags: Vec<String> =
+            fields.filter_map(|field| Some(format!("{} (tag {})", field.name, field.tag?))).collect();
+        format!(
+            "Tagged fields are optional, so the message above has none. This one has made-up values and all tagged \
+             fields of the version, even if they never occur together: {}.",
+            tags.join(", ")
+        )
     }
 
     /// Writes the tree.
@@ -208,18 +259,6 @@ impl<'c> MessageExample<'c> {
             is_brief: false,
         }
     }
-}
-
-/// Checks for an empty records field. Versions older than record batches have them.
-#[derive(Debug, Default)]
-struct EmptyRecords(bool);
-
-impl Visitor<'_> for EmptyRecords {
-    fn value(&mut self, _: Member<'_>, value: Value<'_>, _: Span) {
-        self.0 |= matches!(value, Value::Records(Some([])));
-    }
-
-    fn part(&mut self, _: Part<'_>, _: Span) {}
 }
 
 fn intro(version: i16, is_flexible: bool, has_empty_records: bool, values: SampleValues) -> String {
@@ -257,52 +296,84 @@ pub struct PageOptions {
     pub tree: TreeOptions,
 }
 
-/// Writes a page.
-pub fn write_page<'c>(out: &mut String, catalog: &'c Catalog, page: &ReferencePage<'c>, options: PageOptions) {
-    write_header(out, (&page.title, page.about.as_deref(), &page.intro), &page.facts, options);
-    for side in [Side::Request, Side::Response] {
-        if let Some(example) = page.message(side).filter(|_| options.side.is_none_or(|only| only == side)) {
-            write_example(out, catalog, example, options);
-        }
+impl PageOptions {
+    /// Longer lines of text are hard to read.
+    fn prose_width(self) -> usize {
+        self.width.min(100)
     }
 }
 
-/// Writes title, introduction, facts and legend.
-fn write_header(
-    out: &mut String,
-    (title, about, intro): (&str, Option<&str>, &str),
-    facts: &[(&'static str, String)],
-    options: PageOptions,
-) {
-    // Longer lines of text are hard to read.
-    let (colors, width) = (options.colors, options.width.min(100));
-    let mut lines = vec![colors.heading(title)];
-    lines.extend(about.iter().flat_map(|about| wrap(about, width, 0)));
-    lines.push(String::new());
-    lines.extend(wrap(intro, width, 0));
-    lines.push(String::new());
-    let mut table = Table::new(&[Align::Left, Align::Left]);
-    for (name, value) in facts {
-        table.row([(*name).to_owned(), value.clone()]);
+/// Writes a page.
+pub fn write_page<'c>(out: &mut String, catalog: &'c Catalog, page: &ReferencePage<'c>, options: PageOptions) {
+    let (colors, width) = (options.colors, options.prose_width());
+    push_lines(out, [colors.heading(&page.title)]);
+    push_lines(out, page.about.iter().flat_map(|about| wrap(about, width, 0)));
+    let facts: Vec<_> = page.facts.iter().map(|(name, value)| vec![(*name).to_owned(), value.clone()]).collect();
+    for lines in [wrap(&page.intro, width, 0), table_lines(&facts, width), legend(width, colors)] {
+        out.push('\n');
+        push_lines(out, lines);
     }
-    lines.extend(table.lines(width));
-    lines.push(String::new());
-    lines.extend(legend(width, colors));
+    for side in [Side::Request, Side::Response] {
+        let Some(example) = page.message(side).filter(|_| options.side.is_none_or(|only| only == side)) else {
+            continue;
+        };
+        write_title(out, &example.headline, colors);
+        out.push('\n');
+        write_dissection(out, catalog, example, options);
+        if let Some(tagged) = &example.tagged {
+            push_lines(out, [String::new(), colors.heading(&tagged.headline)]);
+            push_lines(out, wrap(&tagged.tagged_intro(), width, 0));
+            out.push('\n');
+            write_dissection(out, catalog, tagged, options);
+        }
+        push_lines(out, [String::new(), colors.heading("Schema")]);
+        write_annotated_schema(out, &example.schema, &example.history);
+    }
+}
+
+/// Starts a part of a page. Without colors, its title is underlined.
+fn write_title(out: &mut String, title: &str, colors: Colors) {
+    push_lines(out, [String::new(), String::new(), colors.heading(title)]);
+    push_lines(out, (!colors.enabled).then(|| "=".repeat(title.len())));
+}
+
+/// Writes the bytes and the tree.
+fn write_dissection<'c>(out: &mut String, catalog: &'c Catalog, example: &MessageExample<'c>, options: PageOptions) {
+    let colors = options.colors;
+    push_lines(out, [colors.heading("Bytes"), colors.dim(ruler())]);
+    // The made-up structs of guides are neither requests nor responses, so their bytes have no region.
+    if example.schema.kind == SchemaKind::Layout && example.name != guide::RECORD_BATCH.name {
+        write_numbered_hex(out, &example.frame);
+    } else {
+        write_annotated_hex(out, &example.frame, &example.regions, colors);
+    }
+    push_lines(out, [String::new(), colors.heading("Object tree")]);
+    example.write_tree(out, catalog, options.tree);
+}
+
+/// Aligns rows in columns, and wraps the last one.
+fn table_lines(rows: &[Vec<String>], width: usize) -> Vec<String> {
+    /// Columns for the last cell, even if the others leave fewer.
+    const MIN_WIDTH: usize = 20;
+    let rows: Vec<_> = rows.iter().filter_map(|row| row.split_last()).collect();
+    let mut table = Table::new(&vec![Align::Left; rows.first().map_or(0, |(_, cells)| cells.len())]);
+    for (_, cells) in &rows {
+        table.row(cells.iter().cloned());
+    }
+    let starts = table.lines(usize::MAX);
+    let indent = starts.iter().map(|start| columns(start)).max().unwrap_or_default() + 2;
+    let mut lines = Vec::new();
+    for (start, (last, _)) in starts.iter().zip(&rows) {
+        let mut wrapped = wrap(last, width.max(indent + MIN_WIDTH), indent).into_iter();
+        lines.push(format!("{start:indent$}{}", wrapped.next().unwrap_or_default().trim_start()));
+        lines.extend(wrapped);
+    }
+    lines
+}
+
+fn push_lines(out: &mut String, lines: impl IntoIterator<Item = String>) {
     for line in lines {
         out.push_str(&line);
         out.push('\n');
     }
-}
-
-fn write_example<'c>(out: &mut String, catalog: &'c Catalog, example: &MessageExample<'c>, options: PageOptions) {
-    let colors = options.colors;
-    let rule = if colors.enabled { String::new() } else { format!("{}\n", "=".repeat(example.headline.len())) };
-    // Writing into a string cannot fail.
-    let _ = write!(out, "\n\n{}\n{rule}\n", colors.heading(&example.headline));
-    let _ = writeln!(out, "{}\n{}", colors.heading("Bytes"), colors.dim(ruler()));
-    write_annotated_hex(out, &example.frame, &example.regions, colors);
-    let _ = writeln!(out, "\n{}", colors.heading("Object tree"));
-    example.write_tree(out, catalog, options.tree);
-    let _ = writeln!(out, "\n{}", colors.heading("Schema"));
-    write_annotated_schema(out, &example.schema, &example.history);
 }

@@ -328,3 +328,103 @@ fn reports_of_pipes_equal_those_of_files() {
         );
     }
 }
+
+/// The removed and added lines of `schema diff`, with their signs and without indentation.
+fn changed_lines(page: &str) -> Vec<String> {
+    let lines = matches("<(?:ins|del)><b>(.)</b>(.*?)</code>", page);
+    lines.iter().map(|[sign, line]| format!("{sign} {}", text(line).trim_start().trim_end_matches(','))).collect()
+}
+
+fn draft(revision: u32) -> String {
+    format!("tests/data/seeds/kip_1073/DescribeClusterResponse.revision-{revision}.json")
+}
+
+fn diff_page(what: &[&str]) -> String {
+    page(&[&["schema", "diff"], what].concat())
+}
+
+#[test]
+fn diff_compares_drafts_as_written() {
+    let page = diff_page(&[&draft(9), &draft(10)]);
+    assert_eq!(
+        changed_lines(&page),
+        [
+            "- // Draft: each broker gets IsFenced in version 2.",
+            "+ // Draft: each broker gets Fenced in version 2.",
+            r#"- { "name": "IsFenced", "type": "bool", "versions": "2+""#,
+            r#"+ { "name": "Fenced", "type": "bool", "versions": "2+""#,
+        ]
+    );
+    assert_eq!(matches::<1>("<mark>(.*?)</mark>", &page).concat(), ["IsFenced", "Fenced", "IsFenced", "Fenced"]);
+    // With the removed lines, the page has the old file, and with the added ones the new file.
+    for (revision, element) in [(9, "del"), (10, "ins")] {
+        let lines = matches(&format!("<(?:span|{element})><b>.</b><code>(.*?)</code>"), &page);
+        let shown: String = lines.iter().map(|[line]| text(line) + "\n").collect();
+        assert_eq!(shown, fs::read_to_string(project_path(&draft(revision))).unwrap());
+    }
+    assert!(text(&page).contains("renamed, was IsFenced"));
+}
+
+/// As in Kafka's MetadataRequest.json.
+#[test]
+fn diff_compares_versions_and_releases() {
+    assert_eq!(
+        changed_lines(&diff_page(&["MetadataRequest", "0", "1"])),
+        [
+            r#"- "validVersions": "0""#,
+            r#"+ "validVersions": "1""#,
+            r#"- { "name": "Topics", "type": "[]MetadataRequestTopic", "versions": "0+", "fields": ["#,
+            concat!(
+                r#"+ { "name": "Topics", "type": "[]MetadataRequestTopic", "versions": "0+", "#,
+                r#""nullableVersions": "1+", "fields": ["#
+            ),
+        ]
+    );
+    let both = diff_page(&["Metadata", "3", "4"]);
+    assert_eq!(both.matches("class=\"listing\"").count(), 2);
+    // The field before the new one only gets a comma.
+    let fields: Vec<String> = changed_lines(&both).into_iter().filter(|line| !line.contains("validVersions")).collect();
+    assert!(matches!(&fields[..], [only] if only.starts_with(r#"+ { "name": "AllowAutoTopicCreation""#)), "{fields:?}");
+    assert!(changed_lines(&diff_page(&[&draft(9)])).is_empty());
+    let described = changed_lines(&diff_page(&[&draft(9), "--descriptions"]));
+    assert_eq!(described[..2], [r#"- "about": "Error code; 0 if successful" }"#, r#"+ "about": "0 on success" }"#]);
+}
+
+#[test]
+fn diff_compares_folders_and_escapes_them() {
+    const MARKUP: &str = "</code><script>alert(1)</script>";
+    let [old, new] = [(); 2].map(|()| TempDir::new().unwrap());
+    let write = |folder: &TempDir, name: &str, comment: &str, ty: &str| {
+        let padding = "// padding\n".repeat(20);
+        let schema = format!(
+            "{padding}// {comment}\n{{ \"name\": \"{name}\", \"type\": \"data\", \"validVersions\": \"0\",\n\
+             \"flexibleVersions\": \"none\", \"fields\": [\n\
+             {{ \"name\": \"A\", \"type\": \"{ty}\", \"versions\": \"0+\" }}]}}"
+        );
+        fs::write(folder.path().join(format!("{name}.json")), schema).unwrap();
+    };
+    write(&old, "Changed", "plain", "int8");
+    write(&new, "Changed", MARKUP, "int16");
+    write(&old, "Gone", "", "int8");
+    write(&new, "Fresh", "", "int8");
+    let page = diff_page(&[old.path().to_str().unwrap(), new.path().to_str().unwrap()]);
+    assert_eq!(page.matches("<script").count(), 1);
+    let lines = changed_lines(&page);
+    assert_eq!(lines[..2], ["- // plain".to_owned(), format!("+ // {MARKUP}")]);
+    // Two lines of Changed on each side, and all of Fresh.
+    assert_eq!(lines.len(), 4 + 24);
+    for part in ["same: 0, different: 1, new: 1, not there: 1", "not there: Gone (0)", "⋯ 17 unchanged"] {
+        assert!(text(&page).contains(part), "{part}");
+    }
+}
+
+#[test]
+fn long_descriptions_are_whole_and_escaped() {
+    let about = format!("{}<img src=x> end", "word ".repeat(100));
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("draft.json");
+    fs::write(&file, fs::read_to_string(project_path(&draft(10))).unwrap().replace("0 on success", &about)).unwrap();
+    let page = page(&["layout", "DescribeCluster", "response", "--schemas", file.to_str().unwrap()]);
+    assert!(matches("<small>(.*?)</small>", &page).iter().any(|[note]| text(note) == about));
+    assert!(!page.contains("<img"));
+}

@@ -1,5 +1,6 @@
 //! `kafkascope layout`: reference pages are compared with the specification in `tests/data/seeds`.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use crate::support::project_path;
@@ -12,7 +13,7 @@ use kafkascope::output::reference_page::{
 use kafkascope::output::regions::{Region, RegionRun};
 use kafkascope::output::schema_text::write_schema;
 use kafkascope::output::tree_text::TreeOptions;
-use kafkascope::protocol::{Catalog, Side, parse_schema};
+use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
 use regex::Regex;
 use serde_json::Value;
 
@@ -339,4 +340,70 @@ fn explain_decodes_examples() {
     }
     let batch = stdout(&["layout", "RecordBatch", "--example", "--format", "hex"]);
     assert!(stdout(&["explain", "--as", "record-batch", &batch]).contains("\"order-1001\""));
+}
+
+#[test]
+fn tagged_examples_have_all_tagged_fields() {
+    let catalog = Catalog::builtin();
+    let mut count = 0;
+    for api in catalog.apis() {
+        let versions = catalog.api_versions(api.key, Side::Request);
+        for version in versions.first..=versions.last {
+            let page = ReferencePage::new(&catalog, api, version, SampleValues::Minimal).unwrap();
+            for (_, message) in messages(&page) {
+                let plan = catalog.plan(&message.name, version).unwrap();
+                let is_tagged = |field: &&Field| field.tag.is_some();
+                let wanted: BTreeSet<&str> = plan.fields().iter().filter(is_tagged).map(|field| &*field.path).collect();
+                let nodes = message.tagged.iter().flat_map(|tagged| tagged.tree.nodes());
+                let shown = nodes.filter_map(|node| node.kind.member()?.field()).filter(is_tagged);
+                assert_eq!(shown.map(|field| &*field.path).collect::<BTreeSet<_>>(), wanted, "{}", message.headline);
+                assert_eq!(message.tagged.is_some(), !wanted.is_empty(), "{}", message.headline);
+                assert!(message.tagged.iter().all(|tagged| tagged.tree.faults().is_empty()), "{}", message.headline);
+                count += usize::from(message.tagged.is_some());
+            }
+        }
+    }
+    assert!(count >= 36, "{count}");
+}
+
+/// The tags and types are those of FetchRequest.json and FetchResponse.json in Kafka.
+#[test]
+fn fetch_shows_tagged_fields() {
+    let text = stdout(&["layout", "Fetch", "--version", "12"]);
+    let lines: Vec<String> =
+        without_notes(&text).lines().map(|line| line.trim_start_matches(['|', ' ', '+', '-']).to_owned()).collect();
+    for expected in [
+        [
+            "tag uvarint = 0 [0x0066, 1B]",
+            "size uvarint = 23 [0x0067, 1B]",
+            "ClusterId string = \"bx0MWitATDGo8J0AW3wqFA\" (compact, len+1=23) [0x0068, 23B]",
+        ],
+        [
+            "tag uvarint = 0 [0x0041, 1B]",
+            "size uvarint = 13 [0x0042, 1B]",
+            "DivergingEpoch EpochEndOffset = struct [0x0043, 13B]",
+        ],
+    ] {
+        assert!(lines.windows(3).any(|found| found == expected), "{expected:?}:\n{text}");
+    }
+}
+
+#[test]
+fn descriptions_wrap_below_their_fields() {
+    let catalog = Catalog::builtin();
+    let page = ReferencePage::new(&catalog, catalog.api_by_name("Produce").unwrap(), 9, SampleValues::Minimal).unwrap();
+    let tree = |options| {
+        let mut tree = String::new();
+        page.request.as_ref().unwrap().write_tree(&mut tree, &catalog, options);
+        tree
+    };
+    let (whole, narrow) = (tree(TreeOptions::default()), tree(TreeOptions { verbose: false, width: Some(50) }));
+    assert!(whole.contains("2B] Compression, timestamp type, and flags: transactional, control, delete horizon\n"));
+    assert!(
+        narrow.contains("[0x000c, 2B]\n|   |     Client ID, as set by client.id; never a\n|   |     compact string\n"),
+        "{narrow}"
+    );
+    let words = |tree: &str| tree.replace('|', "").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(words(&narrow), words(&whole));
+    assert_eq!(tree(TreeOptions { verbose: true, width: Some(50) }), whole);
 }

@@ -20,6 +20,7 @@ mod files;
 mod filter;
 #[cfg(unix)]
 mod follow;
+mod guides;
 mod help;
 mod html;
 mod incidents;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use super::values::location;
 use crate::registry::Location;
@@ -53,6 +53,9 @@ pub(crate) enum SchemaCommand {
         /// Also compare the descriptions of fields
         #[arg(long)]
         descriptions: bool,
+        /// Output format
+        #[arg(long, value_name = "FORMAT", default_value = "text")]
+        format: DiffFormat,
     },
     /// Save all schemas of a schema registry, for use with --registry
     ///
@@ -60,6 +63,15 @@ pub(crate) enum SchemaCommand {
     /// and `KAFKASCOPE_REGISTRY_PASSWORD` or `KAFKASCOPE_REGISTRY_TOKEN`, or from the settings file.
     #[command(after_help = FETCH_EXAMPLES)]
     Fetch(FetchArgs),
+}
+
+/// Output formats of `schema diff`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum DiffFormat {
+    /// A list of changes
+    Text,
+    /// A web page with the added and removed lines of the schemas
+    Html,
 }
 
 /// Arguments of `schema fetch`. Its options replace the common ones of the same name, which `schema` hides.
@@ -90,5 +102,6 @@ const DIFF_EXAMPLES: &str = "Examples:
   kafkascope schema diff MetadataRequest:9 MetadataRequest:12  two versions of the request
   kafkascope schema diff draft.json DescribeClusterResponse    a draft and the released message
   kafkascope schema diff revision-9.json revision-10.json      two drafts
+  kafkascope schema diff Fetch 11 12 --format html             a web page
   kafkascope schema diff kafka/clients/src/main/resources/common/message
                                                                the latest known and a newer release";

@@ -2,6 +2,8 @@
 
 use kafkascope_protocol::protocol::{Plan, Struct, Type};
 
+use super::edits::{Edit, edits};
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Difference {
     Added(String),
@@ -23,25 +25,12 @@ type Change = Option<fn(String) -> Difference>;
 
 pub(super) fn differences(old: &Plan, new: &Plan) -> Vec<Difference> {
     let (old, new) = (lines(old), lines(new));
-    let (mut old, mut new) = (old.as_slice(), new.as_slice());
-    let mut all: Vec<(&Line<'_>, Change)> = Vec::new();
-    loop {
-        match (old, new) {
-            ([before, rest_of_old @ ..], [after, rest @ ..]) if before == after => {
-                all.push((after, None));
-                (old, new) = (rest_of_old, rest);
-            }
-            ([before, rest @ ..], _) if !new.contains(before) => {
-                all.push((before, Some(Difference::Removed)));
-                old = rest;
-            }
-            (_, [after, rest @ ..]) => {
-                all.push((after, Some(Difference::Added)));
-                new = rest;
-            }
-            _ => break,
-        }
-    }
+    let change = |edit| match edit {
+        Edit::Kept(line) => (line, None),
+        Edit::Removed(line) => (line, Some(Difference::Removed as fn(_) -> _)),
+        Edit::Added(line) => (line, Some(Difference::Added as fn(_) -> _)),
+    };
+    let all: Vec<(&Line<'_>, Change)> = edits(&old, &new, Line::eq).into_iter().map(change).collect();
     let has_changes = |parent: &Line<'_>| {
         let is_inside = |line: &Line<'_>| line.path.strip_prefix(parent.path).is_some_and(|rest| rest.starts_with('.'));
         all.iter().any(|(line, change)| change.is_some() && is_inside(line))

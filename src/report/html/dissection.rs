@@ -20,7 +20,7 @@ pub(crate) use self::privacy::Contents;
 use self::privacy::Privacy;
 use super::shortened;
 
-/// Characters of a value or note.
+/// Characters of a value, or of a note that may come from the capture or a registry.
 const MAX_TEXT: usize = 300;
 const MAX_SIGNPOSTS: usize = 3;
 /// Classes that follow that of the region.
@@ -199,7 +199,10 @@ impl RowBuilder<'_, '_, '_> {
         if value == "struct" {
             value.clear();
         }
-        NodeLine { name, ty, value: shortened(value, MAX_TEXT), note: shortened(note, MAX_TEXT) }
+        if !is_described || self.formatter.tree.value_plan(index).is_some() {
+            note = shortened(note, MAX_TEXT);
+        }
+        NodeLine { name, ty, value: shortened(value, MAX_TEXT), note }
     }
 
     fn class(&self, index: usize, node: &Node<'_>) -> String {

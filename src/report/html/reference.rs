@@ -1,20 +1,20 @@
-//! The pages of `layout`: one for each version of an API, and their index.
+//! The pages of `layout`: one for each version of an API, and the index of these and the guides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use askama::Template;
-use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Code, Enumerations, Side, VersionNote};
+use kafkascope_protocol::protocol::{Api, Catalog, Code, Enumerations, Side, VersionNote};
 use kafkascope_protocol::render::schema_text::write_annotated_schema;
 
 use super::changes::{Difference, differences, field_names};
 use super::dissection::{self, Focus};
+use super::guide::guide_page;
 use super::page;
+use crate::report::reference_page::guide::{CATALOG, GUIDES, Guide, RECORD_BATCH, Section};
 use crate::report::reference_page::{
-    BatchPage, MessageExample, RECORD_FACT, ReferencePage, SampleValues, default_version, versions,
+    MessageExample, RECORD_FACT, ReferencePage, SampleValues, default_version, versions,
 };
-
-const BATCH_FILE: &str = "RecordBatch.html";
 
 #[derive(Template)]
 #[template(path = "reference.html", whitespace = "minimize")]
@@ -43,10 +43,18 @@ struct Example<'a> {
     name: &'a str,
     headline: &'a str,
     dissection: String,
+    tagged: Option<TaggedExample<'a>>,
     schema: String,
     /// What this version changed, in words and as lines.
     change: String,
     differences: Vec<Difference>,
+}
+
+/// The same message with its tagged fields.
+struct TaggedExample<'a> {
+    headline: &'a str,
+    intro: String,
+    dissection: String,
 }
 
 struct HistoryEntry {
@@ -64,7 +72,7 @@ struct HistoryEntry {
 #[template(path = "index.html", whitespace = "minimize")]
 struct Index<'a> {
     apis: Vec<IndexEntry<'a>>,
-    parts: Vec<PartEntry>,
+    guides: Vec<GuideEntry>,
     errors: &'a [Code],
 }
 
@@ -78,13 +86,9 @@ struct IndexEntry<'a> {
     terms: String,
 }
 
-/// What many messages have.
-struct PartEntry {
-    name: &'static str,
-    /// A page that shows it.
-    file: String,
-    about: &'static str,
-    /// Its fields, for the search.
+struct GuideEntry {
+    guide: &'static Guide,
+    /// Terms and fields for the search, each with its address in the page: `zigzag#varints|ProducerId#ProducerId`.
     terms: String,
 }
 
@@ -132,22 +136,6 @@ pub(crate) fn api_page<'c>(
     page(&format!("{} v{version}", content.title), &reference)
 }
 
-/// The page of record batches.
-pub(crate) fn batch_page<'c>(catalog: &'c Catalog, content: &BatchPage<'c>, is_in_folder: bool) -> io::Result<String> {
-    let reference = Reference {
-        title: &content.batch.name,
-        version: BatchPage::VERSION,
-        about: Some(BatchPage::ABOUT),
-        intro: &content.intro,
-        facts: &content.facts,
-        examples: vec![Example::new(catalog, "batch", &content.batch)],
-        previous: None,
-        history: Vec::new(),
-        is_in_folder,
-    };
-    page(&content.batch.name, &reference)
-}
-
 /// Passes the file name and the text of every page to `save`. The index is the last.
 pub(crate) fn all_pages(
     catalog: &Catalog,
@@ -178,27 +166,22 @@ pub(crate) fn all_pages(
             terms: terms.join(" "),
         }));
     }
-    if let Some(batch) = BatchPage::new(catalog, values) {
-        save(BATCH_FILE, &batch_page(catalog, &batch, true)?)?;
+    let mut guides = Vec::new();
+    for guide in GUIDES {
+        let Some(sections) = (guide.sections)(values) else { continue };
+        save(&format!("{}.html", guide.name), &guide_page(guide, &sections, true)?)?;
+        guides.push(GuideEntry { guide, terms: guide_terms(guide, &sections) });
     }
     let errors = catalog.enumerations().by_name("ErrorCode").map_or(&[][..], |errors| &errors.codes);
-    save("index.html", &page("Kafka protocol reference", &Index { apis, parts: parts(catalog), errors })?)
+    save("index.html", &page("Kafka protocol reference", &Index { apis, guides, errors })?)
 }
 
-fn parts(catalog: &Catalog) -> Vec<PartEntry> {
-    let metadata = catalog.api(ApiKey::METADATA).map(|api| file_name(api, default_version(catalog, api)));
-    let header = |side: Side| Some(format!("{}#{}.header", metadata.as_ref()?, side.as_str()));
-    let parts = [
-        ("RequestHeader", header(Side::Request), "Precedes every request"),
-        ("ResponseHeader", header(Side::Response), "Precedes every response"),
-        ("RecordBatch", Some(BATCH_FILE.to_owned()), BatchPage::ABOUT),
-    ];
-    let entry = |(name, file, about): (&'static str, Option<String>, &'static str)| {
-        let fields: BTreeSet<&str> =
-            field_names(catalog.plan(name, catalog.versions(name).last)?).into_iter().collect();
-        Some(PartEntry { name, file: file?, about, terms: Vec::from_iter(fields).join(" ") })
-    };
-    parts.into_iter().filter_map(entry).collect()
+fn guide_terms(guide: &Guide, sections: &[Section]) -> String {
+    let terms = sections.iter().flat_map(|section| section.terms().map(|term| format!("{term}#{}", section.anchor)));
+    // The guides to the formats of records have the names of their schemas.
+    let plan = CATALOG.plan(guide.name, CATALOG.versions(guide.name).last);
+    let fields: BTreeSet<&str> = plan.map(field_names).unwrap_or_default().into_iter().collect();
+    terms.chain(fields.iter().map(|field| format!("{field}#{field}"))).collect::<Vec<_>>().join("|")
 }
 
 impl<'a> Example<'a> {
@@ -210,6 +193,11 @@ impl<'a> Example<'a> {
             name: &message.name,
             headline: &message.headline,
             dissection: dissection::render(&message.formatter(catalog), anchor, Focus::WHOLE),
+            tagged: message.tagged.as_deref().map(|tagged| TaggedExample {
+                headline: &tagged.headline,
+                intro: tagged.tagged_intro(),
+                dissection: dissection::render(&tagged.formatter(catalog), &format!("{anchor}-tagged"), Focus::WHOLE),
+            }),
             schema,
             change: String::new(),
             differences: Vec::new(),

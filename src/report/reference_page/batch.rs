@@ -1,13 +1,11 @@
-//! The reference page of record batches, which are part of messages and of log segments.
+//! The first example in the guide to record batches.
 
-use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_records};
 use kafkascope_protocol::encode::{Record, RecordBatch};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::render::regions::region_runs;
 
-use super::{MessageExample, PageOptions, SampleValues, write_example, write_header};
+use super::{MessageExample, SampleValues};
 
-/// The reference page of a record batch with one record.
+/// A record batch with one record.
 #[derive(Debug)]
 pub struct BatchPage<'c> {
     /// How the example is built.
@@ -18,17 +16,13 @@ pub struct BatchPage<'c> {
     pub batch: MessageExample<'c>,
 }
 
-const INTRO: &str = "This page encodes one batch with one record, without a surrounding message";
-const MINIMAL: &str = ": the record's key and value and the name and value of its only header are empty, and its \
-    offset and timestamp are those of the batch";
-const ENCODING: &str = ". Lengths and deltas in records are zigzag varints. If the attributes specify a codec, \
-    everything after the record count is compressed as one block.";
+const TYPICAL: &str = "This example is one batch with one record, without a surrounding message.";
+const MINIMAL: &str = "This example is one batch with one record, without a surrounding message. The record has an \
+    empty key, an empty value and one empty header, and the offset and timestamp of the batch.";
 
 impl<'c> BatchPage<'c> {
     /// The only format with record batches.
     pub(crate) const VERSION: i16 = 2;
-    pub(crate) const ABOUT: &'static str = "A sequence of records with a common header. Produce requests, Fetch \
-        responses and log segments contain record batches.";
 
     /// Creates the page. Returns None if the catalog has no record batches.
     pub fn new(catalog: &'c Catalog, values: SampleValues) -> Option<Self> {
@@ -43,37 +37,14 @@ impl<'c> BatchPage<'c> {
         let empty = RecordBatch::new(0, 0, Vec::new()).encode().len();
         let (offset, time) = if is_typical { (1042, 1_767_225_600_000) } else { (0, 0) };
         let frame = RecordBatch::new(offset, time, vec![record]).encode();
-        let schema = catalog.schema("RecordBatch")?.clone();
-        let decoding = DecodeOptions::new(catalog);
-        let mut tree = Tree::with_options(decoding);
-        dissect_records(&frame, &mut tree);
         let facts = vec![
             ("Format", format!("{} (magic), since Kafka 0.11", Self::VERSION)),
             ("Batch without records", format!("{empty} bytes")),
             ("Record with its length", format!("{} bytes", frame.len() - empty)),
             ("Size", format!("{} bytes", frame.len())),
         ];
-        let batch = MessageExample {
-            headline: format!("RecordBatch v{} with one Record, {} bytes", Self::VERSION, frame.len()),
-            regions: region_runs(&tree),
-            history: Vec::new(),
-            schema: catalog.glossary().explain(schema),
-            title: ("Records".to_owned(), "records".to_owned()),
-            header_version: 0,
-            has_records: true,
-            has_empty_records: false,
-            values,
-            name: "RecordBatch".to_owned(),
-            frame,
-            tree,
-        };
-        let intro = [INTRO, if is_typical { "" } else { MINIMAL }, ENCODING].concat();
-        Some(Self { intro, facts, batch })
+        let what = format!("RecordBatch v{} with one Record", Self::VERSION);
+        let batch = MessageExample::of_records(catalog, &what, frame, values)?;
+        Some(Self { intro: if is_typical { TYPICAL } else { MINIMAL }.to_owned(), facts, batch })
     }
-}
-
-/// Writes a page.
-pub fn write_batch_page<'c>(out: &mut String, catalog: &'c Catalog, page: &BatchPage<'c>, options: PageOptions) {
-    write_header(out, ("RecordBatch", Some(BatchPage::ABOUT), &page.intro), &page.facts, options);
-    write_example(out, catalog, &page.batch, options);
 }

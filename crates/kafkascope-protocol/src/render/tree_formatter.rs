@@ -296,7 +296,12 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             }
             Part::TaggedCount { count, header } => {
                 let owner = if header { "header" } else { "struct" };
-                line("tagged_fields", "uvarint", &count.to_string(), &format!("count of optional fields that end the {owner}"))
+                line(
+                    "tagged_fields",
+                    "uvarint",
+                    &count.to_string(),
+                    &format!("count of optional fields that end the {owner}"),
+                )
             }
             Part::Tag(tag) => line("tag", "uvarint", &tag.to_string(), "number of the tagged field that follows"),
             Part::TagSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the tagged field"),

@@ -17,11 +17,25 @@ pub(super) struct Subject {
     /// The version to compare.
     pub(super) version: Option<i16>,
     /// One message, both directions of an API, or all messages of a folder.
-    pub(super) messages: Vec<Schema>,
+    pub(super) messages: Vec<Message>,
     /// It is a folder, or all built-in schemas.
     pub(super) is_set: bool,
     /// It comes from the catalog, not from a file.
     pub(super) is_known: bool,
+}
+
+/// A message of one side.
+#[derive(Clone)]
+pub(super) struct Message {
+    pub(super) schema: Schema,
+    /// The text of its file, unless it comes from the catalog.
+    pub(super) source: Option<String>,
+}
+
+impl Message {
+    fn known(schema: Schema) -> Self {
+        Self { schema, source: None }
+    }
 }
 
 /// Resolves one, two or three arguments to the two sides of a comparison.
@@ -69,11 +83,11 @@ fn sides(catalog: &Catalog, words: &[String]) -> anyhow::Result<(Subject, Subjec
 }
 
 /// Reduces a folder to the messages with the same names as others.
-fn same_names(folder: Subject, others: &[Schema]) -> anyhow::Result<Subject> {
-    let is_there = |schema: &Schema| others.iter().any(|other| other.name == schema.name);
-    let messages: Vec<Schema> = folder.messages.into_iter().filter(is_there).collect();
+fn same_names(folder: Subject, others: &[Message]) -> anyhow::Result<Subject> {
+    let is_there = |message: &Message| others.iter().any(|other| other.schema.name == message.schema.name);
+    let messages: Vec<Message> = folder.messages.into_iter().filter(is_there).collect();
     if messages.is_empty() {
-        let names: Vec<&str> = others.iter().map(|other| &*other.name).collect();
+        let names: Vec<&str> = others.iter().map(|other| &*other.schema.name).collect();
         bail!("{} has no {}", folder.word, names.join(" or "));
     }
     Ok(Subject { messages, is_set: false, ..folder })
@@ -93,7 +107,7 @@ fn subject(catalog: &Catalog, word: &str) -> anyhow::Result<Subject> {
     let mut messages = Vec::new();
     for file in files {
         let text = read_text(&file).with_context(|| format!("cannot read {}", file.display()))?;
-        messages.push(parse_schema(&file.display().to_string(), &text)?);
+        messages.push(Message { schema: parse_schema(&file.display().to_string(), &text)?, source: Some(text) });
     }
     let label = path.file_name().unwrap_or(path.as_os_str()).display().to_string();
     Ok(Subject { word: word.to_owned(), label, version, messages, is_set, is_known: false })
@@ -111,6 +125,7 @@ fn named(catalog: &Catalog, name: &str, version: Option<i16>, word: &str) -> any
             Some(version) => messages.push(schema_for(catalog, name, version)?.clone()),
         }
     }
+    let messages = messages.into_iter().map(Message::known).collect();
     Ok(Subject { word: word.to_owned(), label, version, messages, is_set: false, is_known: true })
 }
 
@@ -124,7 +139,7 @@ fn known_label(catalog: &Catalog, name: &str) -> String {
 
 /// The released message that a file describes.
 fn released(catalog: &Catalog, file: &Subject) -> anyhow::Result<Subject> {
-    let name = file.messages.first().map(|schema| schema.name.to_string()).unwrap_or_default();
+    let name = file.messages.first().map(|message| message.schema.name.to_string()).unwrap_or_default();
     named(catalog, &name, file.version, &name)
         .with_context(|| format!("cannot compare {} with a released message", file.word))
 }
@@ -137,7 +152,8 @@ fn everything(catalog: &Catalog) -> Subject {
         Some(Schema { latest_unstable: unstable, ..schema })
     };
     let names = catalog.names().filter(|name| Catalog::has_schema_file(name));
-    let messages = names.filter_map(current).filter(|schema| schema.valid != VersionRange::NONE).collect();
+    let messages =
+        names.filter_map(current).filter(|schema| schema.valid != VersionRange::NONE).map(Message::known).collect();
     let label = format!("Kafka {}", catalog.releases().names.first().copied().unwrap_or_default());
     Subject { word: label.clone(), label, version: None, messages, is_set: true, is_known: true }
 }
