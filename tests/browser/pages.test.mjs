@@ -10,10 +10,13 @@ import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 
 // Unlike `import`, this looks in NODE_PATH.
-const { chromium } = createRequire(import.meta.url)("playwright-core");
+const require = createRequire(import.meta.url);
+const { chromium } = require("playwright-core");
+const axe = require("axe-core");
 
 const folder = mkdtempSync(join(tmpdir(), "kafkascope-pages-"));
 const WIRE_TEXT = "tests/data/defects/wire-text.pcap";
+const DRAFT = "tests/data/seeds/kip_1073/DescribeClusterResponse.revision";
 const COMMANDS = {
   "reference": ["layout", "--all"],
   "layout.html": ["layout", "DescribeCluster"],
@@ -23,11 +26,24 @@ const COMMANDS = {
   "outage.html": ["check", "captures/44-java-failover.pcap"],
   "wire-show.html": ["show", WIRE_TEXT],
   "wire-check.html": ["check", "--show-records", WIRE_TEXT],
+  "small-show.html": ["show", "-m", "323,324", "captures/tour.pcapng"],
+  "small-check.html": ["check", "tests/data/defects/crc.pcap"],
+  "drafts.html": ["schema", "diff", `${DRAFT}-9.json`, `${DRAFT}-10.json`],
+  "versions.html": ["schema", "diff", "Fetch", "11", "13"],
+  "folder.html": ["schema", "diff", "tests/data/seeds/kip_1073"],
 };
+const inReference = (...names) => names.map((name) => `reference/${name}.html`);
 const PAGES = [
   ...Object.keys(COMMANDS).filter((name) => name.endsWith(".html")),
-  ...["index", "Fetch-v18", "StreamsGroupDescribe-v0", "RecordBatch"].map((name) => `reference/${name}.html`),
+  ...inReference("index", "Fetch-v18", "StreamsGroupDescribe-v0", "Types", "RecordBatch"),
 ];
+// axe-core takes seconds for a large page, so by default it gets a small one of each kind.
+const AUDITED = process.env.KAFKASCOPE_THOROUGH
+  ? [...PAGES, ...inReference("Framing", "Headers", "Flexible", "MessageSet")]
+  : [
+      ...["small-show.html", "explain.html", "small-check.html", "drafts.html", "folder.html"],
+      ...inReference("index", "BrokerHeartbeat-v2", "MessageSet"),
+    ];
 const PHONE = { viewport: { width: 360, height: 740 }, hasTouch: true };
 let browser;
 
@@ -163,8 +179,7 @@ test("search finds APIs, fields, KIPs and errors", () =>
     for (const name of ["org.apache.kafka.common.errors.NotLeaderOrFollowerException", "NOT_LEADER_FOR_PARTITION"]) {
       assert.deepEqual(await search(name), ["NOT_LEADER_OR_FOLLOWER"]);
     }
-    assert.deepEqual(await search("correlation_id"), ["RequestHeader", "ResponseHeader"]);
-    assert.ok((await search("crc")).includes("RecordBatch"));
+    assert.deepEqual(await search("correlation_id"), ["Headers"]);
     assert.deepEqual(await search("FetchResponse v12"), ["Fetch"]);
     assert.equal(await page.locator(".matches a").getAttribute("href"), "Fetch-v12.html#response");
     assert.deepEqual(await search("Fetch v99"), []);
@@ -186,6 +201,92 @@ test("search finds APIs, fields, KIPs and errors", () =>
     await page.waitForURL(/index\.html\?q=27/);
     assert.equal(await page.getByRole("status").innerText(), "2 results");
   }));
+
+test("search leads to the sections of guides, and to tagged fields", () =>
+  visit("reference/index.html", {}, async (page) => {
+    const targets = {
+      "varint": "Types.html#varints",
+      "zig-zag": "Types.html#varints",
+      "uvarint": "Types.html#unsigned-varints",
+      "compact string": "Types.html#strings",
+      "tagged fields": "Flexible.html#tagged-fields",
+      "KIP-482": "Flexible.html#compact",
+      "correlation id": "Headers.html#request",
+      "CRC": "RecordBatch.html#checksum",
+      "control batch": "RecordBatch.html#control",
+      "message set": "MessageSet.html",
+      "DivergingEpoch": "Fetch-v18.html#DivergingEpoch",
+    };
+    await page.evaluate(() =>
+      addEventListener("click", (event) => {
+        event.preventDefault();
+        document.title = event.target.getAttribute("href");
+      }),
+    );
+    for (const [query, target] of Object.entries(targets)) {
+      await page.locator("input").fill(query);
+      await page.keyboard.press("Enter");
+      assert.equal(await page.title(), target, query);
+    }
+    await page.goto(`${pathToFileURL(folder)}/reference/${await page.title()}`);
+    await page.locator(".tree .selected").waitFor();
+    assert.deepEqual(await fields(page, "selected"), ["response-tagged.responses.0.partitions.0.divergingEpoch"]);
+    // Epoch 5, end offset 1042, and no tagged fields of its own.
+    const selected = await page.locator("span > i.selected").allInnerTexts();
+    assert.equal(selected.join(""), "00000005" + "0000000000000412" + "00");
+  }));
+
+test("descriptions and schemas wrap", () =>
+  visit("reference/Fetch-v18.html", { viewport: { width: 1000, height: 900 } }, async (page) => {
+    const texts = page.locator(".tree small, .tree p, pre, pre > *");
+    const cut = (all) => all.filter((text) => text.scrollWidth > text.clientWidth + 1).map((text) => text.textContent);
+    assert.deepEqual(await texts.evaluateAll(cut), []);
+    const description = row(page, "request.topics.0.partitions.0.partitionMaxBytes").locator("small");
+    assert.ok((await description.boundingBox()).height > 30, "it has two lines");
+  }));
+
+test("added and removed lines differ without colors", () =>
+  visit("drafts.html", { forcedColors: "active" }, async (page) => {
+    assert.deepEqual(await page.locator("del > b, ins > b").allInnerTexts(), ["-", "+", "-", "+"]);
+    const marks = await page
+      .locator("mark")
+      .evaluateAll((all) => all.map((mark) => `${mark.textContent} ${getComputedStyle(mark).textDecorationLine}`));
+    assert.deepEqual(marks.slice(2), ["IsFenced line-through", "Fenced underline"]);
+  }));
+
+test("axe-core finds nothing, in light and dark", async () => {
+  const found = [];
+  for (const address of AUDITED) {
+    await visit(address, {}, async (page) => {
+      await page.evaluate(axe.source);
+      if (await page.locator(".tree:visible").count()) {
+        await page.locator(".tree:visible").first().scrollIntoViewIfNeeded();
+        await page.locator(".linked:visible").first().waitFor();
+      }
+      await page.evaluate(() => {
+        document.querySelectorAll("details").forEach((details) => (details.open = true));
+        // Selected and hovered fields and bytes have colors of their own.
+        document.querySelectorAll(".tree li > div, .grid span i").forEach((element, position) => {
+          if (position % 3) element.classList.add(position % 3 === 1 ? "selected" : "hovered");
+        });
+      });
+      const audit = async (name, runOnly) => {
+        const options = { runOnly, resultTypes: ["violations"] };
+        const violations = await page.evaluate(async (options) => (await window.axe.run(options)).violations, options);
+        for (const { id, nodes } of violations) {
+          found.push(`${address}, ${name}: ${id}: ${nodes[0].html.slice(0, 200)}: ${nodes[0].failureSummary}`);
+        }
+      };
+      await audit("light");
+      await page.emulateMedia({ colorScheme: "dark" });
+      // Only these rules depend on the colors, and on the width.
+      await audit("dark", ["color-contrast", "link-in-text-block"]);
+      await page.setViewportSize(PHONE.viewport);
+      await audit("phone", ["scrollable-region-focusable"]);
+    });
+  }
+  assert.deepEqual(found, []);
+});
 
 test("pages fit a phone, in light and dark", async () => {
   for (const address of PAGES) {
