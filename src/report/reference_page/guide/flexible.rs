@@ -46,7 +46,7 @@ fn compact() -> Option<Section> {
 
 fn tagged() -> Option<Section> {
     let leader = json!({ "leaderId": 2, "leaderEpoch": 6 });
-    let partition = json!({ "errorCode": 6, "baseOffset": -1, "logAppendTimeMs": -1, "logStartOffset": -1, "currentLeader": leader });
+    let partition = json!({ "errorCode": 6, "baseOffset": -1, "currentLeader": leader });
     let values = json!({
         "responses": [{ "name": "orders", "partitionResponses": [partition] }],
         "nodeEndpoints": [{ "nodeId": 2, "host": "broker-2", "port": 9092 }],
