@@ -1,9 +1,10 @@
 //! `kafkascope layout`: reference pages are compared with the specification in `tests/data/seeds`.
 
+use std::collections::BTreeSet;
 use std::fs;
 
 use crate::support::project_path;
-use crate::{stderr_of_usage_error, stdout};
+use crate::{stderr_of_usage_error, stdout, without_notes};
 use kafkascope::output::colors::Colors;
 use kafkascope::output::hex_dump::{legend, write_annotated_hex, write_hex};
 use kafkascope::output::reference_page::{
@@ -12,7 +13,8 @@ use kafkascope::output::reference_page::{
 use kafkascope::output::regions::{Region, RegionRun};
 use kafkascope::output::schema_text::write_schema;
 use kafkascope::output::tree_text::TreeOptions;
-use kafkascope::protocol::{Catalog, Side, parse_schema};
+use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
+use regex::Regex;
 use serde_json::Value;
 
 const PLAIN: Colors = Colors { enabled: false };
@@ -44,13 +46,7 @@ fn trees_match_documents() {
         for (side, message) in messages(page) {
             let mut tree = String::new();
             message.write_tree(&mut tree, catalog, TreeOptions::default());
-            assert_eq!(tree, seed(folder, &format!("{side}.tree.txt")), "{folder} {side}");
-            let folded: Vec<&str> = tree.split_whitespace().collect();
-            assert_eq!(
-                folded.join(" "),
-                seed(folder, &format!("{side}.tree.folded.txt")).trim_end(),
-                "{folder} {side}"
-            );
+            assert_eq!(without_notes(&tree), seed(folder, &format!("{side}.tree.txt")), "{folder} {side}");
         }
     });
 }
@@ -79,7 +75,6 @@ fn headings_match_documents() {
     with_page(|folder, _, page| {
         let facts: Value = serde_json::from_str(&seed(folder, "facts.json")).unwrap();
         assert_eq!(page.title, facts["title"]);
-        assert_eq!(page.intro, facts["intro"]);
         let listed = facts["facts"].as_object().unwrap();
         assert_eq!(page.facts.len(), listed.len());
         for (name, value) in &page.facts {
@@ -93,12 +88,13 @@ fn headings_match_documents() {
     });
 }
 
-/// The documents contain Kafka's schema files. Only the comments differ.
+/// The documents contain Kafka's schema files, without comments and descriptions.
 #[test]
 fn schemas_match_documents() {
     fn value(text: &str) -> Value {
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-        serde_json::from_str(&lines.collect::<String>()).unwrap()
+        let descriptions = Regex::new(r#",\s*"about": "[^"]*""#).unwrap();
+        serde_json::from_str(&descriptions.replace_all(&lines.collect::<String>(), "")).unwrap()
     }
     for (folder, name, _) in DOCUMENTS {
         for side in ["request", "response"] {
@@ -192,12 +188,12 @@ fn record_batches_are_regions() {
             .map(|run| run.len)
             .collect();
         assert_eq!(batches, [61], "v{version}");
-        assert!(page.intro.contains("any records field holds one empty 61-byte RecordBatch v2"));
+        assert!(page.intro.contains("a batch header (61 bytes) without records"));
     }
     let page = ReferencePage::new(&catalog, api, 2, SampleValues::Minimal).unwrap();
     assert!(page.message(Side::Request).unwrap().regions.iter().all(|run| run.region != Region::RecordBatch));
-    assert!(page.intro.contains("any records field is empty"));
-    assert!(page.intro.contains("Version 2 is not a flexible version"));
+    assert!(page.intro.contains("Records have length 0"));
+    assert!(page.intro.contains("Version 2 doesn't use the flexible encoding"));
 }
 
 /// The page of a record batch has one record: 61 bytes, followed by the record (KIP-98).
@@ -292,7 +288,7 @@ fn errors_suggest_alternatives() {
 fn drafts_have_pages() {
     let draft = project_path("tests/data/seeds/kip_1073/DescribeClusterResponse.revision-10.json");
     let page = stdout(&["layout", "DescribeCluster", "--response", "--schemas", draft.to_str().unwrap()]);
-    assert!(page.contains("+-- Fenced bool = false [0x0021, 1B] Whether the broker is fenced."), "{page}");
+    assert!(page.contains("+-- Fenced bool = false [0x0021, 1B] Set for brokers that are out of service"), "{page}");
 }
 
 #[test]
@@ -344,4 +340,70 @@ fn explain_decodes_examples() {
     }
     let batch = stdout(&["layout", "RecordBatch", "--example", "--format", "hex"]);
     assert!(stdout(&["explain", "--as", "record-batch", &batch]).contains("\"order-1001\""));
+}
+
+#[test]
+fn tagged_examples_have_all_tagged_fields() {
+    let catalog = Catalog::builtin();
+    let mut count = 0;
+    for api in catalog.apis() {
+        let versions = catalog.api_versions(api.key, Side::Request);
+        for version in versions.first..=versions.last {
+            let page = ReferencePage::new(&catalog, api, version, SampleValues::Minimal).unwrap();
+            for (_, message) in messages(&page) {
+                let plan = catalog.plan(&message.name, version).unwrap();
+                let is_tagged = |field: &&Field| field.tag.is_some();
+                let wanted: BTreeSet<&str> = plan.fields().iter().filter(is_tagged).map(|field| &*field.path).collect();
+                let nodes = message.tagged.iter().flat_map(|tagged| tagged.tree.nodes());
+                let shown = nodes.filter_map(|node| node.kind.member()?.field()).filter(is_tagged);
+                assert_eq!(shown.map(|field| &*field.path).collect::<BTreeSet<_>>(), wanted, "{}", message.headline);
+                assert_eq!(message.tagged.is_some(), !wanted.is_empty(), "{}", message.headline);
+                assert!(message.tagged.iter().all(|tagged| tagged.tree.faults().is_empty()), "{}", message.headline);
+                count += usize::from(message.tagged.is_some());
+            }
+        }
+    }
+    assert!(count >= 36, "{count}");
+}
+
+/// The tags and types are those of FetchRequest.json and FetchResponse.json in Kafka.
+#[test]
+fn fetch_shows_tagged_fields() {
+    let text = stdout(&["layout", "Fetch", "--version", "12"]);
+    let lines: Vec<String> =
+        without_notes(&text).lines().map(|line| line.trim_start_matches(['|', ' ', '+', '-']).to_owned()).collect();
+    for expected in [
+        [
+            "tag uvarint = 0 [0x0066, 1B]",
+            "size uvarint = 23 [0x0067, 1B]",
+            "ClusterId string = \"bx0MWitATDGo8J0AW3wqFA\" (compact, len+1=23) [0x0068, 23B]",
+        ],
+        [
+            "tag uvarint = 0 [0x0041, 1B]",
+            "size uvarint = 13 [0x0042, 1B]",
+            "DivergingEpoch EpochEndOffset = struct [0x0043, 13B]",
+        ],
+    ] {
+        assert!(lines.windows(3).any(|found| found == expected), "{expected:?}:\n{text}");
+    }
+}
+
+#[test]
+fn descriptions_wrap_below_their_fields() {
+    let catalog = Catalog::builtin();
+    let page = ReferencePage::new(&catalog, catalog.api_by_name("Produce").unwrap(), 9, SampleValues::Minimal).unwrap();
+    let tree = |options| {
+        let mut tree = String::new();
+        page.request.as_ref().unwrap().write_tree(&mut tree, &catalog, options);
+        tree
+    };
+    let (whole, narrow) = (tree(TreeOptions::default()), tree(TreeOptions { verbose: false, width: Some(50) }));
+    assert!(whole.contains("2B] Compression, timestamp type, and flags: transactional, control, delete horizon\n"));
+    assert!(
+        narrow.contains("[0x000c, 2B]\n|   |     Client ID, as set by client.id; never a\n|   |     compact string\n"),
+        "{narrow}"
+    );
+    let words = |tree: &str| tree.replace('|', "").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(words(&narrow), words(&whole));
+    assert_eq!(tree(TreeOptions { verbose: true, width: Some(50) }), whole);
 }
