@@ -18,7 +18,7 @@ use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
 use super::colors::Colors;
 use super::hex_dump::{legend, ruler, write_annotated_hex, write_numbered_hex};
 
-pub use batch::BatchPage;
+pub use batch::{BatchPage, write_batch_page};
 
 /// The reference page of an API in one version.
 #[derive(Debug)]

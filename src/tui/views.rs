@@ -369,8 +369,7 @@ fn examine<'p, R: Report<'p>>(
         if end == total {
             let (start, state) = (Instant::now(), Some((end, transports_seen, status.bytes)));
             if std::mem::replace(&mut shown, state) != state {
-                let is_current = status.total.is_none();
-                context.reply(Reply { content: show(report, &examined), examined: end, is_current });
+                context.reply(Reply { content: show(report, &examined), examined: end, is_current: status.may_wait });
             }
             let until = start + INTERVAL.max(start.elapsed() * IDLE_SHARE);
             while Instant::now() < until && !context.is_cancelled() {

@@ -8,11 +8,12 @@ use crate::{stderr_of_usage_error, stdout, without_notes};
 use kafkascope::output::colors::Colors;
 use kafkascope::output::hex_dump::{legend, write_annotated_hex, write_hex};
 use kafkascope::output::reference_page::{
-    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, write_page,
+    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, write_batch_page, write_page,
 };
 use kafkascope::output::regions::{Region, RegionRun};
 use kafkascope::output::schema_text::write_schema;
-use kafkascope::output::tree_text::TreeOptions;
+use kafkascope::output::tree_formatter::TreeFormatter;
+use kafkascope::output::tree_text::{NOTE_WIDTH, TreeOptions, write_line};
 use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
 use regex::Regex;
 use serde_json::Value;
@@ -194,6 +195,27 @@ fn record_batches_are_regions() {
     assert!(page.message(Side::Request).unwrap().regions.iter().all(|run| run.region != Region::RecordBatch));
     assert!(page.intro.contains("Records have length 0"));
     assert!(page.intro.contains("Version 2 doesn't use the flexible encoding"));
+}
+
+/// Other programs call these functions, although ours no longer does.
+#[test]
+fn single_lines_and_batches_can_be_written() {
+    let catalog = Catalog::builtin();
+    let page = BatchPage::new(&catalog, SampleValues::Minimal).unwrap();
+    let (mut text, tree) = (String::new(), TreeOptions::default());
+    write_batch_page(&mut text, &catalog, &page, PageOptions { side: None, colors: PLAIN, width: 100, tree });
+    assert!(text.contains("70 bytes") && text.contains("+-- magic int8 = 2 [0x0010, 1B]"), "{text}");
+
+    let (tree, frame) = (&page.batch.tree, &page.batch.frame);
+    let formatter =
+        TreeFormatter { catalog: &catalog, tree, frame, title: ("", ""), sample: false, topics: None, is_brief: false };
+    let node = (0..tree.nodes().len()).max_by_key(|node| formatter.line(*node).note.len()).unwrap();
+    let note = formatter.line(node).note;
+    for (verbose, end) in [(true, note.clone()), (false, format!("{}...", &note[..NOTE_WIDTH]))] {
+        let mut line = String::new();
+        write_line(&mut line, &formatter, node, TreeOptions { verbose, width: None });
+        assert!(line.ends_with(&format!("B] {end}")), "{line}");
+    }
 }
 
 /// The page of a record batch has one record: 61 bytes, followed by the record (KIP-98).

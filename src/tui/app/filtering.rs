@@ -142,9 +142,10 @@ impl App<'_, '_> {
         }
     }
 
-    /// Whether the input has no known end.
+    /// Whether more messages depend on another program, so that nothing can wait for all of them.
     pub(super) fn is_live(&self) -> bool {
-        self.capture.status.total.is_none() && !self.capture.status.finished
+        let status = &self.capture.status;
+        (status.may_wait || !status.opened) && !status.finished
     }
 
     /// Whether the filter hasn't seen all messages yet.

@@ -137,7 +137,7 @@ impl App<'_, '_> {
     /// What fills the shown view, and how far it has got.
     pub(super) fn readiness(&mut self) -> (&'static str, Readiness) {
         let (status, is_empty) = (&self.capture.status, self.list.len() == 0);
-        if self.list.messages.total == 0 && status.total.is_some() && !status.finished && !self.capture.paused {
+        if self.list.messages.total == 0 && !self.is_live() && !status.finished && !self.capture.paused {
             return ("the first message", Readiness::Nothing);
         }
         match self.views.shown {

@@ -285,7 +285,7 @@ impl App<'_, '_> {
     /// Checks the whole capture for the status bar. That waits until a file was read, unless the findings are shown.
     pub(super) fn refresh_check(&mut self) {
         let status = &self.capture.status;
-        if (status.finished || status.opened && status.total.is_none()) && !self.views.is_check_cancelled {
+        if (status.finished || status.may_wait) && !self.views.is_check_cancelled {
             self.views.findings.start(None, None, status.finished, LadderScope::default());
         }
         if !self.capture.paused || self.views.findings.readiness() != Readiness::Complete {

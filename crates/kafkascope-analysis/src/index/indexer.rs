@@ -58,6 +58,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.sources = sources.into();
         state.names = captures.names().clone();
         state.status.total = captures.length();
+        state.status.may_wait = captures.may_wait();
         state.status.opened = true;
         drop(state);
         Self { captures, session }

@@ -98,6 +98,8 @@ pub struct Status {
     pub failed: u64,
     /// TLS totals.
     pub tls: stream::TlsCounters,
+    /// Reading may have to wait for another program, as with pipes and interfaces.
+    pub may_wait: bool,
     /// No more messages will be added.
     pub finished: bool,
     /// Errors and warnings, one sentence each. They can contain any characters, including control characters.

@@ -80,7 +80,7 @@ pub fn follow<'p>(
             events.for_each(|(_, event)| feed.event(event));
             let is_waiting = done == total && !status.finished;
             // In a file, the rest of a transaction is only a moment away.
-            if is_waiting && status.total.is_none() {
+            if is_waiting && status.may_wait {
                 feed.pause();
             }
             if done > before {

@@ -69,7 +69,7 @@ fn push_guides<'l>(out: &mut String, is_last: impl Iterator<Item = &'l bool>) {
 }
 
 /// Writes the name, type, value and byte range of a node, and returns its note.
-fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize) -> String {
+pub fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize) -> String {
     let Some(node) = formatter.tree.nodes().get(index) else { return String::new() };
     let line = formatter.line(index);
     out.push_str(&line.name);
