@@ -28,7 +28,7 @@ TASKS = {
     "findings": ["4", "1"],
     "ladder": ["5", "j", "1"],
     "traffic": ["7", "j", "+", "+", "V", "j", "\r", ESC],
-    "records": ["8", "j", "\x06", "G", "\r", ESC, ESC, ESC],
+    "records": ["8", "j", "\x06", "G", "\r", ESC, ESC, "1", "8", "fproduce\r", ESC, ESC],
     "filter by API": ["fHeartbeat\r", "j", ESC],
     "filter by topic": ["ftopic=*orders*\r", "j", ESC],
     "search without a match": ["/nonesuch\r"],

@@ -42,6 +42,7 @@ use crate::config::action::{Action, Motion};
 use crate::config::keys::{Key, Keymap, Pressed};
 use crate::config::screen::Arrangement;
 use crate::report::tables::TableFormat;
+use crate::report::time_format::TimeFormat;
 use leaving::Leaving;
 use reading::Reading;
 use renaming::Renaming;
@@ -424,10 +425,7 @@ impl<'b, 'p> App<'b, 'p> {
                 self.message.hex.offsets = self.message.hex.offsets.next();
                 self.notify(self.message.hex.offsets.name());
             }
-            Action::TimeFormat => {
-                let name = self.list.next_time_format();
-                self.notify(name);
-            }
+            Action::TimeFormat => self.next_time_format(),
             Action::Columns => self.mode = Mode::ColumnMenu,
             Action::Mouse => self.toggle_mouse(),
             Action::Follow => self.toggle_follow(),
@@ -490,7 +488,9 @@ impl<'b, 'p> App<'b, 'p> {
 
     fn answer(&mut self, question: Question, text: String) {
         match question {
-            Question::Message | Question::Offset => self.go_to(text.trim(), question == Question::Offset),
+            Question::Message | Question::Offset => {
+                self.submit_place(text.trim().to_owned(), question == Question::Offset);
+            }
             Question::Search if text.is_empty() => self.search(true),
             Question::Search => match Pattern::parse(&text) {
                 Ok(pattern) if self.reading.viewer.is_some() => {
@@ -545,6 +545,15 @@ impl<'b, 'p> App<'b, 'p> {
     fn follow_if_at_end(&mut self, motion: Motion, (row, len): (u64, u64)) {
         let is_end = matches!(motion, Motion::Last | Motion::LineEnd) && !self.capture.status.finished;
         self.capture.follow = row >= len && (self.capture.follow || is_end);
+    }
+
+    fn next_time_format(&mut self) {
+        let mut name = self.list.next_time_format();
+        // Their rows have no previous message.
+        if self.list.time == TimeFormat::Delta && matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) {
+            name = self.list.next_time_format();
+        }
+        self.notify(name);
     }
 
     fn toggle_mouse(&mut self) {

@@ -195,15 +195,13 @@ impl Views {
     /// Marks the pages as stale. Each is rebuilt when it is next shown.
     pub(super) fn refresh(&mut self, filter: Option<&Filter>) {
         self.records.refresh(filter);
-        for pane in [
-            &mut self.overview,
-            &mut self.findings,
-            &mut self.filtered_findings,
-            &mut self.ladder,
-            &mut self.connections,
-        ] {
+        for pane in self.pages() {
             pane.is_stale = true;
         }
+    }
+
+    pub(super) fn pages(&mut self) -> [&mut PagePane; 5] {
+        [&mut self.overview, &mut self.findings, &mut self.filtered_findings, &mut self.ladder, &mut self.connections]
     }
 
     #[cfg(test)]
@@ -369,7 +367,11 @@ fn examine<'p, R: Report<'p>>(
         if end == total {
             let (start, state) = (Instant::now(), Some((end, transports_seen, status.bytes)));
             if std::mem::replace(&mut shown, state) != state {
-                context.reply(Reply { content: show(report, &examined), examined: end, is_current: status.may_wait });
+                context.reply(Reply {
+                    content: show(report, &examined),
+                    examined: end,
+                    is_current: status.may_wait || !status.opened,
+                });
             }
             let until = start + INTERVAL.max(start.elapsed() * IDLE_SHARE);
             while Instant::now() < until && !context.is_cancelled() {

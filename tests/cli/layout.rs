@@ -209,11 +209,11 @@ fn single_lines_and_batches_can_be_written() {
     let (tree, frame) = (&page.batch.tree, &page.batch.frame);
     let formatter =
         TreeFormatter { catalog: &catalog, tree, frame, title: ("", ""), sample: false, topics: None, is_brief: false };
-    let node = (0..tree.nodes().len()).max_by_key(|node| formatter.line(*node).note.len()).unwrap();
-    let note = formatter.line(node).note;
+    let longest = (0..tree.nodes().len()).max_by_key(|node| formatter.line(*node).note.len()).unwrap();
+    let note = formatter.line(longest).note;
     for (verbose, end) in [(true, note.clone()), (false, format!("{}...", &note[..NOTE_WIDTH]))] {
         let mut line = String::new();
-        write_line(&mut line, &formatter, node, TreeOptions { verbose, width: None });
+        write_line(&mut line, &formatter, longest, TreeOptions { verbose, width: None });
         assert!(line.ends_with(&format!("B] {end}")), "{line}");
     }
 }

@@ -36,6 +36,9 @@ impl App<'_, '_> {
             Err(error) => {
                 self.fail(error.message);
                 self.ask(Question::Filter, text);
+                if let Mode::Prompt(prompt) = &mut self.mode {
+                    prompt.is_selected = false;
+                }
                 self.check_filter();
             }
         }
@@ -146,6 +149,11 @@ impl App<'_, '_> {
     pub(super) fn is_live(&self) -> bool {
         let status = &self.capture.status;
         (status.may_wait || !status.opened) && !status.finished
+    }
+
+    /// Whether more messages are about to be listed.
+    pub(super) fn is_reading_file(&self) -> bool {
+        !self.capture.status.finished && !self.is_live() && !self.capture.paused
     }
 
     /// Whether the filter hasn't seen all messages yet.

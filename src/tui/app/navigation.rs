@@ -9,6 +9,7 @@ use crate::tui::draw::layout::Pane;
 use crate::tui::input::place::{Offset, Place, message_at};
 use crate::tui::message::pattern::Pattern;
 use crate::tui::panes::view::Destination;
+use crate::tui::views::ViewKind;
 use crate::tui::views::page::Target;
 
 const MAX_HISTORY: usize = 100;
@@ -128,18 +129,43 @@ impl App<'_, '_> {
         }
     }
 
-    /// Goes to the byte or the message that was entered.
-    pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) {
-        match Offset::parse(text, in_bytes) {
-            Some(offset) => self.go_to_offset(offset),
-            None => self.go_to_message(text),
-        }
-    }
-
-    fn go_to_message(&mut self, text: &str) {
+    /// Goes to the byte or the message that was entered. Returns false if it may be in the unread part of a file.
+    pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) -> bool {
         let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
         let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
-        match Place::parse(text, start, end, &self.list.zone) {
+        let (offset, place) = (Offset::parse(text, in_bytes), Place::parse(text, start, end, &self.list.zone));
+        let is_ahead = match place.filter(|_| offset.is_none()) {
+            Some(Place::Message(number)) => number > self.list.messages.total,
+            Some(Place::Time(time)) => time > end,
+            _ => false,
+        };
+        if is_ahead && self.is_reading_file() {
+            return false;
+        }
+        // These views have a row for any message. Others would hide it.
+        let has_row = matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records)
+            && offset.is_none()
+            && !matches!(place, Some(Place::Correlation(_)));
+        if self.is_covered() && !has_row && (offset.is_some() || place.is_some()) {
+            self.show(ViewKind::Messages);
+        }
+        match offset {
+            Some(offset) => self.go_to_offset(offset),
+            None => self.go_to_place(text, place),
+        }
+        if has_row && let Some(entry) = self.list.selected().and_then(|number| self.index.entry(number)) {
+            match place {
+                Some(Place::Time(time)) if time <= end => self.views.traffic.select(time),
+                Some(_) if !is_ahead => self.views.traffic.select(entry.time),
+                _ => return true,
+            }
+            self.views.records.select(Some(entry.index));
+        }
+        true
+    }
+
+    fn go_to_place(&mut self, text: &str, place: Option<Place>) {
+        match place {
             Some(Place::Message(number)) if (1..=self.index.len()).contains(&number) => self.jump(number),
             Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.index.len())),
             Some(Place::Correlation(id)) => {

@@ -9,6 +9,7 @@ use crate::tui::draw::layout::Pane;
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::draw::text::{draw_title, draw_wrapped};
 use crate::tui::panes::view::Destination;
+use crate::tui::views::records::CONTENTS_HINT;
 
 impl App<'_, '_> {
     /// Runs an action if it has a meaning of its own in this view.
@@ -28,6 +29,7 @@ impl App<'_, '_> {
                     self.defer(Action::View);
                 }
             }
+            Action::Search if self.views.opened.is_none() => self.notify(CONTENTS_HINT),
             _ => return false,
         }
         true
@@ -56,9 +58,7 @@ impl App<'_, '_> {
         let rows = Rect { y: area.y + area.height.min(1), height: area.height.saturating_sub(1), ..area };
         let records = &mut self.views.records;
         records.start(self.filter.parsed.as_ref(), None);
-        if !self.capture.paused {
-            records.take_found(live, self.capture.follow);
-        }
+        records.take_found(live, self.capture.follow, self.capture.paused);
         records.update_lines(rows, self.list.time);
     }
 

@@ -150,6 +150,11 @@ impl App<'_, '_> {
         }
         if let Some(by) = self.sorting.by {
             position = format!("{position}  by {}", by.name());
+            let messages = &self.list.messages;
+            let listed = messages.subset.as_ref().map_or(total, |subset| subset.len() as u64);
+            if let newer @ 1.. = listed.saturating_sub(messages.len()) {
+                position = format!("{position}, without {newer} newer");
+            }
         }
         position += match (self.capture.paused, self.capture.follow) {
             (true, _) => "  paused ",

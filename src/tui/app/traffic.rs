@@ -32,12 +32,11 @@ impl App<'_, '_> {
             Action::Escape => return traffic.unzoom(),
             Action::Open => {
                 let Some(filter) = traffic.selected_filter(self.list.time, &self.list.zone) else { return true };
-                let first = traffic.selected_times().and_then(|(start, _)| message_at(self.index, start));
                 self.capture.follow = false;
                 self.show(ViewKind::Messages);
                 self.narrow_filter(&filter);
-                // The list also has earlier requests that were answered in the range.
-                self.filter.anchor = first;
+                // The list starts at its top, not at the message that was selected before.
+                (self.filter.anchor, self.list.scroll) = Default::default();
             }
             _ => return false,
         }
@@ -58,15 +57,12 @@ impl App<'_, '_> {
             let numbers = successors(listed.next(from, step), |number| listed.next(*number, step));
             numbers.filter_map(|number| index.entry(number)).find(is_beyond)
         };
-        match found {
-            Some(entry) => {
-                self.views.traffic.select(entry.time);
-                self.capture.follow = false;
-            }
-            None => {
-                let what = if with_error { "errors" } else { "traffic" };
-                self.notify(format!("no {} {what}", if is_forward { "more" } else { "earlier" }));
-            }
+        if let Some(entry) = found {
+            self.views.traffic.select(entry.time);
+            self.capture.follow = false;
+        } else {
+            let what = if with_error { "errors" } else { "traffic" };
+            self.notify(format!("no {} {what}", if is_forward { "more" } else { "earlier" }));
         }
     }
 }

@@ -19,12 +19,18 @@ pub(in crate::tui) struct Typeahead {
 #[derive(Debug)]
 enum Input {
     Action(Action),
+    /// An answer to "go to", and whether it was given in the bytes.
+    Place(String, bool),
     Key(Key),
     Paste(String),
 }
 
-/// After this time the user has seen the wait, so Esc is meant to end it.
+/// After this time the user has seen the wait, so keys that close something are meant to end it.
 const REACTION_TIME: Duration = Duration::from_millis(500);
+/// After these, letters may be text or a choice in a menu.
+const ASKING: [Action; 7] =
+    [Action::GoTo, Action::Search, Action::Filter, Action::Save, Action::Copy, Action::SetMark, Action::GoToMark];
+const REST_OF_FILE: &str = "the rest of the capture";
 
 impl Typeahead {
     pub(in crate::tui) fn is_empty(&self) -> bool {
@@ -41,15 +47,30 @@ impl App<'_, '_> {
     pub(in crate::tui) fn key(&mut self, key: Key) {
         self.capture.piped.is_user_active = true;
         let is_noticed = self.typeahead.obstacle.is_some_and(|(_, since)| since.elapsed() > REACTION_TIME);
+        let is = |action| self.keymap.is_bound(key, action);
         if self.typeahead.is_empty() {
             self.press(key);
-        } else if self.keymap.is_bound(key, Action::Cancel) || is_noticed && self.keymap.is_bound(key, Action::Escape) {
+        } else if is(Action::Cancel) || is_noticed && is(Action::Escape) {
             self.typeahead = Typeahead::default();
             self.cancel();
             self.notify("cancelled");
+        } else if is_noticed && is(Action::Quit) && !self.may_be_asking() {
+            self.typeahead = Typeahead::default();
+            self.leave();
+        } else if is(Action::Suspend) && key.letter().is_none() {
+            self.request = Some(Request::Suspend);
         } else {
             self.typeahead.queue.push_back(Input::Key(key));
         }
+    }
+
+    /// Whether the waiting input may open a prompt or a menu.
+    fn may_be_asking(&self) -> bool {
+        self.typeahead.queue.iter().any(|input| match input {
+            Input::Action(action) => ASKING.contains(action),
+            Input::Key(key) => ASKING.iter().any(|action| self.keymap.is_bound(*key, *action)),
+            Input::Place(..) | Input::Paste(_) => false,
+        })
     }
 
     pub(in crate::tui) fn paste(&mut self, text: &str) {
@@ -67,10 +88,25 @@ impl App<'_, '_> {
             self.act(action);
             return true;
         };
+        self.wait(what, Input::Action(action));
+        false
+    }
+
+    /// Goes to a place, or defers that until it was read. Returns whether it is done.
+    pub(super) fn submit_place(&mut self, text: String, in_bytes: bool) -> bool {
+        let is_done = self.go_to(&text, in_bytes);
+        if is_done {
+            self.typeahead.obstacle = None;
+        } else {
+            self.wait(REST_OF_FILE, Input::Place(text, in_bytes));
+        }
+        is_done
+    }
+
+    fn wait(&mut self, what: &'static str, input: Input) {
         let since = self.typeahead.obstacle.map_or_else(Instant::now, |(_, since)| since);
         self.typeahead.obstacle = Some((what, since));
-        self.defer(action);
-        false
+        self.typeahead.queue.push_front(input);
     }
 
     /// Runs an action before all other input, as soon as it can.
@@ -88,6 +124,11 @@ impl App<'_, '_> {
             match input {
                 Input::Action(action) if !self.submit(action) => break,
                 Input::Action(_) => {}
+                Input::Place(text, in_bytes) => {
+                    if !self.submit_place(text, in_bytes) {
+                        break;
+                    }
+                }
                 Input::Key(key) => self.press(key),
                 Input::Paste(text) => self.insert(&text),
             }
@@ -114,6 +155,9 @@ impl App<'_, '_> {
         if self.sorting.worker.is_busy() {
             return Some("the sort");
         }
+        if action == Action::Sort && self.is_reading_file() {
+            return Some(REST_OF_FILE);
+        }
         let is_in_list = self.panes.focus == Pane::List && !self.reading.is_open();
         // Other actions only concern the selected row.
         let needs_all_rows = matches!(
@@ -131,13 +175,14 @@ impl App<'_, '_> {
         }
         let only_moves = is_in_list && matches!(action, Action::Move(_))
             || !self.reading.is_open() && matches!(action, Action::NextMessage | Action::PreviousMessage);
-        (self.message.is_loading() && !only_moves && !self.is_covered()).then_some("the message")
+        (self.message.is_loading() && !only_moves && (!self.is_covered() || action == Action::GoTo))
+            .then_some("the message")
     }
 
     /// What fills the shown view, and how far it has got.
     pub(super) fn readiness(&mut self) -> (&'static str, Readiness) {
-        let (status, is_empty) = (&self.capture.status, self.list.len() == 0);
-        if self.list.messages.total == 0 && !self.is_live() && !status.finished && !self.capture.paused {
+        let is_empty = self.list.len() == 0;
+        if self.list.messages.total == 0 && self.is_reading_file() {
             return ("the first message", Readiness::Nothing);
         }
         match self.views.shown {

@@ -31,6 +31,10 @@ impl App<'_, '_> {
             self.views.records.start(self.filter.parsed.as_ref(), None);
             self.views.records.select(self.list.selected());
         }
+        if view != ViewKind::Records && self.views.records.finder.is_busy() {
+            // It would keep taking memory.
+            self.views.records.reset();
+        }
         self.views.is_check_cancelled &= view != ViewKind::Findings;
         self.views.shown = view;
         self.views.opened = None;
@@ -173,6 +177,7 @@ impl App<'_, '_> {
             Action::Escape if self.views.opened.is_some() => self.views.opened = None,
             Action::Escape if self.views.cited.is_some() => self.show(ViewKind::Findings),
             Action::Escape => self.show(ViewKind::Messages),
+            Action::GoTo => return false,
             _ if action.needs_message() && self.is_covered() => self.notify("press 1 for the messages"),
             _ => return false,
         }
@@ -288,9 +293,8 @@ impl App<'_, '_> {
         if (status.finished || status.may_wait) && !self.views.is_check_cancelled {
             self.views.findings.start(None, None, status.finished, LadderScope::default());
         }
-        if !self.capture.paused || self.views.findings.readiness() != Readiness::Complete {
-            self.views.findings.take_replies();
-        }
+        // Hidden pages follow live input too, and their replies would pile up.
+        self.views.pages().into_iter().for_each(PagePane::take_replies);
     }
 
     /// Processes updates of the shown page or histogram.
@@ -311,7 +315,6 @@ impl App<'_, '_> {
         };
         if let Some(pane) = self.views.page(filter.is_some()) {
             pane.start(filter.as_deref(), self.list.messages.subset.as_deref(), is_finished, scope);
-            pane.take_replies();
             pane.fit(area.width, theme);
         }
     }

@@ -29,6 +29,8 @@ pub(crate) struct DecodedMessage<'p> {
     pub(crate) stream_offset: u64,
     /// Where the bytes were captured.
     chunks: Vec<Chunk>,
+    /// Number of captures. Later sources of chunks are temporary files.
+    captures: usize,
     pub(crate) names: Names,
     /// Comments of the packets before the end of this message.
     pub(crate) comments: Vec<String>,
@@ -79,6 +81,7 @@ impl<'p> DecodedMessage<'p> {
             heading: heading.trim_end().to_owned(),
             stream_offset: message.stream_offset,
             chunks: message.chunks.to_vec(),
+            captures: index.capture_names().len(),
             names: message.names.clone(),
             // A message can be read even if its comments can't.
             comments: index.comments_before(message.index).unwrap_or_default(),
@@ -122,16 +125,20 @@ impl<'p> DecodedMessage<'p> {
         Some(chunk).filter(|chunk| chunk.start <= at)
     }
 
-    /// Converts an offset in the frame to one in the capture file.
+    fn is_in_capture(&self, chunk: &Chunk) -> bool {
+        usize::from(chunk.place.source) < self.captures
+    }
+
+    /// Converts an offset in the frame to one in the capture file. Decrypted, reassembled and missing bytes have none.
     pub(crate) fn file_offset(&self, offset: u32) -> Option<u64> {
-        let chunk = self.chunk(offset)?;
+        let chunk = self.chunk(offset).filter(|chunk| self.is_in_capture(chunk))?;
         let at = self.stream_offset + u64::from(offset);
         Some(chunk.place.after(at - chunk.start).offset)
     }
 
     /// Converts an offset in the capture file to one in the frame.
     pub(crate) fn frame_offset(&self, file_offset: u64) -> Option<u64> {
-        self.chunks.iter().find_map(|chunk| {
+        self.chunks.iter().filter(|chunk| self.is_in_capture(chunk)).find_map(|chunk| {
             let distance = file_offset.checked_sub(chunk.place.offset)?;
             let offset = (chunk.start + distance).checked_sub(self.stream_offset)?;
             (distance < chunk.end - chunk.start).then_some(offset)

@@ -91,8 +91,8 @@ pub(crate) fn captured_at(message: &DecodedMessage<'_>, span: Span) -> String {
     let interface = message.names.interface(first.place.interface);
     let interface = interface.map(|interface| format!(" on {}", interface_label(&interface))).unwrap_or_default();
     let stream = message.stream_offset + u64::from(span.start);
-    let file = message.file_offset(span.start).unwrap_or_default();
-    format!("{packets}{interface}, stream offset {stream}, file offset {file}")
+    let file = message.file_offset(span.start).map(|offset| format!(", file offset {offset}")).unwrap_or_default();
+    format!("{packets}{interface}, stream offset {stream}{file}")
 }
 
 /// How the parts of a structure are encoded.

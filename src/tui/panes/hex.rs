@@ -82,23 +82,28 @@ impl Offsets {
         match self {
             Self::Frame => "offsets in the frame",
             Self::Stream => "offsets in the TCP stream",
-            Self::File => "offsets in the capture file",
+            Self::File => "offsets in the capture file, after decompression",
         }
     }
 
     /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
-    pub(crate) fn label(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> u64 {
+    pub(crate) fn label(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> Option<u64> {
         match self {
-            Self::Stream if buffer == 0 => message.stream_offset + u64::from(offset),
-            Self::File if buffer == 0 => message.file_offset(offset).unwrap_or_default(),
-            _ => offset.into(),
+            Self::Stream if buffer == 0 => Some(message.stream_offset + u64::from(offset)),
+            Self::File if buffer == 0 => message.file_offset(offset),
+            _ => Some(offset.into()),
         }
+    }
+
+    /// The offset as at least `width` hex digits, or as many question marks.
+    pub(crate) fn digits(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32, width: usize) -> String {
+        self.label(message, buffer, offset).map_or_else(|| "?".repeat(width), |label| format!("{label:0width$x}"))
     }
 
     /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
     pub(crate) fn text(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> String {
         let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
-        format!("{name}0x{:04x}", self.label(message, buffer, offset))
+        format!("{name}0x{}", self.digits(message, buffer, offset, 4))
     }
 
     /// The heading of the offsets, if they don't count from the start of the shown buffer.
@@ -142,8 +147,8 @@ impl Grid {
 impl HexPane {
     fn grid(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> Grid {
         let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
-        let label = |offset| options.offsets.label(message, self.buffer, offset);
-        let digits = format!("{:x}", label(last).max(label(0))).len().max(4).next_multiple_of(2);
+        let width = |offset| options.offsets.digits(message, self.buffer, offset, 4).len();
+        let digits = width(last).max(width(0)).next_multiple_of(2);
         let wanted = match options.width {
             HexWidth::Fixed(bytes) => bytes,
             HexWidth::Auto => 32,
@@ -340,8 +345,7 @@ impl HexPane {
                 })
                 .collect();
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-            let offset = options.offsets.label(message, self.buffer, start);
-            pen.put(&format!("{offset:0digits$x}", digits = grid.digits), theme.faint());
+            pen.put(&options.offsets.digits(message, self.buffer, start, grid.digits), theme.faint());
             pen.skip(grid.gap as u16 - 1);
             pen.put(boundary(start), theme.faint());
             for (at, (byte, style)) in cells.iter().enumerate() {

@@ -23,8 +23,10 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
     // A range is read from its start, although the cursor is usually at its end.
     let span = view.hex.selection().unwrap_or(Span { buffer: view.hex.buffer, start: view.hex.cursor, len: 1 });
     let bytes = message.bytes_from(span.buffer, span.start);
-    let is_secret = message.overlaps_secret(span.buffer, span.start, 1);
-    let numbers = Vec::from_iter(readings::numbers(bytes).into_iter().filter(|_| !is_secret));
+    // Next to a secret, the reason why a type doesn't fit may be that its bytes are withheld.
+    let ends_at_secret = span.start as usize + bytes.len() < message.buffer(span.buffer).len();
+    let is_shown = |(_, value): &Reading| value.is_ok() || !ends_at_secret;
+    let numbers: Vec<_> = readings::numbers(bytes).into_iter().filter(is_shown).collect();
     let line = message.describer().line(node as usize);
 
     let has_title = area.height > 1;
@@ -33,7 +35,7 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
     draw_head(message, (node, offsets), &line, &mut pen, theme);
     if !has_title {
         // Varints are the hardest to read by eye.
-        let (integers, varints) = numbers.split_at(numbers.len().min(4));
+        let (integers, varints) = numbers.split_at(numbers.partition_point(|(name, _)| name.starts_with("int")));
         for (at, (name, value)) in varints.iter().chain(integers).enumerate() {
             if let Ok(value) = value {
                 pen.put(&format!("{} {name} ", if at == 0 { " · as" } else { "," }), theme.faint());
@@ -43,7 +45,7 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
         return;
     }
     draw_path(message, node, area, buffer, theme);
-    let mut others = Vec::from_iter(readings::others(bytes).into_iter().filter(|_| !is_secret));
+    let mut others: Vec<_> = readings::others(bytes).into_iter().filter(is_shown).collect();
     others.extend(Some(("about", Ok(line.note))).filter(|(_, note)| note.as_ref().is_ok_and(|note| !note.is_empty())));
     others.extend((span.buffer == 0).then(|| ("location", Ok(captured_at(message, span)))));
     let below = Rect { y: area.y + 2, height: area.height - 2, ..area };
@@ -59,7 +61,7 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
 fn draw_cursor(view: &View<'_>, offsets: Offsets, pen: &mut Pen<'_>, theme: Theme) {
     let (message, buffer, cursor) = (&*view.message, view.hex.buffer, view.hex.cursor);
     let (hex, decimal) = (offsets.text(message, buffer, cursor), offsets.label(message, buffer, cursor));
-    pen.put(&format!(" {hex} ({decimal})"), theme.heading());
+    pen.put(&decimal.map_or_else(|| format!(" {hex}"), |decimal| format!(" {hex} ({decimal})")), theme.heading());
     if let Some(range) = view.hex.selection() {
         let start = offsets.text(message, buffer, range.start);
         pen.put(&format!(", {} selected from {start}", byte_count(range.len)), Style::new());

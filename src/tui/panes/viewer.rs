@@ -273,8 +273,8 @@ impl<'p> Viewer<'p> {
         for (y, (row, bytes)) in (area.y..area.bottom()).zip(rows) {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             let first = row * usize::from(per_row);
-            let offset = offsets.label(&self.message, self.span.buffer, self.span.start + first as u32);
-            pen.put(&format!("{:7} ", format!("{offset:06x}")), theme.faint());
+            let offset = offsets.digits(&self.message, self.span.buffer, self.span.start + first as u32, 6);
+            pen.put(&format!("{offset:7} "), theme.faint());
             let style = |at: usize| {
                 if (start..end).contains(&(first + at)) { theme.selected_bytes() } else { Style::new() }
             };

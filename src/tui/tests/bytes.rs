@@ -98,11 +98,20 @@ fn ranges_are_copied_in_all_notations() {
 fn secrets_are_neither_read_nor_copied() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "293" enter : "0x1a" enter i"#);
-        ui.assert_shown(&["int16 25856 ", "int32 (needs 4 bytes)"]);
+        assert!(ui.text().contains("int16 25856 ") && !ui.text().contains(" int32 ("), "{}", ui.text());
         ui.press("V l l c h");
         assert_eq!(ui.notice(), "the selection contains a secret; use --show-secrets to copy it");
         assert_eq!(ui.app.request, None);
         ui.press("esc");
         assert!(ui.text().contains("byte 1 of 9 in Password") && !ui.text().contains("zigzag"), "{}", ui.text());
+    });
+}
+
+#[test]
+fn decrypted_bytes_have_no_offset_in_the_file() {
+    with_ui(&capture("44-aiokafka-tls13-ng-secrets.pcapng"), (120, 35), MONOCHROME, |ui| {
+        ui.press(r#": "0x4" enter o o i"#);
+        ui.assert_shown(&["0x????, byte 1 of 2 in", "???? │00 00 00", "stream offset 4 "]);
+        assert!(!ui.text().contains("file offset"), "{}", ui.text());
     });
 }

@@ -63,7 +63,7 @@ fn rows_add_up_the_listed_messages() {
 
 #[test]
 fn ranges_narrow_the_list() {
-    for keys in ["", "t t"] {
+    for keys in ["", "t"] {
         with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
             ui.press(&format!("7 {keys} j V j"));
             ui.assert_shown(&["4 s selected, 12 requests"]);
@@ -76,6 +76,22 @@ fn ranges_narrow_the_list() {
             assert_eq!(ui.app.list.messages.subset, Some(expected));
         });
     }
+}
+
+/// Most fetches of a running cluster wait longer than a row lasts.
+#[test]
+fn exchanges_that_only_span_a_range_are_left_out() {
+    with_ui(&production(), (80, 24), MONOCHROME, |ui| {
+        ui.press(r#"7 + + : "+5.3s" enter V enter"#);
+        assert_eq!(ui.app.filter.text.as_deref(), Some("time >= +5.3s time < +5.4s"));
+        let index = ui.app.index;
+        let elapsed = |number| index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 100_000_000;
+        let spans = |number| index.entry(number).unwrap().request.is_some_and(|request| elapsed(request) < 53);
+        assert!((1..=index.len()).any(|number| elapsed(number) > 53 && spans(number)));
+        let expected: Vec<u64> = (1..=index.len()).filter(|number| elapsed(*number) == 53).collect();
+        assert!(!expected.is_empty());
+        assert_eq!(ui.app.list.messages.subset, Some(expected));
+    });
 }
 
 #[test]
@@ -99,7 +115,7 @@ fn zooming_follows_the_traffic_down_to_milliseconds() {
         let entry = ui.app.index.entry(ui.app.list.selected().unwrap()).unwrap();
         let elapsed = entry.time.since(ui.app.index.status().first.unwrap()) / 1_000_000;
         assert!((18_000..20_000).contains(&elapsed));
-        let start = format!("time >= +{}s ", elapsed as f64 / 1000.0);
+        let start = format!("time >= +{}s ", f64::from(elapsed as i32) / 1000.0);
         assert!(ui.app.filter.text.as_ref().unwrap().starts_with(&start), "{}", ui.text());
     });
 }

@@ -85,6 +85,8 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
         "8 G k k enter l",
         r#": "137" enter 5 j enter"#,
         "6 j j enter j",
+        "P 8 j j enter",
+        r#"3 : "0x8" enter"#,
     ] {
         let screen = |after_each| {
             with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
@@ -122,6 +124,41 @@ fn waiting_keys_are_announced_and_can_be_cancelled() {
         assert!(ui.app.typeahead.is_empty() && !ui.text().contains("by delay"));
         ui.press("3 ctrl-c");
         assert_eq!(ui.app.request, Some(Request::Quit));
+    });
+}
+
+#[test]
+fn sorting_and_jumping_wait_for_the_rest_of_a_file() {
+    let catalog = Catalog::builtin();
+    for (keys, expected) in [("S", 137), (r#": "300" enter j"#, 301), (r#": "+17" enter"#, 215)] {
+        let index = MessageIndex::new(&catalog);
+        let captures = Captures::open([capture("tour.pcapng")], Reread::Yes).unwrap();
+        let indexer = Indexer::new(&index, captures, conversation::Options::default());
+        std::thread::scope(|scope| {
+            let (app, _) = App::new(&options(&catalog), MONOCHROME, &index, scope);
+            let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(80, 24)).unwrap(), app };
+            ui.draw();
+            ui.press_with(keys, TestUi::draw);
+            ui.assert_shown(&["your keys are waiting"]);
+            scope.spawn(|| indexer.run(&AtomicBool::new(false)));
+            ui.wait_for(|ui| ui.app.index.status().finished);
+            ui.settle();
+            assert_eq!(ui.app.list.selected(), Some(expected), "{keys}");
+        });
+    }
+}
+
+#[test]
+fn sorted_list_says_that_newer_messages_are_missing() {
+    let catalog = Catalog::builtin();
+    with_live_ui(&options(&catalog), (&production(), 200), (120, 24), |ui, resume| {
+        ui.wait_for(|ui| ui.app.list.len() > 0);
+        ui.press_with("S", TestUi::draw);
+        ui.wait_for(|ui| ui.app.list.messages.order.is_some());
+        drop(resume);
+        ui.wait_for(|ui| ui.app.index.status().finished);
+        ui.settle();
+        ui.assert_shown(&[&format!("by delay, without {} newer", ui.app.index.len() - ui.app.list.len())]);
     });
 }
 

@@ -17,7 +17,7 @@ use crate::tui::jobs::worker::JobContext;
 
 /// What was found.
 struct Findings {
-    findings: Vec<Finding>,
+    listed: Vec<Finding>,
     /// The number of all findings, listed or not, and their highest severity.
     totals: (u64, Option<Severity>),
     /// What was examined, and what is healthy.
@@ -57,7 +57,7 @@ impl Findings {
         if examined.unreadable > 0 {
             closing.push(counted(examined.unreadable, "unreadable message", "unreadable messages"));
         }
-        Self { findings, totals, closing }
+        Self { listed: findings, totals, closing }
     }
 }
 
@@ -68,7 +68,7 @@ impl Content for Findings {
 
     fn page(&self, width: usize, theme: Theme, _: &[u64]) -> Page {
         let mut page = Page::default();
-        for finding in &self.findings {
+        for finding in &self.listed {
             let mut lines: Vec<Vec<(String, Style)>> = Vec::new();
             let text_width = width.saturating_sub(SEVERITY + 1).max(20);
             let result = if finding.caused_by.is_some() { "as a result: " } else { "" };
@@ -101,7 +101,7 @@ impl Content for Findings {
                 Target::Finding(Box::new(finding.clone())),
             );
         }
-        if !self.findings.is_empty() {
+        if !self.listed.is_empty() {
             page.text("", Style::new());
         }
         for text in &self.closing {

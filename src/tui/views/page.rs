@@ -65,8 +65,7 @@ impl Target {
             (Self::Finding(one), Self::Finding(other)) => {
                 std::ptr::eq(one.info, other.info) && one.filter == other.filter
             }
-            (Self::Expand(one), Self::Expand(other)) => one == other,
-            (Self::Message(one), Self::Message(other)) => one == other,
+            (Self::Expand(one), Self::Expand(other)) | (Self::Message(one), Self::Message(other)) => one == other,
             (Self::Connection(one), Self::Connection(other)) => one.is_same(other),
             _ => false,
         }

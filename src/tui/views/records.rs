@@ -38,6 +38,8 @@ struct Search {
     error: Option<String>,
     /// Each with its first row.
     runs: Vec<(u64, Run)>,
+    /// Number of records found, and of rows. The latter doesn't grow while the display is paused.
+    found: u64,
     len: u64,
     /// Messages read so far.
     done: u64,
@@ -59,6 +61,8 @@ pub(in crate::tui) struct LineJob {
     format: (u16, TimeFormat),
 }
 
+/// A word alone is looked for in the lines of messages, which don't have keys and values.
+pub(in crate::tui) const CONTENTS_HINT: &str = "filter contents with records.key=ID or records.value=*TEXT*";
 /// Maximum number of cached lines.
 const MAX_LINES: usize = 4096;
 
@@ -111,7 +115,10 @@ impl RecordList {
     pub(in crate::tui) fn reset(&mut self) {
         self.finder.cancel();
         self.formatter.cancel();
-        self.search = None;
+        if let Some(search) = self.search.take() {
+            // Freeing a million runs would delay the next key. Without a thread, they are freed here.
+            let _ = std::thread::Builder::new().spawn(move || drop(search));
+        }
     }
 
     /// Searches again, because records may have other topic names now.
@@ -150,14 +157,15 @@ impl RecordList {
     }
 
     /// Takes what was found. `live` is the number of messages if the input has no known end.
-    pub(in crate::tui) fn take_found(&mut self, live: Option<u64>, follow: bool) {
+    pub(in crate::tui) fn take_found(&mut self, live: Option<u64>, follow: bool, is_paused: bool) {
         let Some(search) = &mut self.search else { return };
+        let is_frozen = is_paused && search.has_caught_up;
         for update in self.finder.replies() {
             match update {
                 Update::Runs(runs) => {
                     for run in runs {
-                        let first = search.len;
-                        search.len += run.positions.len() as u64;
+                        let first = search.found;
+                        search.found += run.positions.len() as u64;
                         search.runs.push((first, run));
                     }
                 }
@@ -169,6 +177,9 @@ impl RecordList {
             }
         }
         search.has_caught_up |= !self.finder.is_busy() || live == Some(0);
+        if !is_frozen {
+            search.len = search.found;
+        }
         let height = self.area.height.into();
         if follow {
             search.wanted = None;
@@ -191,7 +202,7 @@ impl RecordList {
         }
         search.lines.extend(self.formatter.replies().into_iter().flatten());
         search.scroll.reveal_cursor(search.len, area.height.into());
-        let visible = search.scroll.top..search.scroll.top + u64::from(area.height);
+        let visible = search.scroll.top..search.len.min(search.scroll.top + u64::from(area.height));
         let missing = visible.filter(|row| !search.lines.contains_key(row));
         let rows: Vec<_> = missing.filter_map(|row| Some((row, search.record(row)?))).collect();
         if !rows.is_empty() && !self.formatter.is_busy() {
@@ -249,7 +260,7 @@ impl RecordList {
         Some(match (&search.error, &search.filter) {
             (Some(error), _) => error.clone(),
             _ if !search.has_caught_up => "looking for records…".to_owned(),
-            (None, Some(_)) => format!("no record matches the filter{yet}"),
+            (None, Some(_)) => format!("no record matches the filter{yet}; {CONTENTS_HINT}"),
             (None, None) => format!("no message has records{yet}"),
         })
     }

@@ -61,13 +61,15 @@ pub(in crate::tui) struct Job {
     counted: Counted,
     subset: Option<Vec<u64>>,
     last: u64,
+    /// Whether the screen marks incomplete counts as such.
+    reports_progress: bool,
 }
 
 /// Intervals around the cursor that are counted at once. No window has more than a quarter as many rows.
 const BUCKETS: i64 = 2048;
 
 pub(in crate::tui) fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_, Counted>) {
-    let Job { mut counted, subset, last } = job;
+    let Job { mut counted, subset, last, reports_progress } = job;
     let mut listed = subset.iter().flatten().peekable();
     let from = listed.peek().map_or(counted.last, |first| **first - 1);
     for entry in index.entries(from, Step::Forward).take_while(|entry| entry.index <= last) {
@@ -79,7 +81,9 @@ pub(in crate::tui) fn count(index: &MessageIndex<'_>, job: Job, context: &JobCon
             if context.is_cancelled() {
                 return;
             }
-            context.report_progress(|| counted.clone());
+            if reports_progress {
+                context.report_progress(|| counted.clone());
+            }
         }
     }
     context.reply(counted);
@@ -104,7 +108,7 @@ impl Traffic {
     pub(in crate::tui) fn update(
         &mut self,
         index: &MessageIndex<'_>,
-        (list, filter): (&ListPane, Option<&str>),
+        (pane, filter): (&ListPane, Option<&str>),
         area: Rect,
         follow: bool,
     ) {
@@ -119,7 +123,7 @@ impl Traffic {
         }
         state.is_complete |= state.window.is_some() && !self.worker.is_busy();
 
-        let (total, subset) = (list.messages.total, list.messages.subset.as_deref());
+        let (total, subset) = (pane.messages.total, pane.messages.subset.as_deref());
         let ends = subset.map_or(Some((&1, &total)), |subset| subset.first().zip(subset.last()));
         let time = |number: u64| index.entry(number).map(|entry| entry.time);
         let Some((first, last)) = ends.and_then(|(first, last)| time(*first).zip(time(*last))) else {
@@ -130,11 +134,11 @@ impl Traffic {
         let widen = |(start, end): (Time, Time), (from, to): (Time, Time)| (start.min(from), end.max(to));
         let (start, end) = known.into_iter().flatten().fold((first, last), widen);
         state.times = Some((start, end));
-        let cursor = state.cursor.or_else(|| time(list.selected()?)).unwrap_or(start);
+        let cursor = state.cursor.or_else(|| time(pane.selected()?)).unwrap_or(start);
         state.cursor = Some(if follow { end } else { cursor.clamp(start, end) });
 
         // Either way, the labels are round.
-        let origin = index.status().first.filter(|_| list.time != TimeFormat::Absolute).unwrap_or_default();
+        let origin = index.status().first.filter(|_| pane.time != TimeFormat::Absolute).unwrap_or_default();
         let length = state.zoom.unwrap_or_else(|| fitting_length(origin, (start, end), self.area.height));
         self.count_missing(Intervals { origin, length }, (total, subset));
         self.go_to_busiest();
@@ -169,7 +173,7 @@ impl Traffic {
         let empty = || Counted { histogram: Histogram::new(intervals, first, BUCKETS as usize), last: 0 };
         let counted = counted.cloned().unwrap_or_else(empty);
         let subset = subset.and_then(|subset| subset.get(counted.histogram.messages as usize..)).map(<[u64]>::to_vec);
-        self.worker.start(Job { counted, subset, last: *last });
+        self.worker.start(Job { counted, subset, last: *last, reports_progress: !state.is_complete });
     }
 
     fn go_to_busiest(&mut self) {

@@ -26,6 +26,12 @@ impl<'f> ExchangeFilter<'f> {
         }
     }
 
+    /// Applies conditions on the time to each message alone. Otherwise, a range matches all exchanges that overlap it.
+    #[must_use]
+    pub fn with_separate_times(self) -> Self {
+        Self { separate: self.separate | self.filter.conditions_on(&Field::Time), ..self }
+    }
+
     /// Whether the result depends on resends.
     pub fn needs_resends(&self) -> bool {
         self.unanswered | self.resent != 0

@@ -45,6 +45,8 @@ const MAX_COMMENT: usize = 400;
 pub(super) const INTERVAL: Duration = Duration::from_millis(30);
 
 /// Finds all messages that match a filter, including those that arrive later. Returns what the listener left.
+///
+/// A range of time selects only the messages inside of it.
 pub fn follow<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
@@ -52,14 +54,22 @@ pub fn follow<'p>(
     cancelled: &AtomicBool,
     listener: Listener<'_>,
 ) -> Matches {
+    let matcher = &matcher(index, decoding, filter, cancelled);
+    find(index, (matcher, ExchangeFilter::new(matcher.filter()).with_separate_times()), cancelled, listener)
+}
+
+fn find<'p>(
+    index: &MessageIndex<'p>,
+    (matcher, filter): (&Matcher<'p>, ExchangeFilter<'_>),
+    cancelled: &AtomicBool,
+    listener: Listener<'_>,
+) -> Matches {
     let is_cancelled = || cancelled.load(Ordering::Relaxed);
-    let matcher = matcher(index, decoding, filter, cancelled);
-    let (filter, exchanges) = (ExchangeFilter::new(matcher.filter()), Exchanges::default());
+    let exchanges = Exchanges::default();
     // Any message can contain the user or software of its connection.
     let can_skip = matcher.filter().conditions_from(Source::Connection) == 0;
     let needs_resends = filter.needs_resends();
-    let mut report =
-        FilterReport { matcher: &matcher, index, filter, exchanges, listener, matches: Matches::default() };
+    let mut report = FilterReport { matcher, index, filter, exchanges, listener, matches: Matches::default() };
     let mut unreadable = 0;
     while !is_cancelled() {
         // In this order, no message is missed.
@@ -104,10 +114,11 @@ pub(super) fn matcher<'p>(
     Matcher::new(Arc::new(filter), decoding)
 }
 
-/// Returns the messages of a complete index that match a filter.
+/// Returns the messages of a complete index that match a filter. Exchanges that overlap a range of time stay whole.
 pub fn matching<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, conditions: Filter) -> Vec<u64> {
-    let matches = follow(index, decoding, conditions, &AtomicBool::new(false), &|_, _| {});
-    listed(matches.changes)
+    let cancelled = &AtomicBool::new(false);
+    let matcher = &matcher(index, decoding, conditions, cancelled);
+    listed(find(index, (matcher, ExchangeFilter::new(matcher.filter())), cancelled, &|_, _| {}).changes)
 }
 
 fn listed(changes: BTreeMap<u64, bool>) -> Vec<u64> {

@@ -40,7 +40,7 @@ pub enum Update {
     Limited,
 }
 
-/// Limits memory to about 200 MB.
+/// Limits memory to a few hundred megabytes.
 pub const MAX_RUNS: usize = 1_000_000;
 /// Messages between two progress reports.
 const CHUNK: u64 = 1 << 13;

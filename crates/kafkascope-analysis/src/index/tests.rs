@@ -271,7 +271,7 @@ fn finds_the_next_problem_or_message_of_a_connection() {
 #[test]
 fn fed_responses_inherit_conditions_from_their_requests() {
     struct Numbers(Vec<u64>);
-    impl<'p> Report<'p> for Numbers {
+    impl Report<'_> for Numbers {
         type Renderer = Self;
         fn renderer(&self) -> Self {
             Self(Vec::new())
@@ -306,5 +306,5 @@ fn fed_responses_inherit_conditions_from_their_requests() {
     let heartbeats: Vec<_> =
         index.entries(0, Step::Forward).filter(|entry| entry.key == Some(ApiKey::HEARTBEAT)).collect();
     assert!(heartbeats.iter().any(|entry| entry.side == Side::Response));
-    assert_eq!(report.0, Vec::from_iter(heartbeats.iter().map(|entry| entry.index)));
+    assert_eq!(report.0, heartbeats.iter().map(|entry| entry.index).collect::<Vec<_>>());
 }

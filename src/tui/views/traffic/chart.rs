@@ -90,17 +90,21 @@ impl Traffic {
         let selected = self.selected();
         for (y, row) in (self.area.top()..self.area.bottom()).zip(scroll.top..len) {
             let (line, number) = (Rect { y, height: 1, ..area }, first.saturating_add_unsigned(row));
+            let is_selected = selected.as_ref().is_some_and(|selected| selected.contains(&number));
+            if is_selected {
+                // Before the bars, so that they keep their colors.
+                theme.select_line(line, row == scroll.cursor, buffer);
+            }
             let mut pen = Pen::new(buffer, line);
-            pen.put(&format!("{:>times$}", label(row)), theme.faint());
+            pen.put(&format!("{:>times$}", label(row)), if is_selected { Style::new() } else { theme.faint() });
             for (series, highest) in SERIES.iter().zip(highest) {
                 let (value, mut text) = (self.bucket(number).as_ref().and_then(series.value), String::new());
                 value.inspect(|value| (series.write)(&mut text, *value));
                 pen.put(&format!(" {text:>0$}", series.width), Style::new());
                 pen.skip(1);
-                pen.put(&bar(value.unwrap_or(0), highest, bar_width(series)), (series.style)(theme));
-            }
-            if selected.as_ref().is_some_and(|selected| selected.contains(&number)) {
-                theme.select_line(line, row == scroll.cursor, buffer);
+                let bar = bar(value.unwrap_or(0), highest, bar_width(series));
+                pen.put(&bar, (series.style)(theme));
+                pen.skip(bar_width(series).saturating_sub(bar.chars().count()) as u16);
             }
         }
         true
@@ -133,7 +137,7 @@ fn label(intervals: Intervals, number: i64, list: &ListPane) -> String {
     format!("{} s", seconds.strip_suffix(unneeded).unwrap_or(&seconds))
 }
 
-/// A bar, padded to `width` columns. The smallest value stays visible.
+/// A bar of up to `width` columns. The smallest value stays visible.
 fn bar(value: u64, highest: u64, width: usize) -> String {
     const ENDS: [&str; 8] = [
         "",
@@ -146,5 +150,5 @@ fn bar(value: u64, highest: u64, width: usize) -> String {
         block::SEVEN_EIGHTHS,
     ];
     let eighths = (u128::from(value) * width as u128 * 8).div_ceil(highest.max(1).into()) as usize;
-    format!("{:width$}", block::FULL.repeat(eighths / 8) + ENDS.get(eighths % 8).unwrap_or(&""))
+    block::FULL.repeat(eighths / 8) + ENDS.get(eighths % 8).unwrap_or(&"")
 }
