@@ -80,7 +80,7 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
         r#": "20" enter : "0x2a" enter : "+4" enter V l l"#,
         r#"/ "key-" enter n n n v"#,
         r#"f "produce" enter S j j enter j"#,
-        "2 S j j r J esc",
+        "2 S j j r J r",
         "7 G k k + + enter j",
         "8 G k k enter l",
         r#": "137" enter 5 j enter"#,
@@ -114,7 +114,7 @@ fn waiting_keys_are_announced_and_can_be_cancelled() {
                 }
             });
             let sorter = std::mem::replace(&mut ui.app.sorting.worker, endless);
-            ui.press_with("S j j q", TestUi::draw);
+            ui.press_with("S j j", TestUi::draw);
             let waiting = ui.text();
             ui.press_with("ctrl-c", TestUi::draw);
             ui.app.sorting.worker = sorter;
