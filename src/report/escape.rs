@@ -30,7 +30,13 @@ pub(crate) fn csv(out: &mut Vec<u8>, text: &str) {
 /// Puts an apostrophe in front of text that a spreadsheet would run as a formula.
 pub(crate) fn without_formula(text: &str) -> Cow<'_, str> {
     let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) && text != "-";
-    if is_formula { format!("'{text}").into() } else { text.into() }
+    if is_formula && !is_negative_number(text) { format!("'{text}").into() } else { text.into() }
+}
+
+/// Spreadsheets read these as numbers. Rust also parses `-inf` and `-nan`, which they don't.
+fn is_negative_number(text: &str) -> bool {
+    let is_number = |rest: &str| rest.starts_with(|first: char| first.is_ascii_digit()) && rest.parse::<f64>().is_ok();
+    text.strip_prefix('-').is_some_and(is_number)
 }
 
 /// Escapes text for GitHub Flavored Markdown: within a line, or as a cell of a table.

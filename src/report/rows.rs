@@ -124,7 +124,8 @@ mod tests {
             ("say \"hi\"", "\"say \"\"hi\"\"\"\n"),
             ("a\nb\x1b[31m", "\"a\\nb\\u001b[31m\"\n"),
             ("=HYPERLINK(\"http://evil\")", "\"'=HYPERLINK(\"\"http://evil\"\")\"\n"),
-            ("-1", "\"'-1\"\n"),
+            ("-1", "-1\n"),
+            ("-1+1", "\"'-1+1\"\n"),
             ("＝1+1", "\"'＝1+1\"\n"),
         ] {
             assert_eq!(line(&CellRef::text(Some(text))), expected);

@@ -66,15 +66,26 @@ fn xml_is_well_formed() {
 #[test]
 fn csv_has_one_field_and_no_formula() {
     let formula = regex::Regex::new(r"^\s*[-=+@＝]").unwrap();
+    let harmless = regex::Regex::new(r"^-([0-9]+\.?[0-9]*)?$").unwrap();
     for (text, seen) in texts() {
         let mut line = Vec::new();
         csv(&mut line, &text);
-        let expected = if formula.is_match(&seen) && seen != "-" { format!("'{seen}") } else { seen };
+        let expected = if formula.is_match(&seen) && !harmless.is_match(&seen) { format!("'{seen}") } else { seen };
         for delimiter in *b",;\t" {
             let reader = ::csv::ReaderBuilder::new().has_headers(false).delimiter(delimiter).from_reader(&*line);
             let rows: Vec<_> = reader.into_records().map(Result::unwrap).collect();
             assert_eq!(rows, [vec![&*expected]]);
         }
+    }
+}
+
+#[test]
+fn negative_numbers_are_no_formulas() {
+    for number in ["-1", "-0.50", "-1.5e-7", "-12345678901234567890123"] {
+        assert_eq!(without_formula(number), number);
+    }
+    for formula in ["-1+1", "-1-A1", "-inf", "-e1", "--1", "-1e", "+1", "-1,2"] {
+        assert_eq!(without_formula(formula), format!("'{formula}"));
     }
 }
 
