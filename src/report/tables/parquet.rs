@@ -30,6 +30,8 @@ const ROW_GROUP: usize = 16 << 20;
 const MIN_PART: usize = 64 << 10;
 /// Row groups that are encoded at the same time, at most.
 const MAX_ENCODERS: usize = 8;
+/// In the form that the specification asks for. Readers use it to work around bugs of writers.
+const CREATED_BY: &str = concat!("kafkascope version ", env!("CARGO_PKG_VERSION"), " (build unknown)");
 
 /// Collects rows and writes them in row groups.
 pub(super) struct ParquetWriter {
@@ -87,8 +89,7 @@ impl ParquetWriter {
     ) -> io::Result<Self> {
         let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
         let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
-        let properties =
-            WriterProperties::builder().set_created_by(concat!("kafkascope ", env!("CARGO_PKG_VERSION")).to_owned());
+        let properties = WriterProperties::builder().set_created_by(CREATED_BY.to_owned());
         Ok(Self {
             file: SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.build())).map_err(failed)?,
             schema,
@@ -160,6 +161,8 @@ impl ParquetWriter {
             self.write_next(out)?;
         }
         self.file.finish().map_err(failed)?;
+        self.file.flush()?;
+        use_type_order(self.file.inner_mut(), self.schema.num_columns())?;
         self.flush(out)
     }
 
@@ -210,6 +213,27 @@ impl ParquetWriter {
         self.file.inner_mut().clear();
         Ok(())
     }
+}
+
+/// Gives all columns the order `TYPE_ORDER`, in the end of a file.
+///
+/// The library always gives doubles `IEEE_754_TOTAL_ORDER`. Polars up to 1.42 can't open such a file, and pyarrow ignores
+/// the minimum and maximum of these columns.
+fn use_type_order(end: &mut [u8], columns: usize) -> io::Result<()> {
+    // In Thrift's compact protocol, an order is the header of a member of a union, and the ends of two structs.
+    const TYPE_ORDER: [u8; 3] = [0x1c, 0, 0];
+    const TOTAL_ORDER: [u8; 3] = [0x2c, 0, 0];
+    // The orders are the footer's last field. Then come the end of its struct, its length and the magic number.
+    const AFTER_ORDERS: usize = 1 + 4 + 4;
+    let unexpected = || io::Error::other("the Parquet library wrote an unexpected footer");
+    let start = end.len().checked_sub(columns * TYPE_ORDER.len() + AFTER_ORDERS).ok_or_else(unexpected)?;
+    for order in end.split_at_mut(start).1.as_chunks_mut().0.iter_mut().take(columns) {
+        if ![TYPE_ORDER, TOTAL_ORDER].contains(order) {
+            return Err(unexpected());
+        }
+        *order = TYPE_ORDER;
+    }
+    Ok(())
 }
 
 fn failed(error: ParquetError) -> io::Error {

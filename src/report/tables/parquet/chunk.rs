@@ -239,10 +239,12 @@ fn statistics<'c>(ty: Type, values: impl Iterator<Item = &'c [u8]> + Clone, null
         Type::INT64 => bounds(numbers.map(i64::from_le_bytes), Ord::cmp, |number| number, nulls)
             .with_backwards_compatible_min_max(true)
             .into(),
-        // They are durations, so never NaN.
-        Type::DOUBLE => bounds(numbers.map(f64::from_le_bytes), f64::total_cmp, |number| number, nulls)
-            .with_nan_count(Some(0))
-            .into(),
+        // They are durations, so never NaN. With `TYPE_ORDER`, a minimum of zero is -0.0, and a maximum +0.0.
+        Type::DOUBLE => {
+            let with_both_zeros = |number: f64| if number == 0.0 { [-0.0, 0.0] } else { [number; 2] };
+            let numbers = numbers.map(f64::from_le_bytes).flat_map(with_both_zeros);
+            bounds(numbers, f64::total_cmp, |number| number, nulls).with_nan_count(Some(0)).into()
+        }
         _ => {
             let are_short = values.clone().all(|value| value.len() <= MAX_BOUND);
             bounds(values.take_while(|_| are_short), Ord::cmp, ByteArray::from, nulls).into()

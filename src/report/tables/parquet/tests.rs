@@ -2,6 +2,7 @@
 
 use fastrand::Rng;
 use kafkascope_analysis::sheet::{CellRef, Contents, Header};
+use parquet::basic::ColumnOrder;
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::file::statistics::Statistics;
 use parquet::record::Field;
@@ -193,6 +194,18 @@ fn rows_are_read_again_however_they_arrive() {
             }
         }
     }
+}
+
+#[test]
+fn columns_have_the_order_that_old_readers_know() {
+    let file = write(&[Row { float: Some(0.0), ..Row::default() }], 1, 1, ROW_GROUP);
+    let reader = SerializedFileReader::new(Bytes::from(file)).unwrap();
+    let orders = reader.metadata().file_metadata().column_orders().unwrap();
+    assert_eq!(orders.len(), 10);
+    assert!(orders.iter().all(|order| matches!(order, ColumnOrder::TYPE_DEFINED_ORDER(_))), "{orders:?}");
+    let Some(Statistics::Double(bounds)) = reader.metadata().row_group(0).column(2).statistics() else { panic!() };
+    let bits = [bounds.min_opt(), bounds.max_opt()].map(|bound| bound.unwrap().to_bits());
+    assert_eq!(bits, [(-0.0f64).to_bits(), 0]);
 }
 
 #[test]
