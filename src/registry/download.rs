@@ -12,16 +12,28 @@ use super::location::subject_path;
 
 /// Limit for a server whose list of subjects doesn't end.
 const MAX_SUBJECTS: usize = 1_000_000;
+/// Apicurio's default for the length of the list of subjects. Before 3.2, there is no way to get the rest.
+const SUBJECTS_CUT: usize = 1000;
+/// Apicurio lists at most this many versions of a subject.
+const VERSIONS_CUT: usize = 500;
+/// Limit for the versions of a subject after those.
+const MAX_UNLISTED_VERSIONS: i32 = 100_000;
+/// Numbers of ids that are tried to find schemas that the list of subjects lacks: above the highest id, and in all.
+const PROBES_ABOVE: u64 = 10;
+const PROBES: usize = 100;
 
 /// The schemas of a registry.
 #[derive(Debug, Default)]
 pub(crate) struct Download {
     /// JSON by subject and version.
     rows: BTreeMap<(String, i32), String>,
+    ids: BTreeSet<u64>,
     /// Of the whole file, in bytes.
     size: u64,
     /// What the server lists but doesn't return, and why.
     pub(crate) skipped: Vec<String>,
+    /// Why the server has, or may have, more than it lists.
+    pub(crate) unlisted: Option<String>,
 }
 
 impl Download {
@@ -35,9 +47,17 @@ impl Download {
                 return Ok(download);
             }
         }
-        for subject in subjects(client)? {
-            download.subject(client, &subject, progress)?;
+        let Subjects { names, has_pages } = subjects(client)?;
+        for subject in &names {
+            download.subject(client, subject, progress)?;
         }
+        let count = names.len();
+        let unlisted = download.unlisted_subject(client, &names)?.map(|subject| {
+            format!("the registry lists {count} subjects, but also has {}", display_text(subject.as_bytes()))
+        });
+        let is_suspect = !has_pages && count > 0 && count % SUBJECTS_CUT == 0;
+        let suspicion = is_suspect.then(|| format!("the registry lists exactly {count} subjects, and may have more"));
+        download.unlisted = unlisted.or(suspicion);
         Ok(download)
     }
 
@@ -88,14 +108,36 @@ impl Download {
                 return Ok(());
             }
         };
-        let versions = self.unless_skipped(client.list(&format!("{path}/versions?deleted=true")), &name)?;
-        for version in versions.iter().flatten().filter_map(|version| i32::try_from(version.as_i64()?).ok()) {
+        let Some(listed) = self.unless_skipped(client.list(&format!("{path}/versions?deleted=true")), &name)? else {
+            return Ok(());
+        };
+        let versions: BTreeSet<i32> = listed.iter().filter_map(version_number).collect();
+        if listed.iter().any(|version| version_number(version).is_none()) {
+            self.skipped.push(format!("{name}: some of its versions aren't numbers"));
+        }
+        let last = versions.last().copied().unwrap_or(0);
+        let mut latest = last;
+        if versions.len() >= VERSIONS_CUT {
+            let answer = client.get(&format!("{path}/versions/latest?deleted=true"));
+            let answer = self.unless_skipped(answer, &format!("the latest version of {name}"))?;
+            latest = answer.and_then(|row| version_number(row.get("version")?)).unwrap_or(last);
+        }
+        if latest.saturating_sub(last) > MAX_UNLISTED_VERSIONS {
+            self.skipped.push(format!("{name}: versions after {last}, which the registry doesn't list"));
+            latest = last;
+        }
+        for version in versions.into_iter().chain((last..=latest).skip(1)) {
             let key = (subject.to_owned(), version);
             if self.rows.contains_key(&key) {
                 continue;
             }
+            let answer = client.get(&format!("{path}/versions/{version}?deleted=true"));
+            // Numbers of versions that were deleted aren't used again.
+            if version > last && matches!(&answer, Err(Failure::Status(status)) if status.code == 404) {
+                continue;
+            }
             let name = format!("version {version} of {name}");
-            match self.unless_skipped(client.get(&format!("{path}/versions/{version}?deleted=true")), &name)? {
+            match self.unless_skipped(answer, &name)? {
                 Some(Value::Object(mut row)) if row.contains_key("schema") => {
                     row.entry("subject").or_insert_with(|| subject.into());
                     row.entry("version").or_insert_with(|| version.into());
@@ -106,6 +148,28 @@ impl Download {
             }
         }
         Ok(())
+    }
+
+    /// Looks for a subject that isn't listed, by asking for ids that weren't downloaded.
+    ///
+    /// The length of a list doesn't show whether it was cut: Apicurio removes artifacts of other types afterwards, and
+    /// lists only one group.
+    fn unlisted_subject(&self, client: &Client, listed: &BTreeSet<String>) -> Result<Option<String>, String> {
+        let get = |path: String| match client.get(&path) {
+            Err(Failure::Unavailable(cause)) => Err(cause),
+            answer => Ok(answer.unwrap_or_default()),
+        };
+        let highest = self.ids.last().copied().unwrap_or(0).saturating_add(PROBES_ABOVE);
+        for id in (1..=highest).rev().filter(|id| !self.ids.contains(id)).take(PROBES) {
+            let uses = get(format!("/schemas/ids/{id}/versions"))?;
+            let mut subjects = uses.as_array().into_iter().flatten().filter_map(|row| row.get("subject")?.as_str());
+            if let Some(subject) = subjects.find(|subject| !listed.contains(*subject))
+                && Row::from_json(&get(format!("/schemas/ids/{id}"))?).is_some_and(|row| row.into_schema().is_ok())
+            {
+                return Ok(Some(subject.to_owned()));
+            }
+        }
+        Ok(None)
     }
 
     /// Only fails if other requests would, too.
@@ -122,6 +186,7 @@ impl Download {
     fn add(&mut self, key: (String, i32), json: &Value, progress: &AtomicUsize) -> Result<(), String> {
         let row = json.to_string();
         let length = row.len() as u64 + 4;
+        self.ids.extend(json.get("id").and_then(Value::as_u64));
         if self.rows.insert(key, row).is_none() {
             self.size += length;
         }
@@ -133,19 +198,33 @@ impl Download {
     }
 }
 
+fn version_number(json: &Value) -> Option<i32> {
+    json.as_i64()?.try_into().ok()
+}
+
+/// The subjects that a server lists.
+struct Subjects {
+    names: BTreeSet<String>,
+    /// The server honours `offset`.
+    has_pages: bool,
+}
+
 /// Lists all subjects. Without a prefix, this call covers all contexts.
-fn subjects(client: &Client) -> Result<BTreeSet<String>, String> {
-    let (mut subjects, mut offset) = (BTreeSet::new(), 0);
-    while subjects.len() <= MAX_SUBJECTS {
-        let page = client.list(&format!("/subjects?deleted=true&offset={offset}"));
-        let (page, known) = (page.map_err(|failure| client.cause(failure))?, subjects.len());
+fn subjects(client: &Client) -> Result<Subjects, String> {
+    let (mut names, mut offset, mut previous) = (BTreeSet::new(), 0, 0);
+    while names.len() <= MAX_SUBJECTS {
+        // Apicurio removes artifacts of other types from each page, so an empty page needn't be its last. It accepts
+        // any limit, though. Confluent shortens pages instead.
+        let page = client.list(&format!("/subjects?deleted=true&offset={offset}&limit={MAX_SUBJECTS}"));
+        let (page, known) = (page.map_err(|failure| client.cause(failure))?, names.len());
         for name in &page {
-            subjects.insert(name.as_str().ok_or_else(|| client.not_a_registry("subjects aren't names"))?.to_owned());
+            names.insert(name.as_str().ok_or_else(|| client.not_a_registry("subjects aren't names"))?.to_owned());
         }
-        if subjects.len() == known {
-            return Ok(subjects);
+        if names.len() == known {
+            return Ok(Subjects { names, has_pages: page.len() < previous });
         }
         offset += page.len();
+        previous = page.len();
     }
     Err(format!("the registry has more than {MAX_SUBJECTS} subjects"))
 }

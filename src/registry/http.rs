@@ -5,6 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{fmt, thread};
 
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
 use kafkascope_base::text::escaped;
 use kafkascope_protocol::values::registry::ServerError;
 use rustls::CertificateError;
@@ -122,8 +124,7 @@ impl Client {
             let outcome = self.attempt(path);
             let wanted = match &outcome {
                 Ok(response) if matches!(response.status().as_u16(), 408 | 429 | 500 | 502..=504) => {
-                    let seconds = header(response, "retry-after").and_then(|seconds| seconds.parse().ok());
-                    Some(Duration::from_secs(seconds.unwrap_or(0)))
+                    Some(retry_after(response).unwrap_or_default())
                 }
                 // The server may have closed an idle connection just as it was reused.
                 Err(Error::Io(error)) if is_closed(error.kind()) => Some(Duration::ZERO),
@@ -290,6 +291,16 @@ impl fmt::Debug for Client {
 
 fn header<'r>(response: &'r Response<Vec<u8>>, name: &str) -> Option<&'r str> {
     response.headers().get(name)?.to_str().ok()
+}
+
+/// `Retry-After` is a number of seconds or a date (RFC 9110, 10.2.3).
+pub(super) fn retry_after(response: &Response<Vec<u8>>) -> Option<Duration> {
+    if let Ok(seconds) = header(response, "retry-after")?.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let date = |name| DateTimeParser::new().parse_timestamp(header(response, name)?).ok();
+    // The server's clock may differ from ours.
+    date("retry-after")?.duration_since(date("date").unwrap_or_else(Timestamp::now)).try_into().ok()
 }
 
 fn is_closed(kind: ErrorKind) -> bool {

@@ -95,6 +95,22 @@ fn retries_a_few_times() {
 }
 
 #[test]
+fn reads_retry_after_as_seconds_or_date() {
+    let seconds = |retry_after: &str, date: Option<&str>| {
+        let mut response = ureq::http::Response::builder().header("retry-after", retry_after);
+        if let Some(date) = date {
+            response = response.header("date", date);
+        }
+        http::retry_after(&response.body(Vec::new()).unwrap()).map(|delay| delay.as_secs())
+    };
+    assert_eq!(seconds("120", None), Some(120));
+    assert_eq!(seconds("Sat, 01 Jan 2000 00:00:06 GMT", Some("Fri, 31 Dec 1999 23:59:59 GMT")), Some(7));
+    assert_eq!(seconds("Fri, 31 Dec 1999 23:59:59 GMT", None), None);
+    assert!(seconds("Fri, 01 Jan 2100 00:00:00 GMT", None) > Some(86_400));
+    assert_eq!(seconds("soon", None), None);
+}
+
+#[test]
 fn remembers_why_the_registry_is_unavailable() {
     for (answer, expected) in [
         (error(401, ""), "needs credentials (HTTP 401); set KAFKASCOPE_REGISTRY_USER"),

@@ -111,6 +111,78 @@ fn fetches_by_subject_without_pages() {
     }
 }
 
+/// Answers like Apicurio's `SubjectsResourceImpl` and `SchemasResourceImpl`. Artifact `sN` has the id N.
+#[derive(Clone)]
+struct Apicurio {
+    artifacts: usize,
+    /// `apicurio.ccompat.max-subjects`
+    max_subjects: usize,
+    /// Since 3.2.
+    has_pages: bool,
+    /// Artifacts that are removed from lists after paging.
+    open_api: std::ops::Range<usize>,
+}
+
+impl Apicurio {
+    fn answer(&self, target: &str) -> String {
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let parameter = |name: &str| query.split('&').find_map(|pair| pair.strip_prefix(name)?.parse::<usize>().ok());
+        let parameter = |name| parameter(name).filter(|_| self.has_pages);
+        let id = |text: &str| text.trim_start_matches('s').parse::<usize>().unwrap();
+        match path.split('/').skip(1).collect::<Vec<_>>()[..] {
+            ["subjects"] => {
+                let all = (1..=self.artifacts).skip(parameter("offset=").unwrap_or(0));
+                let page = all.take(parameter("limit=").unwrap_or(self.max_subjects));
+                ok(&page.filter(|id| !self.open_api.contains(id)).map(|id| format!("s{id}")).collect())
+            }
+            ["subjects", _, "versions"] => ok(&json!([1])),
+            ["subjects", subject, "versions", "1"] => ok(&rows(id(subject)..id(subject) + 1)[0]),
+            ["schemas", "ids", number, ..] if id(number) > self.artifacts => error(40403, ""),
+            ["schemas", "ids", number, "versions"] => ok(&json!([{ "subject": format!("s{number}"), "version": 1 }])),
+            ["schemas", "ids", number] if self.open_api.contains(&id(number)) => {
+                ok(&json!({ "schema": "{}", "schemaType": "OPENAPI" }))
+            }
+            ["schemas", "ids", _] => ok(&json!({ "schema": "\"int\"" })),
+            _ => response("404 Not Found", ""),
+        }
+    }
+}
+
+#[test]
+fn partial_downloads_are_no_success() {
+    let old = Apicurio { artifacts: 12, max_subjects: 10, has_pages: false, open_api: 0..0 };
+    for (registry, saved, problem) in [
+        (old.clone(), 10, Some("lists 10 subjects, but also has \"s12\"")),
+        (Apicurio { open_api: 2..5, ..old.clone() }, 7, Some("lists 7 subjects, but also has")),
+        (Apicurio { max_subjects: 20, open_api: 10..13, ..old.clone() }, 9, None),
+        (Apicurio { has_pages: true, ..old.clone() }, 12, None),
+        (Apicurio { has_pages: true, artifacts: 40, open_api: 3..30, ..old.clone() }, 13, None),
+        (Apicurio { artifacts: 1000, max_subjects: 1000, ..old }, 1000, Some("exactly 1000 subjects")),
+    ] {
+        let server = Server::start(move |target| registry.answer(target));
+        let outcome = Home::new().run_with(&format!("schema fetch {}", server.url), &[]);
+        let found = (outcome.code, parsed(&outcome.out).as_array().unwrap().len());
+        assert_eq!(found, (if problem.is_some() { 3 } else { 0 }, saved), "{}", outcome.error);
+        assert!(outcome.error.contains(problem.unwrap_or("saved")), "{}", outcome.error);
+        assert_eq!(outcome.error.contains("apicurio.ccompat.max-subjects"), problem.is_some());
+    }
+}
+
+#[test]
+fn fetches_versions_after_the_500_that_apicurio_lists() {
+    let row = |version: usize| ok(&json!({ "subject": "s", "version": version, "id": version, "schema": "\"int\"" }));
+    let server = Server::start(move |target| match target.split('?').next().unwrap() {
+        "/subjects" => ok(&json!(["s"])),
+        "/subjects/s/versions" => ok(&(1..=500).collect()),
+        "/subjects/s/versions/latest" => row(504),
+        "/subjects/s/versions/502" => error(40402, ""),
+        path => path.strip_prefix("/subjects/s/versions/").map_or(error(404, ""), |last| row(last.parse().unwrap())),
+    });
+    let saved = parsed(&Home::new().succeed(&format!("schema fetch {}", server.url)));
+    let versions: Vec<_> = saved.as_array().unwrap().iter().map(|row| row["version"].as_u64().unwrap()).collect();
+    assert_eq!(versions, (1..=504).filter(|version| *version != 502).collect::<Vec<_>>());
+}
+
 #[test]
 fn failed_fetch_keeps_the_file() {
     let server =

@@ -14,6 +14,8 @@ use crate::registry::{Limits, Location};
 
 /// Number of skipped schemas that are named.
 const MAX_NAMED: usize = 10;
+const UNLISTED_HINT: &str = "hint: Apicurio lists one group, and before 3.2 at most apicurio.ccompat.max-subjects \
+                             artifacts; raise that setting, or use the URL with --registry";
 
 pub(super) fn run(arguments: &FetchArgs, common: &Common) -> anyhow::Result<End> {
     let settings = values::settings(arguments.config.as_deref(), common)?;
@@ -33,14 +35,18 @@ pub(super) fn run(arguments: &FetchArgs, common: &Common) -> anyhow::Result<End>
     for problem in download.skipped.iter().take(MAX_NAMED) {
         common::log(&format!("skipped: {problem}"));
     }
-    if saved == 0 && skipped > 0 {
+    if let Some(unlisted) = &download.unlisted {
+        common::log(&format!("incomplete: {unlisted}\n{UNLISTED_HINT}"));
+    }
+    let is_incomplete = skipped > 0 || download.unlisted.is_some();
+    if saved == 0 && is_incomplete {
         bail!("the registry returned none of its schemas");
     }
     output.write_all(download.to_json().as_bytes())?;
     output.publish()?;
     let summary = format!("saved {saved} schema version{}", if saved == 1 { "" } else { "s" });
-    if skipped > 0 {
-        common::log(&format!("{summary}; skipped {skipped}"));
+    if is_incomplete {
+        common::log(&if skipped > 0 { format!("{summary}; skipped {skipped}") } else { summary });
         return Ok(End::Damaged);
     }
     common::note(&summary, common);
