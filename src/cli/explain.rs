@@ -11,7 +11,7 @@ use anyhow::{Context, anyhow, bail};
 use kafkascope_analysis::log_messages;
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
 use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
-use kafkascope_protocol::paste::{self, PastedBytes, Traffic, parse_log, parse_traffic};
+use kafkascope_protocol::paste::{self, PasteFormat, PastedBytes, PastedLog, Traffic, parse_log, parse_traffic};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
@@ -19,6 +19,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;
 
 use self::printer::Printer;
+use self::value::TextReading;
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
@@ -31,9 +32,12 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
     let hint = hint(arguments, catalog)?;
     // Report invalid schemas before waiting for input.
     values::decoders(common)?;
-    let input = input(arguments)?;
+    let original = input(arguments)?;
     let mut printer = Printer::new(arguments.format, common);
-    let mut input = paste::decode(&input).map_or(input, String::into_bytes);
+    let (mut input, original) = match paste::decode(&original) {
+        Some(text) => (text.into_bytes(), Some(original)),
+        None => (original, None),
+    };
     let find = |traffic: &Traffic| conversations(catalog, traffic, &hint);
     if let Some(mut found) = find(&parse_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?) {
         if input.len() > MAX_SEARCHED {
@@ -53,7 +57,26 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
         printer.note_in_page(&text);
     }
     let errors = if hint == Hint::None { log_messages::explain_messages(catalog, &input) } else { Vec::new() };
-    let log = match parse_log(&input) {
+    let log = parse_log(&input);
+    let origin = value::Origin::new(arguments, common);
+    let has_messages = log.as_ref().is_ok_and(PastedLog::has_messages);
+    if let Some(text) =
+        original.filter(|_| origin.is_certain || hint == Hint::None && !has_messages && errors.is_empty())
+    {
+        let notation = log.as_ref().ok().map(|log| log.parts.as_slice()).unwrap_or_default();
+        match origin.read_text(&text, notation, values::decoding(common)?) {
+            TextReading::Itself => {
+                let raw = PastedBytes { bytes: text, format: PasteFormat::Raw, missing: Some(0) };
+                let hint = Hint::Payload(origin.part.name().to_owned(), None);
+                return write_parts(&[(description(&raw), &raw.bytes)], &hint, arguments, printer);
+            }
+            TextReading::Either if arguments.bytes.is_empty() || arguments.bytes == ["-"] => {
+                printer.note("the text itself could also be the data; to read it so, pipe it through `xxd`");
+            }
+            _ => {}
+        }
+    }
+    let log = match log {
         Ok(log) if errors.is_empty() || log.has_messages() => log,
         Err(error) if errors.is_empty() => {
             return Err(match file_named(arguments) {
@@ -181,7 +204,7 @@ impl Part<'_> {
         let catalog = common::catalog(common)?;
         let decoding = values::decoding(common)?;
         let origin = value::Origin::new(arguments, common);
-        if origin.is_certain {
+        if origin.is_certain || matches!(hint, Hint::Payload(name, _) if name == origin.part.name()) {
             return origin.write(out, (self.bytes, self.description), decoding, printer).map(drop);
         }
         let mut findings = explain(catalog, self.bytes, hint)?.peekable();

@@ -599,3 +599,28 @@ fn responses_in_logs_use_their_requests() {
         assert!(found.err.contains("decoded as the response to the ApiVersions request before it"), "{}", found.err);
     }
 }
+
+#[test]
+fn printable_values_are_not_taken_for_notations() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("string.avsc");
+    std::fs::write(&path, "\"string\"").unwrap();
+    let avro = format!("avro:{}", path.display());
+    let document = r#"{"id":7,"qty":[49,50,51,52,53,54,55,56]}"#;
+    for (format, input, expected, is_ambiguous) in [
+        ("json", document, serde_json::from_str(document).unwrap(), false),
+        ("json", "[1, 2]\n", serde_json::json!([1, 2]), false),
+        ("json", "7b7d", serde_json::json!({}), false),
+        ("json", "3132", 12.into(), true),
+        ("string", "Hello, world", "Hello, world".into(), false),
+        // The length 17 is a quotation mark.
+        (&avro, "\"AbCdEfGhIjKlMnOpQ", "AbCdEfGhIjKlMnOpQ".into(), false),
+    ] {
+        let run = run_with(&["--format", "json", "--as", "value", "--decode", format], input.as_bytes());
+        let line: Value = serde_json::from_str(&run.out).unwrap();
+        assert_eq!(line["_decoded"]["value"], expected, "{input}");
+        assert_eq!(run.err.contains("could also be the data"), is_ambiguous, "{input}");
+    }
+    let run = run_with(&["--format", "json", "--decode", "json"], document.as_bytes());
+    assert!(run.out.contains(document), "{}", run.out);
+}

@@ -147,13 +147,25 @@ const MESSAGES: [&[(&str, Explain)]; 7] = [
                 ))
             },
         ),
-        // Older deserializers report the id -1 when they fail before reading one.
-        (r"unknown magic byte|error deserializing (?:avro|protobuf|json) message for id -1\b", |_, _| {
-            Some(format!(
-                "A key or value doesn't start with a schema id. Its producer didn't use a serializer of the schema \
-                 registry, or the consumer uses such a deserializer for plain data, often for the keys. {FIND_RECORDS}"
-            ))
+        // .NET and Python name the first byte.
+        (r"(?:magic byte was|unexpected magic byte|invalid magic byte:?) (\d{1,3})\b", |_, found| {
+            let byte = u8::try_from(integer(found, 1)?).ok()?;
+            let start = match byte {
+                b'{' | b'[' | b'"' => format!(" It starts with {}, so it is probably plain JSON.", char::from(byte)),
+                b' '..=b'~' => format!(" It starts with {:?}, so it may be text.", char::from(byte)),
+                _ => String::new(),
+            };
+            Some(no_schema_id(&start))
         }),
+        // Older Java deserializers report the id -1 when they fail before reading one.
+        (
+            concat!(
+                r"unknown magic byte|error deserializing (?:avro|protobuf|json) message for id -1\b",
+                r"|does not start with magic byte|(?:with|by) (?:a )?confluent schema registry (?:framing|serializer)",
+                r"|message encoded with magic byte",
+            ),
+            |_, _| Some(no_schema_id("")),
+        ),
         (r"error deserializing (avro|protobuf|json) message for id (\d+)", |_, found| {
             let (language, id) = (found.get(1)?.as_str(), integer(found, 2)?);
             Some(format!(
@@ -168,6 +180,13 @@ const MESSAGES: [&[(&str, Explain)]; 7] = [
         }),
     ],
 ];
+
+fn no_schema_id(start: &str) -> String {
+    format!(
+        "A key or value doesn't start with a schema id.{start} Its producer didn't use a serializer of the schema \
+         registry, or the consumer uses such a deserializer for plain data, often for the keys. {FIND_RECORDS}"
+    )
+}
 
 const FIND_RECORDS: &str = "`kafkascope check --registry FILE|URL` names such records, their producers and the first \
                             bad byte (undecodable-record).";

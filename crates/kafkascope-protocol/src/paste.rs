@@ -11,26 +11,28 @@
 //!      lines.
 //!    - Groups of four or more digits are little-endian words if the offset has no colon (`hexdump`, `od -x`),
 //!      otherwise bytes in order (`xxd`).
-//! 3. **Array**: numbers in brackets: `{…}`, `[…]`, `(…)`, `<…>`. Numbers with `0x` are hex, and other numbers next to
+//! 3. **PostgreSQL's `bytea`**: the only escape is a `\x` before a word of more than two hex digits.
+//! 4. **Array**: numbers in brackets: `{…}`, `[…]`, `(…)`, `<…>`. Numbers with `0x` are hex, and other numbers next to
 //!    them decimal. Without any `0x`, all numbers have the same base:
 //!    - hex if one contains a letter, or in `<…>` without commas (Node.js buffers);
 //!    - decimal if one has a minus sign or three digits;
 //!    - hex if all have two digits and one starts with 0 (`[00 00 10]`);
 //!    - otherwise decimal (`[0, 0, 0, 15]`).
-//! 4. **String with escapes**: quoted text with a backslash, or a backslash outside quotes. `\0` to `\377` are octal,
+//! 5. **String with escapes**: quoted text with a backslash, or a backslash outside quotes. `\0` to `\377` are octal,
 //!    as in C, Go, Java and Python, but `\0` is a single zero if the string looks like one from Rust; `\u00XX` is a
 //!    single byte. Quoted text without a backslash is parsed as base64 or
 //!    hex; if it is neither, `b'…'` stands for its own characters.
-//! 5. **Decimal numbers** without brackets: one has three digits, a minus sign or a cast, or some have a single digit
+//! 6. **Decimal numbers** without brackets: one has three digits, a minus sign or a cast, or some have a single digit
 //!    and none starts with 0 (`0 0 0 15`).
-//! 6. **Base64**: text without spaces in mixed case or with `=` at the end, and with characters that hex doesn't have.
-//! 7. **Plain hex**: everything else. Separators are spaces, commas, colons, dashes, dots and underscores; comments
+//! 7. **Base64**: text without spaces in mixed case or with `=` at the end, and with characters that hex doesn't have.
+//! 8. **Plain hex**: everything else. Separators are spaces, commas, colons, dashes, dots and underscores; comments
 //!    start with `#`, `//`, `;`, `--` or ` = `. A byte may continue on the next line.
 //!
 //! [`parse_traffic`] reads dumps of packets and streams, which say more than their bytes.
 
 mod array;
 mod base64;
+mod bytea;
 mod dump;
 mod escapes;
 mod follow;
@@ -137,6 +139,9 @@ pub fn parse(input: &[u8]) -> Result<PastedBytes, PasteError> {
 fn parse_text(text: &str) -> Result<PastedBytes, PasteError> {
     if let Some(dump) = dump::parse(text) {
         return dump;
+    }
+    if let Some(bytea) = bytea::parse(text) {
+        return bytea;
     }
     if let Some(array) = array::parse(text) {
         return array;

@@ -2,7 +2,8 @@
 
 use std::io::Write;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_value};
+use kafkascope_protocol::dissect::{DecodeOptions, Format, Tree, dissect_value};
+use kafkascope_protocol::paste::PastedBytes;
 use kafkascope_protocol::render::json;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
@@ -18,9 +19,19 @@ const VALUE_NODE: usize = 1;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Origin<'a> {
     topic: &'a str,
-    part: RecordPart,
+    pub(super) part: RecordPart,
     /// The user has said that the bytes are a key or value.
     pub(super) is_certain: bool,
+}
+
+/// What printable input is.
+pub(super) enum TextReading {
+    /// Hex, base64 or another notation of bytes.
+    Notation,
+    /// The key or value itself.
+    Itself,
+    /// Both fit its format or schema.
+    Either,
 }
 
 impl<'a> Origin<'a> {
@@ -33,6 +44,27 @@ impl<'a> Origin<'a> {
         let given = given.and_then(|(name, topic)| Some((part(name)?, topic)));
         let (part, topic) = given.unwrap_or((part(ruled).unwrap_or(RecordPart::Value), topic));
         Self { topic: topic.trim_end_matches('*'), part, is_certain: given.is_some() }
+    }
+
+    /// Decides by what fits the format or schema: the text, or the `parts` that were found in it.
+    pub(super) fn read_text(self, text: &[u8], parts: &[PastedBytes], decoding: DecodeOptions<'_>) -> TextReading {
+        let fits = |bytes: &[u8]| {
+            let mut tree = Tree::with_options(decoding);
+            dissect_value(self.topic.as_bytes(), self.part, bytes, &mut tree);
+            match tree.schema_value(bytes, VALUE_NODE) {
+                Some(value) => value.problem().is_none(),
+                None => tree.format_of(VALUE_NODE).is_some_and(|format| format.decode(bytes).note.is_none()),
+            }
+        };
+        // Its arrays and strings can look like notations.
+        let is_json_object = || text.trim_ascii_start().starts_with(b"{") && Format::Json.decode(text).value.is_some();
+        if !fits(text) {
+            TextReading::Notation
+        } else if !parts.iter().any(|part| fits(&part.bytes)) || is_json_object() {
+            TextReading::Itself
+        } else {
+            TextReading::Either
+        }
     }
 
     /// Writes bytes as a key or value. Returns false instead if nothing says that they are one.

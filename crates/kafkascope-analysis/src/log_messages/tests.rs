@@ -105,6 +105,12 @@ fn explains_failures_of_deserializers() {
         );
     }
     check("SerializationException: Unknown magic byte!", &["doesn't start with a schema id"]);
+    check(
+        "Expecting data with Confluent Schema Registry framing. Magic byte was 123, expecting 0",
+        &["doesn't start with a schema id", "starts with {, so it is probably plain JSON"],
+    );
+    check("Unexpected magic byte 48. This message was not produced with a", &["starts with '0', so it may be text"]);
+    check("SerializerError: message does not start with magic byte", &["doesn't start with a schema id"]);
     check("Error deserializing Avro message for id -1", &["doesn't start with a schema id"]);
     check("Error deserializing Protobuf message for id 1158", &["the Protobuf schema 1158"]);
     check("org.apache.kafka.common.errors.RecordDeserializationException", &["undecodable-record"]);

@@ -36,6 +36,26 @@ fn each(bytes: &[u8], print: impl Fn(u8) -> String) -> String {
 }
 
 #[test]
+fn parses_bytea() {
+    check(
+        PasteFormat::Hex,
+        SHORT,
+        &[
+            "\\x0000000f003c0002\n",
+            "\\\\x0000000f003c0002",
+            "'\\x0000000f003c0002'::bytea",
+            "E'\\\\x0000000F003C0002'",
+            "{\"id\": 7, \"payload\": \"\\\\x0000000f003c0002\"}",
+            "      payload       \n--------------------\n \\x0000000f003c0002\n(1 row)\n",
+            "-[ RECORD 1 ]---------------\nid      | 7\npayload | \\x0000000f003c0002\n",
+            "7,\\x0000000f003c0002,2026-09-21",
+        ],
+    );
+    check(PasteFormat::Escapes, b"\0ab", &["b'\\x00ab'", "\\x00a\\x62"]);
+    check(PasteFormat::Escapes, b"\0abg", &["\\x00abg"]);
+}
+
+#[test]
 fn parses_plain_hex() {
     check(
         PasteFormat::Hex,
