@@ -10,12 +10,13 @@ use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_analysis::row::MAX_CLIENT_ID;
-use kafkascope_analysis::sheet::{Contents, Header};
+use kafkascope_analysis::sheet::Contents;
 use kafkascope_base::text::{display_text, escaped, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
+use kafkascope_protocol::values::Tally;
 use kafkascope_traffic::conversation::Message;
 use serde_json::value::RawValue;
 
@@ -87,6 +88,7 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
         let end = count.checked_sub(1).and_then(|last| part.ends.get(last)).copied().unwrap_or(0);
         self.out.write_all(part.text.get(..end).unwrap_or_default())?;
         self.left -= count as u64;
+        part.tallies.drain(..).filter(|(record, _)| *record < count).for_each(|(_, tally)| tally.add());
         part.text.clear();
         part.ends.clear();
         Ok(())
@@ -106,6 +108,8 @@ struct Lines {
     text: Vec<u8>,
     /// Where each record ends. Values can have line breaks.
     ends: Vec<usize>,
+    /// The problems of each record. They only count if `--count` doesn't leave it out.
+    tallies: Vec<(usize, Tally)>,
 }
 
 impl Part for Lines {
@@ -141,7 +145,8 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         part: &mut Lines,
         flush: &mut dyn FnMut(&mut Lines),
     ) -> FaultSummary {
-        let mut add = |write: &dyn Fn(&mut Vec<u8>)| {
+        let mut add = |tallies: &[&Tally], write: &dyn Fn(&mut Vec<u8>)| {
+            part.tallies.extend(tallies.iter().map(|tally| (part.ends.len(), Tally::clone(tally))));
             write(&mut part.text);
             part.text.push(b'\n');
             part.ends.push(part.text.len());
@@ -149,20 +154,20 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         };
         if self.format == RecordsFormat::Ndjson {
             return self.table.read(message, rows, &mut |row| {
-                add(&|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
+                add(row.tallies, &|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
             });
         }
         let lines = RecordLines { options: self.options, start: self.start };
         let start = lines.start(message, rows.history);
         records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
             match found {
-                Found::Record(batch, record) if self.format == RecordsFormat::Text => {
+                Found::Record(batch, record, tallies) if self.format == RecordsFormat::Text => {
                     let line = lines.line(&start, (message, rows.history), batch, record);
-                    add(&|out| out.extend_from_slice(line.as_bytes()));
+                    add(tallies, &|out| out.extend_from_slice(line.as_bytes()));
                 }
                 // Applications never see markers.
-                Found::Record(_, Record { control: None, value, value_decoded, .. }) => {
-                    add(&|out| match (value, value_decoded.whole()) {
+                Found::Record(_, Record { control: None, value, value_decoded, .. }, tallies) => {
+                    add(tallies, &|out| match (value, value_decoded.whole()) {
                         (Contents::Null, _) => {}
                         (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
                         (_, whole) if self.options.width.is_some() => {
@@ -236,7 +241,7 @@ impl RecordLines<'_, '_> {
             );
         } else {
             if self.options.verbose {
-                let _ = write!(line, "[{}]  ", headers(&record.headers));
+                let _ = write!(line, "[{}]  ", headers(record));
             }
             let room =
                 |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
@@ -318,9 +323,15 @@ fn json_as_written(text: &str) -> Option<String> {
     Some(shown)
 }
 
-fn headers(headers: &[Header]) -> String {
-    let header = |Header { key, value }: &Header| format!("{}={}", escaped(key), shown(value, None));
-    headers.iter().map(header).collect::<Vec<_>>().join(", ")
+fn headers(record: &Record) -> String {
+    let mut decoded = record.headers_decoded.iter().peekable();
+    let headers = record.headers.iter().enumerate().map(|(position, header)| {
+        let decoded = decoded.next_if(|(own, _)| *own == position).map(|(_, decoded)| decoded);
+        let value = shown(&header.value, decoded.and_then(Decoded::whole));
+        let note = decoded.and_then(|decoded| Some(format!(" ({})", sanitize(decoded.note.as_deref()?))));
+        format!("{}={value}{}", escaped(&header.key), note.unwrap_or_default())
+    });
+    headers.collect::<Vec<_>>().join(", ")
 }
 
 /// Why a key or value isn't decoded, or that it could be.

@@ -187,6 +187,7 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
             }
         }
         self.reader.read(message, rows, &mut |row| {
+            row.tallies.iter().for_each(|tally| tally.add());
             part.add_row(&self.layout, row);
             flush(part);
         })

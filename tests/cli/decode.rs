@@ -1,7 +1,7 @@
 //! `--decode`: keys and values in formats chosen by the user, also for topics that are identified by id.
 
 use crate::capture::pcapng;
-use crate::{stderr_of_usage_error, stdout};
+use crate::{kafkascope, stderr_of_usage_error};
 use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
 use serde_json::{Value, json};
@@ -39,7 +39,11 @@ impl Conversation {
 
     /// Adds a Produce request with a topic name, and its response.
     fn produce(&mut self, topic: &str, records: &[Pair<'_>]) {
-        let records = Datum::Records(Some(batch(records)));
+        self.produce_batch(topic, batch(records));
+    }
+
+    fn produce_batch(&mut self, topic: &str, batch: Vec<u8>) {
+        let records = Datum::Records(Some(batch));
         let name = ("topicData[0].name", Datum::text(topic));
         let values = [("acks", Datum::Int(1)), name, ("topicData[0].partitionData[0].records", records)];
         self.push(ApiKey::PRODUCE, 9, Side::Request, &values);
@@ -62,10 +66,21 @@ impl Conversation {
     }
 
     fn run(&self, arguments: &[&str]) -> String {
+        self.output(arguments).0
+    }
+
+    /// Standard output and standard error.
+    fn output(&self, arguments: &[&str]) -> (String, String) {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("conversation.pcapng");
         std::fs::write(&path, pcapng(&self.frames, &[])).unwrap();
-        stdout(&[arguments, &[path.to_str().unwrap()]].concat())
+        let output = kafkascope(arguments).arg(path).assert().success().get_output().clone();
+        (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+    }
+
+    /// The values of the records that a filter selects.
+    fn select(&self, rules: &[&str], filter: &str) -> String {
+        self.run(&[&["records", "--format", "value", "-f", filter], rules].concat()).replace('\n', "")
     }
 
     /// Exports the message with this number, starting at 1.
@@ -118,6 +133,88 @@ fn adds_decoded_keys_and_values() {
         let line = conversation.export(&["--decode", rule], 1);
         assert_eq!(produced(&line)[0]["_decoded"].is_object(), matches, "{rule}");
     }
+}
+
+#[test]
+fn numbers_are_decoded_and_compared_as_numbers() {
+    let keys = [9i64, 123_456, -1, i64::MAX].map(i64::to_be_bytes);
+    let mut records: Vec<Pair<'_>> =
+        keys.iter().zip(["a", "b", "c", "d"]).map(|(key, value)| (Some(&key[..]), Some(value.as_bytes()))).collect();
+    records.push((Some(b"4711"), Some(b"e")));
+    let mut conversation = Conversation::new();
+    conversation.produce("orders", &records);
+    let rule = ["--decode", "orders:key=long"];
+    let line = conversation.export(&rule, 1);
+    let decoded: Vec<_> = (0..5).map(|record| produced(&line)[record]["_decoded"]["key"].as_i64()).collect();
+    assert_eq!(decoded, [Some(9), Some(123_456), Some(-1), Some(i64::MAX), None]);
+    assert_eq!(produced(&line)[4]["_decodeNotes"]["key"], "invalid long: expected 8 bytes, found 4 bytes");
+    for (filter, values) in [
+        ("records.key=123456", "b"),
+        ("records.key>10", "bd"),
+        ("records.key<10", "ac"),
+        ("records.key=9223372036854775806", ""),
+        ("records.key in {9, -1}", "ac"),
+    ] {
+        assert_eq!(conversation.select(&rule, filter), values, "{filter}");
+    }
+}
+
+#[test]
+fn headers_have_formats() {
+    let record = |value: &str, offset: &[u8], price: f64| {
+        let headers = [("kafka_dlt-original-offset", offset), ("price", &price.to_be_bytes())];
+        let headers = headers.iter().map(|(name, value)| (name.as_bytes().to_vec(), Some(value.to_vec()))).collect();
+        Record { value: Some(value.into()), headers, ..Record::default() }
+    };
+    let records = vec![record("a", &47_110i64.to_be_bytes(), 12.5), record("b", b"12345678", 9.75)];
+    let mut conversation = Conversation::new();
+    conversation.produce_batch("orders", RecordBatch::new(0, 0, records).encode());
+    let rules = ["--decode", "ord*:headers.price=double", "--decode", "other:headers.price=long"];
+    let decoded = |rules: &[&str], record: usize| {
+        let line = conversation.export(rules, 1);
+        [0, 1].map(|header| produced(&line)[record]["headers"][header]["_decoded"]["value"].clone())
+    };
+    assert_eq!(decoded(&[], 0), [json!(47_110), Value::Null]);
+    assert_eq!(decoded(&rules, 0), [json!(47_110), json!(12.5)]);
+    assert_eq!(decoded(&rules, 1), [Value::Null, json!(9.75)], "text stays text");
+    let lines = conversation.run(&[&["records", "-v"], &rules[..]].concat());
+    assert!(lines.contains("[kafka_dlt-original-offset=47110, price=12.5]"), "{lines}");
+    assert!(conversation.run(&["show"]).contains("value bytes = 8 bytes 47110 "));
+    for (filter, values) in [
+        ("records.headers.kafka_dlt-original-offset=47110", "a"),
+        ("records.headers.value=47110", "a"),
+        ("records.headers.price<10", "b"),
+        ("records.headers.price>=12.50", "a"),
+    ] {
+        assert_eq!(conversation.select(&rules, filter), values, "{filter}");
+    }
+}
+
+#[test]
+fn only_printed_records_count_as_undecoded() {
+    let mut conversation = Conversation::new();
+    let with_id: Pair<'_> = (None, Some(b"\0\0\0\0\x07data"));
+    conversation.produce("orders", &[(None, Some(b"plain")), with_id, with_id, with_id]);
+    for format in ["text", "ndjson"] {
+        let notes = |count| conversation.output(&["records", "--format", format, "-c", count]).1;
+        assert!(!notes("1").contains("schema id"));
+        assert!(notes("3").contains("2 keys or values seem to start with a schema id"));
+        assert!(notes("9").contains("3 keys or values seem to start with a schema id"));
+    }
+    assert!(conversation.output(&["export", "--table", "records"]).1.contains("3 keys or values"));
+    assert!(!conversation.output(&["export", "--table", "exchanges"]).1.contains("schema id"));
+}
+
+#[test]
+fn key_in_a_filter_gets_a_note() {
+    let mut conversation = Conversation::new();
+    conversation.produce("orders", &[(Some(b"4711"), Some(b"a"))]);
+    for (filter, lines) in [("key=4711", 0), ("key=0", 1)] {
+        let (records, notes) = conversation.output(&["records", "-f", filter]);
+        assert_eq!(records.lines().count(), lines);
+        assert!(notes.contains("key is the API key; for the key of a record, use records.key"), "{notes}");
+    }
+    assert!(!conversation.output(&["records", "-f", "api=0 records.key=4711"]).1.contains("API key"));
 }
 
 /// Format 1 consists of offset, size, CRC-32, magic, attributes, timestamp, key and value.

@@ -39,6 +39,9 @@ use kafkascope_protocol::protocol::Catalog;
 use self::binding::Binding;
 use crate::zone::Zone;
 
+/// The name `key` is Kafka's, but those who look for records mean something else by it.
+const KEY_HINT: &str = "for the key of a record, use records.key";
+
 /// A parsed filter.
 #[derive(Debug, Clone)]
 pub struct Filter {
@@ -51,6 +54,8 @@ pub struct Filter {
     binding: Binding,
     /// Words that are searched for as text, although something else may have been meant.
     searched: Vec<String>,
+    /// A condition is on `key`: see [`KEY_HINT`].
+    has_key: bool,
     /// Time zone of times of day.
     zone: Zone,
 }
@@ -134,10 +139,12 @@ impl Filter {
         self
     }
 
-    /// Says which words became a text search without being quoted.
+    /// Says what may have been meant otherwise: words that became a text search without being quoted, and `key`.
     pub fn note(&self) -> Option<String> {
         let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
-        (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")))
+        let search = (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")));
+        let key = self.has_key.then(|| format!("key is the API key; {KEY_HINT}"));
+        search.into_iter().chain(key).reduce(|search, key| format!("{search}; {key}"))
     }
 
     /// Whether a condition is about the keys or values of records.

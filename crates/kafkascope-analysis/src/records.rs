@@ -55,6 +55,8 @@ pub struct Record {
     pub key: Contents,
     pub value: Contents,
     pub headers: Vec<Header>,
+    /// The values of the headers that have a format, by position.
+    pub headers_decoded: Vec<(usize, Decoded)>,
     pub faults: u64,
     pub key_decoded: Decoded,
     pub value_decoded: Decoded,
@@ -92,7 +94,8 @@ pub enum Decoding {
 /// Something that was read completely.
 pub enum Found<'r> {
     Batch(&'r Batch),
-    Record(&'r Batch, &'r Record),
+    /// With the tallies of its keys and values that weren't decoded, for callers that print it.
+    Record(&'r Batch, &'r Record, &'r [&'r Tally]),
 }
 
 /// The name of a topic or, if it isn't known, its id.
@@ -155,7 +158,7 @@ struct Reader<'r, 'm, 'p> {
     in_headers: bool,
     faults: FaultSummary,
     decoding: Decoding,
-    /// Count the problems of the current record, if it is selected.
+    /// Those of the problems of the current record.
     tallies: Vec<&'p Tally>,
     /// Receives the fields of [`Reader::internal`].
     json: JsonWriter<'r, 'p>,
@@ -298,6 +301,7 @@ impl<'p> Reader<'_, '_, 'p> {
         (record.timestamp, record.faults, record.is_internal) = (timestamp, 0, false);
         (record.key_decoded, record.value_decoded) = Default::default();
         record.headers.clear();
+        record.headers_decoded.clear();
         self.tallies.clear();
     }
 
@@ -306,8 +310,7 @@ impl<'p> Reader<'_, '_, 'p> {
         self.batch.records += 1;
         if self.selection.accepts(&self.batch, self.record.offset, self.selection.outside_of_record) {
             self.selection.has_selected = true;
-            self.tallies.iter().for_each(|tally| tally.add());
-            (self.found)(Found::Record(&self.batch, &self.record));
+            (self.found)(Found::Record(&self.batch, &self.record, &self.tallies));
         }
     }
 
@@ -468,9 +471,14 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         self.selection.contents.iter_mut().for_each(|contents| contents.content(member, bytes, format, span));
         self.field(member, Value::Bytes(Some(bytes)));
-        if let Some(decoded) = self.decoded(self.record_part(member)) {
+        let decode = || {
             let dissect::Decoded { value, note } = format.decode(bytes);
-            *decoded = Decoded { value, note, ..Decoded::default() };
+            Decoded { value, note, ..Decoded::default() }
+        };
+        if let Some(decoded) = self.decoded(self.record_part(member)) {
+            *decoded = decode();
+        } else if self.decoding == Decoding::Wanted {
+            self.record.headers_decoded.push((self.record.headers.len().saturating_sub(1), decode()));
         }
     }
 

@@ -15,6 +15,7 @@ mod decoders;
 mod fault;
 mod fit;
 mod format;
+mod header_formats;
 mod inflate;
 mod json_text;
 mod marks;
@@ -380,7 +381,7 @@ pub trait Visitor<'p> {
         let _ = (member, value, span);
     }
 
-    /// A record key or value with a user-defined format.
+    /// A key, value or header value of a record that has a format.
     #[inline]
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {
         let _ = format;

@@ -13,11 +13,11 @@ use crate::registry::Location;
 pub(crate) struct ValueOptions {
     /// Decode keys and values of TOPIC: json, avro:FILE, ...
     ///
-    /// FORMAT is `string`, `json`, `hex`, `avro:FILE.avsc` or `protobuf:FILE.proto#pkg.Message`. A descriptor set can
-    /// replace the .proto file.
+    /// FORMAT is `string`, `json`, `hex`, `short`, `int`, `long`, `float`, `double`, `uuid`, `avro:FILE.avsc` or
+    /// `protobuf:FILE.proto#pkg.Message`. A descriptor set can replace the .proto file.
     ///
-    /// `orders=json` applies to keys and values, `orders:value=json` only to values, and `payments-*=string` to all
-    /// topics that start with `payments-`. Can be repeated; the last rule that matches applies. The settings file can
+    /// `orders=json` applies to keys and values, `orders:value=json` only to values, `orders:headers.tries=int` to a
+    /// header, and `payments-*=string` to all topics that start with `payments-`. Can be repeated; the last rule that matches applies. The settings file can
     /// have rules in the section [decode].
     #[arg(long, value_name = "TOPIC=FORMAT", help_heading = DECODING)]
     pub(crate) decode: Vec<String>,

@@ -33,6 +33,9 @@ pub(crate) struct RowReader<'p> {
 
 impl<'p> RowReader<'p> {
     pub(crate) fn new(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>) -> Self {
+        // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
+        let has_no_values = layout.table == Table::Exchanges && layout.fields.is_empty();
+        let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
         Self {
             layout,
             decoding,
@@ -84,6 +87,7 @@ impl<'p> RowReader<'p> {
             history: rows.history,
             batch: &Batch::default(),
             record: &Record::default(),
+            tallies: &[],
             continues_batch: false,
             table: layout.table,
             fields: &fields,
@@ -96,9 +100,9 @@ impl<'p> RowReader<'p> {
                 layout.table,
             ) {
                 (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
-                (Found::Record(batch, record), Table::Records) => {
+                (Found::Record(batch, record, tallies), Table::Records) => {
                     let continues_batch = last.replace(batch.start) == Some(batch.start);
-                    add(&Row { batch, record, continues_batch, ..row });
+                    add(&Row { batch, record, tallies, continues_batch, ..row });
                 }
                 _ => {}
             });

@@ -8,6 +8,7 @@ use kafkascope_analysis::sheet::{Cell, CellRef, ColumnType};
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::json;
+use kafkascope_protocol::values::Tally;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;
@@ -56,6 +57,8 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) history: Option<&'r History>,
     pub(super) batch: &'r Batch,
     pub(super) record: &'r Record,
+    /// To be added to if the row is printed: those of the record's problems.
+    pub(crate) tallies: &'r [&'r Tally],
     /// The last row was another record of the same batch.
     #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]
     pub(super) continues_batch: bool,

@@ -89,7 +89,7 @@ pub(in crate::tui) fn format<'p>(
                 (options.decoding, Decoding::Wanted),
                 (RowFilter::default(), history),
                 &mut |found| {
-                    if let Found::Record(batch, record) = found
+                    if let Found::Record(batch, record, _) = found
                         && let Some(row) = missing.remove(&(batch.start, batch.position()))
                     {
                         lines.push((row, formatter.line(&start, (&message, history), batch, record)));

@@ -2,10 +2,11 @@
 
 use arrayvec::ArrayVec;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Fault, FaultKind, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor, sasl_name,
+    DecodeOptions, DecodedValue, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
+    sasl_name,
 };
 use kafkascope_protocol::protocol::{self, Plan, Type};
-use kafkascope_protocol::render::datum;
+use kafkascope_protocol::render::datum::{self, Scalar, Sink};
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
@@ -82,8 +83,9 @@ impl<'m, 'p> Contents<'m, 'p> {
         }
     }
 
-    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header.
-    fn header_part(&mut self, key: &str, value: Value<'_>) {
+    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header. `scalar` is the
+    /// number or UUID that the value stands for.
+    fn header_part(&mut self, key: &str, value: Value<'_>, scalar: Option<&str>) {
         let named = std::mem::take(&mut self.on_header);
         let conditions = self.evaluation.conditions;
         if let ("key", Value::Bytes(Some(name))) = (key, value) {
@@ -95,6 +97,9 @@ impl<'m, 'p> Contents<'m, 'p> {
             self.evaluation.end();
             self.each(|evaluation, _, number, _| {
                 evaluation.note(number, named & 1 << number != 0, |condition| match value {
+                    Value::Bytes(Some(bytes)) if let Some(scalar) = scalar => {
+                        accepts_text(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
+                    }
                     Value::Bytes(Some(bytes)) => accepts_text(condition, bytes),
                     Value::Bytes(None) if condition.accepts_null() => true,
                     _ => condition.operator == Operator::Exists,
@@ -121,6 +126,20 @@ impl<'m, 'p> Contents<'m, 'p> {
             && likely_id(bytes).is_some()
         {
             decoders.likely_ids().add_filtered();
+        }
+    }
+
+    fn any_value(&mut self, member: Member<'p>, value: Value<'_>, scalar: Option<&str>) {
+        let field = member.field();
+        if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
+            let key = field.map(protocol::Field::key);
+            self.value_of(key, member, value);
+            if let (true, Some(key), [.., "records", "headers"]) = (self.has_named_headers, key, &*self.keys) {
+                self.header_part(key, value, scalar);
+            }
+        }
+        if let (Value::Bytes(Some(bytes)), None) = (value, scalar) {
+            self.plain_part(member, bytes);
         }
     }
 
@@ -210,17 +229,25 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        let field = member.field();
-        if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
-            let key = field.map(protocol::Field::key);
-            self.value_of(key, member, value);
-            if let (true, Some(key), [.., "records", "headers"]) = (self.has_named_headers, key, &*self.keys) {
-                self.header_part(key, value);
+        self.any_value(member, value, None);
+    }
+
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
+        let decoded = if format.is_scalar() { format.decode(bytes).value } else { None };
+        let scalar =
+            decoded.as_ref().map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text.trim_matches('"'));
+        if let Some(scalar) = scalar {
+            if let Some(part) = self.wanted_part(member, |_| true) {
+                let is_number = matches!(decoded, Some(DecodedValue::Json(_)));
+                let scalar =
+                    if is_number { Scalar::Digits(scalar.as_bytes()) } else { Scalar::Text(scalar.as_bytes()) };
+                DatumMatcher::new(&mut self.evaluation, &self.targets, part).scalar(scalar);
+            } else if member.field().is_some_and(|field| !field.is_record_part()) {
+                let value = scalar.parse().map_or(Value::String(Some(scalar.as_bytes())), Value::Int);
+                self.value_of(Some("value"), member, value);
             }
         }
-        if let Value::Bytes(Some(bytes)) = value {
-            self.plain_part(member, bytes);
-        }
+        self.any_value(member, Value::Bytes(Some(bytes)), scalar);
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

@@ -26,7 +26,7 @@ use super::binding::Binding;
 use super::field::{self, Field, FieldType};
 use super::value::{Names, Pattern, Value, convert};
 use super::words::{self, After, is_lookalike};
-use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator};
+use super::{Condition, Expression, Filter, FilterError, KEY_HINT, MAX_CONDITIONS, Operator};
 use crate::zone::Zone;
 
 /// Characters that end a word, apart from spaces.
@@ -93,6 +93,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         depth: 0,
         after: After::Other,
         searched: Vec::new(),
+        has_key: false,
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
@@ -105,6 +106,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         conditions: parser.conditions,
         in_contents: 0,
         searched: parser.searched,
+        has_key: parser.has_key,
         zone: zone.clone(),
     };
     filter.in_contents = filter.bits(|condition| match &condition.field {
@@ -241,6 +243,7 @@ struct Parser<'t> {
     /// What the next term follows.
     after: After<'t>,
     searched: Vec<String>,
+    has_key: bool,
 }
 
 impl<'t> Parser<'t> {
@@ -431,10 +434,11 @@ impl<'t> Parser<'t> {
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
+        let is_key = name.eq_ignore_ascii_case("key");
+        self.has_key |= is_key;
         convert(&literal, ty, operator, self.names).map_err(|mut message| {
-            // The name is Kafka's, but those who look for records mean something else.
-            if name.eq_ignore_ascii_case("key") {
-                message += "; for the key of a record, use records.key";
+            if is_key {
+                message = format!("{message}; {KEY_HINT}");
             }
             self.error_at(self.place(self.next - 1), message)
         })

@@ -159,7 +159,7 @@ impl<'p> Renderer<'p> for RunFinder<'p> {
     ) -> FaultSummary {
         let mut history = None;
         records::read(message, (self.0, Decoding::Unwanted), (rows.filter, rows.history), &mut |found| {
-            let Found::Record(batch, _) = found else { return };
+            let Found::Record(batch, ..) = found else { return };
             let position = batch.position();
             match part.last_mut() {
                 Some(run) if (run.message, run.batch, run.positions.end) == (message.index, batch.start, position) => {

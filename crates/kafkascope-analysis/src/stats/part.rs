@@ -205,7 +205,7 @@ impl<'p> StatsRenderer<'p> {
                 (self.decoding, records::Decoding::Unwanted),
                 (rows.filter, rows.history),
                 &mut |found| {
-                    if let Found::Record(batch, records::Record { control: None, .. }) = found {
+                    if let Found::Record(batch, records::Record { control: None, .. }, _) = found {
                         *counts.entry(batch.start).or_default() += 1;
                     }
                 },

@@ -15,22 +15,36 @@ use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema
 #[derive(Debug, Clone, Default)]
 pub struct Decoders {
     rules: Vec<Rule>,
+    header_rules: Vec<HeaderRule>,
     lookups: Option<Arc<Lookups>>,
     patience: Patience,
     /// Keys and values that seem to have a schema id, although there is no registry.
-    likely_ids: Arc<Tally>,
+    likely_ids: Tally,
     impatient: OnceLock<Box<Self>>,
 }
 
 /// One user-defined rule.
 #[derive(Debug, Clone)]
 struct Rule {
-    /// Topic name or prefix.
-    topic: Box<str>,
-    is_prefix: bool,
+    topics: Topics,
     /// `None` applies to keys and values.
     part: Option<RecordPart>,
     decoder: Decoder,
+}
+
+/// A user-defined rule for the headers with one name.
+#[derive(Debug, Clone)]
+struct HeaderRule {
+    topics: Topics,
+    name: Box<str>,
+    format: Format,
+}
+
+/// The topics that a rule applies to.
+#[derive(Debug, Clone)]
+struct Topics {
+    name: Box<str>,
+    is_prefix: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -47,6 +61,8 @@ pub(super) struct Formats {
     pub(super) key: Option<Format>,
     /// Format of the values.
     pub(super) value: Option<Format>,
+    /// A bit for each rule for headers that applies to the topic.
+    headers: u64,
 }
 
 /// An invalid decoder rule.
@@ -61,8 +77,8 @@ pub enum DecoderError {
          prefix"
     )]
     Topic(String),
-    /// The part is neither `key` nor `value`.
-    #[error("unknown record part {0:?}; expected key or value")]
+    /// The part is not `key`, `value` or a header.
+    #[error("unknown record part {0:?}; expected key, value or headers.NAME")]
     Part(String),
     /// Unknown format.
     #[error(
@@ -70,14 +86,15 @@ pub enum DecoderError {
         known = FORMATS.map(|(name, _)| name).join(", ")
     )]
     Format(String),
-    /// The file of a schema can't be read or is invalid.
+    /// The file of a schema can't be read or is invalid, or the rule can't have this format.
     #[error("{0}")]
     Schema(String),
 }
 
 impl Decoders {
-    /// Adds a rule: `TOPIC=FORMAT`, `TOPIC:key=FORMAT` or `TOPIC:value=FORMAT`. A topic ending with `*` is a prefix.
-    /// The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema. A format alone applies to all values.
+    /// Adds a rule: `TOPIC=FORMAT`, `TOPIC:key=FORMAT`, `TOPIC:value=FORMAT` or `TOPIC:headers.NAME=FORMAT`. A topic
+    /// ending with `*` is a prefix. The formats `avro:FILE` and `protobuf:FILE#MESSAGE` read a schema. A format alone
+    /// applies to all values.
     pub fn add(&mut self, rule: &str) -> Result<(), DecoderError> {
         self.add_in(rule, Path::new(""))
     }
@@ -88,18 +105,33 @@ impl Decoders {
             ["avro:", "protobuf:"].iter().any(|start| rule.starts_with(start)) || Format::from_name(rule).is_some();
         let split = rule.split_once('=').or(has_no_topic.then_some(("*:value", rule)));
         let (subject, format) = split.ok_or(DecoderError::Syntax)?;
-        let (topic, part) = match subject.split_once(':') {
-            None => (subject, None),
-            Some((topic, "key")) => (topic, Some(RecordPart::Key)),
-            Some((topic, "value")) => (topic, Some(RecordPart::Value)),
-            Some((_, part)) => return Err(DecoderError::Part(part.to_owned())),
-        };
-        let (name, is_prefix) = topic.strip_suffix('*').map_or((topic, false), |name| (name, true));
-        if !(is_prefix && name.is_empty()) && super::topics::topic_name(name.as_bytes()).is_none() {
-            return Err(DecoderError::Topic(topic.to_owned()));
-        }
+        let (topic, part) = subject.split_once(':').map_or((subject, None), |(topic, part)| (topic, Some(part)));
+        let topics = Topics::parse(topic)?;
         self.impatient.take();
-        self.rules.push(Rule { topic: name.into(), is_prefix, part, decoder: Decoder::parse(format, folder)? });
+        let part = match part {
+            None => None,
+            Some("key") => Some(RecordPart::Key),
+            Some("value") => Some(RecordPart::Value),
+            Some(part) => {
+                let name = part.strip_prefix("headers.").filter(|name| !name.is_empty());
+                return self.add_header(topics, name.ok_or_else(|| DecoderError::Part(part.to_owned()))?, format);
+            }
+        };
+        self.rules.push(Rule { topics, part, decoder: Decoder::parse(format, folder)? });
+        Ok(())
+    }
+
+    fn add_header(&mut self, topics: Topics, name: &str, format: &str) -> Result<(), DecoderError> {
+        let Some(format) = Format::from_name(format) else {
+            let known = FORMATS.map(|(name, _)| name).join(", ");
+            return Err(DecoderError::Schema(format!(
+                "unknown format {format:?} for a header; expected one of {known}"
+            )));
+        };
+        if self.header_rules.len() >= u64::BITS as usize {
+            return Err(DecoderError::Schema(format!("the limit is {} rules for headers", u64::BITS)));
+        }
+        self.header_rules.push(HeaderRule { topics, name: name.into(), format });
         Ok(())
     }
 
@@ -122,7 +154,7 @@ impl Decoders {
 
     /// Whether there are neither rules nor a registry.
     pub fn is_empty(&self) -> bool {
-        self.rules.is_empty() && self.lookups.is_none()
+        self.rules.is_empty() && self.header_rules.is_empty() && self.lookups.is_none()
     }
 
     /// Whether there is a registry.
@@ -198,14 +230,24 @@ impl Decoders {
     /// Returns the formats and the schemas of a topic's keys and values. The last matching rule wins.
     pub(super) fn for_topic(&self, topic: &[u8]) -> (Formats, [Option<&RecordSchema>; 2]) {
         let [(key, key_schema), (value, value_schema)] = [RecordPart::Key, RecordPart::Value].map(|part| {
-            let rule = self.rules.iter().rfind(|rule| rule.matches(topic) && rule.part.is_none_or(|own| own == part));
+            let rule =
+                self.rules.iter().rfind(|rule| rule.topics.contains(topic) && rule.part.is_none_or(|own| own == part));
             match rule.map(|rule| &rule.decoder) {
                 Some(Decoder::Format(format)) => (Some(*format), None),
                 Some(Decoder::Schema(schema, _)) => (None, Some(&**schema)),
                 None => (None, None),
             }
         });
-        (Formats { key, value }, [key_schema, value_schema])
+        let matching = self.header_rules.iter().enumerate().filter(|(_, rule)| rule.topics.contains(topic));
+        let headers = matching.fold(0, |bits, (index, _)| bits | 1 << index);
+        (Formats { key, value, headers }, [key_schema, value_schema])
+    }
+
+    /// The format of the headers with a name, in a topic with these formats. The last matching rule wins.
+    pub(super) fn for_header(&self, formats: Formats, name: &[u8]) -> Option<Format> {
+        let mut rules = self.header_rules.iter().enumerate();
+        let found = rules.rfind(|(index, rule)| formats.headers & 1 << index != 0 && rule.name.as_bytes() == name);
+        found.map(|(_, rule)| rule.format)
     }
 
     /// Asks the registry, if there is one.
@@ -230,9 +272,17 @@ impl Decoder {
     }
 }
 
-impl Rule {
-    fn matches(&self, topic: &[u8]) -> bool {
-        let name = self.topic.as_bytes();
+impl Topics {
+    fn parse(text: &str) -> Result<Self, DecoderError> {
+        let (name, is_prefix) = text.strip_suffix('*').map_or((text, false), |name| (name, true));
+        if !(is_prefix && name.is_empty()) && super::topics::topic_name(name.as_bytes()).is_none() {
+            return Err(DecoderError::Topic(text.to_owned()));
+        }
+        Ok(Self { name: name.into(), is_prefix })
+    }
+
+    fn contains(&self, topic: &[u8]) -> bool {
+        let name = self.name.as_bytes();
         if self.is_prefix { topic.starts_with(name) } else { topic == name }
     }
 }
@@ -284,16 +334,19 @@ mod tests {
 
     #[test]
     fn last_matching_rule_wins() {
-        let both = |format| Formats { key: Some(format), value: Some(format) };
+        let both = |format| Formats { key: Some(format), value: Some(format), headers: 0 };
         assert_eq!(formats(&["orders=json"], "orders"), both(Format::Json));
         assert_eq!(formats(&["orders=json"], "orders2"), Formats::default());
         assert_eq!(formats(&["orders*=json"], "orders2"), both(Format::Json));
         assert_eq!(formats(&["*=hex"], "any"), both(Format::Hex));
         assert_eq!(
             formats(&["*=hex", "orders:value=json"], "orders"),
-            Formats { key: Some(Format::Hex), value: Some(Format::Json) }
+            Formats { key: Some(Format::Hex), value: Some(Format::Json), headers: 0 }
         );
-        assert_eq!(formats(&["orders:key=string"], "orders"), Formats { key: Some(Format::Text), value: None });
+        assert_eq!(
+            formats(&["orders:key=string"], "orders"),
+            Formats { key: Some(Format::Text), ..Formats::default() }
+        );
         assert_eq!(formats(&["orders=json", "*=string"], "orders"), both(Format::Text));
     }
 
@@ -305,9 +358,15 @@ mod tests {
         assert_eq!(error("*a=json"), DecoderError::Topic("*a".to_owned()));
         assert_eq!(error("=json"), DecoderError::Topic(String::new()));
         assert_eq!(error("orders:header=json"), DecoderError::Part("header".to_owned()));
+        assert_eq!(error("orders:headers.=json"), DecoderError::Part("headers.".to_owned()));
+        assert!(error("orders:headers.id=avro:a.avsc").to_string().contains("for a header; expected one of string"));
+        let mut decoders = Decoders::default();
+        assert_eq!((0..70).filter(|_| decoders.add("a:headers.b=int").is_ok()).count(), 64);
+        assert_eq!(decoders.for_header(decoders.for_topic(b"a").0, b"b"), Some(Format::Int));
         assert_eq!(
             error("orders=avro").to_string(),
-            "unknown format \"avro\"; expected one of string, json, hex, avro:FILE, protobuf:FILE#MESSAGE"
+            "unknown format \"avro\"; expected one of string, json, hex, short, int, long, float, double, uuid, \
+             avro:FILE, protobuf:FILE#MESSAGE"
         );
     }
 }

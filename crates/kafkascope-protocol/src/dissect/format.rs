@@ -1,6 +1,8 @@
-//! Formats of record keys and values that need no schema.
+//! Formats of keys, values and headers that need no schema.
 
 use std::fmt::Write;
+
+use kafkascope_base::units::counted;
 
 use super::json_text;
 
@@ -13,11 +15,32 @@ pub enum Format {
     Json,
     /// Bytes shown as hexadecimal digits.
     Hex,
+    /// Kafka's `ShortSerializer`. Like the other numbers, it is big-endian.
+    Short,
+    /// Kafka's `IntegerSerializer`.
+    Int,
+    /// Kafka's `LongSerializer`.
+    Long,
+    /// Kafka's `FloatSerializer`.
+    Float,
+    /// Kafka's `DoubleSerializer`.
+    Double,
+    /// A UUID as text, as Kafka's `UUIDSerializer` writes it, or as 16 bytes.
+    Uuid,
 }
 
 /// All formats by the names used on the command line.
-pub(super) const FORMATS: [(&str, Format); 3] =
-    [("string", Format::Text), ("json", Format::Json), ("hex", Format::Hex)];
+pub(super) const FORMATS: [(&str, Format); 9] = [
+    ("string", Format::Text),
+    ("json", Format::Json),
+    ("hex", Format::Hex),
+    ("short", Format::Short),
+    ("int", Format::Int),
+    ("long", Format::Long),
+    ("float", Format::Float),
+    ("double", Format::Double),
+    ("uuid", Format::Uuid),
+];
 
 /// Result of decoding bytes with a format.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +70,11 @@ impl Format {
         FORMATS.iter().find(|(_, format)| *format == self).map_or("", |(name, _)| name)
     }
 
+    /// Whether it is a number or UUID: one value that filters compare by its meaning instead of its bytes.
+    pub fn is_scalar(self) -> bool {
+        !matches!(self, Self::Text | Self::Json | Self::Hex)
+    }
+
     /// Decodes the contents of a key or value.
     pub fn decode(self, bytes: &[u8]) -> Decoded {
         let value = |value, note| Decoded { value: Some(value), note };
@@ -60,8 +88,54 @@ impl Format {
                 Ok(text) => value(DecodedValue::Json(json_text::minify(text)), None),
                 Err(error) => Decoded { value: None, note: Some(format!("not JSON: {}", error.text)) },
             },
+            Self::Short => self.number(bytes, |bytes| i16::from_be_bytes(bytes).to_string()),
+            Self::Int => self.number(bytes, |bytes| i32::from_be_bytes(bytes).to_string()),
+            Self::Long => self.number(bytes, |bytes| i64::from_be_bytes(bytes).to_string()),
+            Self::Float => self.number(bytes, |bytes| float_json(f32::from_be_bytes(bytes))),
+            Self::Double => self.number(bytes, |bytes| float_json(f64::from_be_bytes(bytes))),
+            Self::Uuid => match uuid(bytes) {
+                Some(text) => value(DecodedValue::Text(text), None),
+                None => self.misfit("a UUID as text or in 16 bytes", bytes),
+            },
         }
     }
+
+    /// Kafka's deserializers refuse any other size, too.
+    fn number<const SIZE: usize>(self, bytes: &[u8], json: impl Fn([u8; SIZE]) -> String) -> Decoded {
+        match bytes.try_into() {
+            Ok(bytes) => Decoded { value: Some(DecodedValue::Json(json(bytes))), note: None },
+            Err(_) => self.misfit(&format!("{SIZE} bytes"), bytes),
+        }
+    }
+
+    fn misfit(self, expected: &str, bytes: &[u8]) -> Decoded {
+        let found = counted(bytes.len() as u64, "byte", "bytes");
+        Decoded { value: None, note: Some(format!("invalid {}: expected {expected}, found {found}", self.name())) }
+    }
+}
+
+/// JSON has no numbers for these, so they are strings, as in Avro and Protobuf values.
+fn float_json<F: Into<f64> + Copy + std::fmt::Debug>(number: F) -> String {
+    match number.into() {
+        wide if wide.is_nan() => "\"NaN\"".to_owned(),
+        f64::INFINITY => "\"Infinity\"".to_owned(),
+        f64::NEG_INFINITY => "\"-Infinity\"".to_owned(),
+        _ => format!("{number:?}"),
+    }
+}
+
+/// In lower case, with dashes.
+fn uuid(bytes: &[u8]) -> Option<String> {
+    const DASHES: [usize; 4] = [8, 13, 18, 23];
+    if bytes.len() == size_of::<u128>() {
+        let mut text = hex(bytes);
+        for at in DASHES {
+            text.insert(at, '-');
+        }
+        return Some(text);
+    }
+    let fits = |(at, byte): (usize, &u8)| if DASHES.contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() };
+    (bytes.len() == 36 && bytes.iter().enumerate().all(fits)).then(|| String::from_utf8_lossy(bytes).to_lowercase())
 }
 
 const NOT_UTF8: &str = r"not UTF-8: \xNN is a byte, \\ a backslash";
@@ -102,6 +176,38 @@ mod tests {
         let odd = decoded(Format::Text, b"caf\xe9\\x41");
         assert_eq!((odd.value, odd.note.as_deref()), (text(r"caf\xe9\\x41"), Some(NOT_UTF8)));
         assert_eq!(decoded(Format::Hex, &[0, 0xab, 0xff]), Decoded { value: text("00abff"), note: None });
+    }
+
+    /// The bytes are those of Kafka's serializers: Java's `ByteBuffer`.
+    #[test]
+    fn decodes_numbers() {
+        for (format, bytes, json) in [
+            (Format::Short, &b"\xff\xfe"[..], "-2"),
+            (Format::Int, b"\x00\x01\xe2\x40", "123456"),
+            (Format::Int, b"\x80\0\0\0", "-2147483648"),
+            (Format::Long, b"\x7f\xff\xff\xff\xff\xff\xff\xff", "9223372036854775807"),
+            (Format::Float, b"\x3d\xcc\xcc\xcd", "0.1"),
+            (Format::Float, b"\xff\x80\0\0", "\"-Infinity\""),
+            (Format::Double, b"\x40\x29\0\0\0\0\0\0", "12.5"),
+            (Format::Double, b"\0\0\0\0\0\0\0\x01", "5e-324"),
+            (Format::Double, b"\x7f\xf8\0\0\0\0\0\0", "\"NaN\""),
+        ] {
+            assert_eq!(format.decode(bytes), Decoded { value: Some(DecodedValue::Json(json.to_owned())), note: None });
+        }
+        let note = Some("invalid long: expected 8 bytes, found 4 bytes".to_owned());
+        assert_eq!(Format::Long.decode(b"4711"), Decoded { value: None, note });
+    }
+
+    #[test]
+    fn decodes_uuids() {
+        const TEXT: &str = "2b088147-6047-4798-a385-67de746ecc67";
+        let bytes = 0x2b08_8147_6047_4798_a385_67de_746e_cc67_u128.to_be_bytes();
+        for bytes in [&bytes, TEXT.as_bytes(), TEXT.to_uppercase().as_bytes()] {
+            assert_eq!(Format::Uuid.decode(bytes).value, Some(DecodedValue::Text(TEXT.to_owned())));
+        }
+        for text in ["", &TEXT[1..], &TEXT.replace('-', "0"), &TEXT.replace('a', "g")] {
+            assert_eq!(Format::Uuid.decode(text.as_bytes()).value, None);
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@ use super::plain::headers_of;
 use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
+use crate::dissect::header_formats::known_format;
 use crate::dissect::state::{SecretPolicy, ValueSchema};
 use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
@@ -127,6 +128,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Passes on a whole record. Returns false instead if it has to be decoded field by field.
     #[inline]
     fn plain_record(&mut self, record: &PlainRecord<'_>) -> bool {
+        if record.headers().any(|(name, value)| known_format(name, value.unwrap_or_default()).is_some()) {
+            return false;
+        }
         if self.schemas.is_some() {
             return self.schema_record(record);
         }
@@ -236,7 +240,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.enter(scope, input.offset());
         let (mut result, mut index) = (Ok(()), 0);
         while result.is_ok() && index < count && !self.visitor.is_full() {
-            result = self.header_of_record(input, index, header);
+            result = self.header_of_record(input, index, header, list.options);
             index += 1;
         }
         self.path.pop();
@@ -247,30 +251,44 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         result
     }
 
-    fn header_of_record(&mut self, input: &mut Bytes<'_>, index: u32, header: StructArray<'p>) -> Result<(), Halt> {
+    fn header_of_record(
+        &mut self,
+        input: &mut Bytes<'_>,
+        index: u32,
+        header: StructArray<'p>,
+        options: DecodeOptions<'p>,
+    ) -> Result<(), Halt> {
         let [key_length, key, value_length, value] = header.fields else { return Err(Halt) };
         let member = Member::Element(header.element, index);
         self.push_path(member, input.offset())?;
         self.visitor.enter(Scope::Struct(member, header.structure), input.offset());
-        let plain = |field| {
-            move |walker: &mut Self, bytes: &[u8], at| {
-                walker.emit(Member::Field(field), Value::Bytes(Some(bytes)), at);
-            }
-        };
-        let result = self.sized(input, key_length, key, plain(key));
-        let result = result.and_then(|()| self.sized(input, value_length, value, plain(value)));
+        let mut name: &[u8] = &[];
+        let result = self.sized(input, key_length, key, |walker, bytes, at| {
+            name = bytes;
+            walker.emit(Member::Field(key), Value::Bytes(Some(bytes)), at);
+        });
+        let result = result.and_then(|()| {
+            self.sized(input, value_length, value, |walker, bytes, at| {
+                let given = options.decoders.and_then(|decoders| decoders.for_header(walker.state.formats, name));
+                let format = given.or_else(|| known_format(name, bytes));
+                match format.filter(|_| walker.secret_policy == SecretPolicy::ShowAll) {
+                    Some(format) => walker.visitor.content(Member::Field(value), bytes, format, at),
+                    None => walker.emit(Member::Field(value), Value::Bytes(Some(bytes)), at),
+                }
+            })
+        });
         self.path.pop();
         self.visitor.leave(Scope::Struct(member, header.structure), input.offset());
         result
     }
 
     /// Reads a length and passes the bytes after it to `emit`. A negative length means null.
-    fn sized(
+    fn sized<'b>(
         &mut self,
-        input: &mut Bytes<'_>,
+        input: &mut Bytes<'b>,
         length_field: &'p Field,
         field: &'p Field,
-        emit: impl FnOnce(&mut Self, &[u8], Span),
+        emit: impl FnOnce(&mut Self, &'b [u8], Span),
     ) -> Result<(), Halt> {
         let length = self.varint(input, length_field)?;
         let start = input.offset();

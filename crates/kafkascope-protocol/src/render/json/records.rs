@@ -20,6 +20,24 @@ pub(super) struct DecodedContents {
 }
 
 impl DecodedContents {
+    fn add(&mut self, field: &Field, bytes: &[u8], format: Format) {
+        let Self { values, notes, .. } = self;
+        let decoded = format.decode(bytes);
+        if let Some(value) = decoded.value {
+            values.extend_from_slice(field.json_key.as_bytes());
+            match value {
+                DecodedValue::Text(text) => string(values, &text),
+                DecodedValue::Json(json) => values.extend_from_slice(json.as_bytes()),
+            }
+            values.push(b',');
+        }
+        if let Some(note) = decoded.note {
+            notes.extend_from_slice(field.json_key.as_bytes());
+            string(notes, &note);
+            notes.push(b',');
+        }
+    }
+
     pub(super) fn write(&mut self, out: &mut Vec<u8>) {
         for (key, members) in [("\"_decoded\":{", &mut self.values), ("\"_decodeNotes\":{", &mut self.notes)] {
             if !members.is_empty() {
@@ -125,23 +143,16 @@ impl JsonWriter<'_, '_> {
         }
     }
 
-    /// Decodes a key or value in the format of its topic.
+    /// Decodes a key, value or header value in its format.
     pub(super) fn decode_content(&mut self, field: &Field, bytes: &[u8], format: Format) {
-        let DecodedContents { depth, values, notes } = &mut self.decoded;
-        *depth = self.buffers.outer.len();
-        let decoded = format.decode(bytes);
-        if let Some(value) = decoded.value {
-            values.extend_from_slice(field.json_key.as_bytes());
-            match value {
-                DecodedValue::Text(text) => string(values, &text),
-                DecodedValue::Json(json) => values.extend_from_slice(json.as_bytes()),
-            }
-            values.push(b',');
-        }
-        if let Some(note) = decoded.note {
-            notes.extend_from_slice(field.json_key.as_bytes());
-            string(notes, &note);
-            notes.push(b',');
+        if field.is_record_part() {
+            self.decoded.depth = self.buffers.outer.len();
+            self.decoded.add(field, bytes, format);
+        } else {
+            // The value is the last member of a header.
+            let mut header = DecodedContents::default();
+            header.add(field, bytes, format);
+            header.write(self.out);
         }
     }
 
