@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{
-    self, BatchInfo, DecodeOptions, DecodedValue, Fault, FaultKind, FaultSummary, Format, Member, Nesting, Part,
-    PlainRecord, SchemaValue, Scope, Span, TopicId, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
+    self, BatchInfo, DecodeOptions, DecodedValue, Decoders, Fault, FaultKind, FaultSummary, Format, Member, Nesting,
+    Part, PlainRecord, SchemaValue, Scope, Span, TopicId, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
 use kafkascope_protocol::render::json::{self, JsonWriter};
@@ -249,13 +249,15 @@ impl<'p> Reader<'_, '_, 'p> {
     fn decode_with_schema(&mut self, part: Option<RecordPart>, value: &SchemaValue<'_, 'p>) {
         let Some(decoded) = self.decoded(part) else { return };
         let (json, problem) = json::schema_text(value);
+        let remark = value.remark().filter(|_| problem.is_none());
         *decoded = Decoded {
             value: json.map(DecodedValue::Json),
             is_partial: problem.is_some(),
             schema: value.schema_name(),
-            note: problem.as_ref().map(ToString::to_string),
+            note: problem.as_ref().map(ToString::to_string).or_else(|| remark.map(|remark| remark.to_string())),
         };
         self.tallies.extend(problem.map(|problem| problem.tally()));
+        self.tallies.extend(remark.and(self.options.decoders).map(Decoders::remarks));
     }
 
     /// Starts to write a payload as JSON, if it is the key or value of a record, or else a scope in one.

@@ -252,10 +252,11 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
         self.value_of(member.field().map(protocol::Field::key), member, Value::Bytes(Some(value.bytes)));
-        if let Some(part) = self.wanted_part(member, |_| true)
-            && let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part))
-        {
+        let Some(part) = self.wanted_part(member, |_| true) else { return };
+        if let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part)) {
             problem.tally().add_filtered();
+        } else if let Some(decoders) = value.remark().and(self.evaluation.decoding.decoders) {
+            decoders.remarks().add_filtered();
         }
     }
 

@@ -1,11 +1,13 @@
 //! Decodes the keys and values of a message's records, and keeps only what is wrong with them.
 
+use std::sync::Arc;
+
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueProblem, Visitor,
-    dissect,
+    BatchInfo, DecodeOptions, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueFault,
+    ValueProblem, Visitor, dissect, topic_name,
 };
-use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::protocol::{Meaning, Side};
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_protocol::values::framing::{Framing, RecordPart};
 use kafkascope_protocol::values::registry::{SchemaId, SchemaType};
@@ -34,6 +36,8 @@ pub(crate) struct BatchValues {
     pub length: i64,
     pub keys: Counts,
     pub values: Counts,
+    /// Of the keys and of the values. The registry is only asked if some have no schema id.
+    pub subjects: [Subject; 2],
     /// The first ones for each part and defect.
     pub described: Vec<BadValue>,
     pub skipped: Vec<(Obstacle, u64)>,
@@ -47,7 +51,20 @@ pub(crate) struct Counts {
     pub decoded: u64,
     /// Eight bytes that may be a number, or a schema id with data.
     pub ambiguous: u64,
+    /// Those with [`Defect::Unframed`] that name their schema as Apicurio 2 does.
+    pub apicurio: u64,
     defects: [u64; Defect::ALL.len()],
+}
+
+/// Whether the registry has the usual subject of a topic's keys or values.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    #[default]
+    NotAsked,
+    /// With the reason, escaped.
+    Unknown(String),
+    Missing,
+    Registered,
 }
 
 /// Why a deserializer would fail.
@@ -88,6 +105,7 @@ pub(crate) enum Detail {
     Misfit(Box<Misfit>),
     Empty,
     NoId,
+    Apicurio,
     /// The bytes may be no GUID but contents, so they aren't kept.
     UnknownGuid,
     UnknownSchema(SchemaId),
@@ -115,7 +133,7 @@ impl Detail {
     pub(crate) fn defect(&self) -> Defect {
         match self {
             Self::Misfit(_) => Defect::Misfit,
-            Self::Empty | Self::NoId | Self::UnknownGuid => Defect::Unframed,
+            Self::Empty | Self::NoId | Self::Apicurio | Self::UnknownGuid => Defect::Unframed,
             Self::UnknownSchema(_) => Defect::UnknownSchema,
         }
     }
@@ -129,6 +147,7 @@ impl Counts {
     pub(crate) fn add(&mut self, other: &Self) {
         self.decoded += other.decoded;
         self.ambiguous += other.ambiguous;
+        self.apicurio += other.apicurio;
         self.defects.iter_mut().zip(other.defects).for_each(|(own, other)| *own += other);
     }
 }
@@ -150,6 +169,7 @@ pub(super) fn read<'p>(message: &Message<'_, 'p>, options: DecodeOptions<'p>) ->
         options: options.with_topics(message.topics),
         frame: message.frame,
         side: message.side(),
+        topic: None,
         batches: Vec::new(),
         batch: None,
         stated: 0,
@@ -165,6 +185,8 @@ struct Reader<'m> {
     options: DecodeOptions<'m>,
     frame: &'m [u8],
     side: Side,
+    /// The current topic, if its name is known.
+    topic: Option<Arc<str>>,
     batches: Vec<BatchValues>,
     /// The current batch, unless it is corrupt.
     batch: Option<BatchValues>,
@@ -194,10 +216,25 @@ impl Reader<'_> {
             length: header.map_or(0, |header| i64::from(header.last_offset_delta) + 1),
             keys: Counts::default(),
             values: Counts::default(),
+            subjects: Default::default(),
             described: Vec::new(),
             skipped: Vec::new(),
             unread: 0,
         })
+    }
+
+    fn subject(&self, part: RecordPart, counts: &Counts) -> Subject {
+        // Kafka's own topics aren't judged.
+        let topic = self.topic.as_deref().filter(|topic| !topic.starts_with("__"));
+        let is_needed = counts.with(Defect::Unframed) + counts.ambiguous > 0;
+        let Some((decoders, topic)) = self.options.decoders.zip(topic).filter(|_| is_needed) else {
+            return Subject::NotAsked;
+        };
+        match decoders.has_subject(topic.as_bytes(), part) {
+            Ok(true) => Subject::Registered,
+            Ok(false) => Subject::Missing,
+            Err(failure) => Subject::Unknown(escaped(&failure.reason)),
+        }
     }
 
     /// The part of a record that a member is. The key of a compressed legacy message belongs to no record.
@@ -227,8 +264,23 @@ impl Reader<'_> {
     fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>) {
         let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
         let Some(problem) = value.problem() else {
-            batch.counts(part).decoded += 1;
-            return;
+            let Some(schema) = value.data_schema() else { return };
+            let is_of_rule = || self.options.decoders.is_some_and(|decoders| decoders.is_of_rule(schema));
+            // With a schema of the registry, only missing indexes cause a remark.
+            if value.remark().is_none() || is_of_rule() {
+                batch.counts(part).decoded += 1;
+                return;
+            }
+            return self.add(part, Defect::Misfit, value.span, || {
+                Detail::Misfit(Box::new(Misfit {
+                    schema: value.schema_name(),
+                    is_of_rule: false,
+                    byte: value.reading.framing.size() as u32,
+                    is_inflated: false,
+                    field: String::new(),
+                    expected: "the message indexes that Confluent's deserializers need".to_owned(),
+                }))
+            });
         };
         match &problem {
             ValueProblem::Schema(id, failure) => match failure.kind {
@@ -236,6 +288,10 @@ impl Reader<'_> {
                     self.add(part, Defect::UnknownSchema, value.span, || Detail::UnknownSchema(*id));
                 }
                 FailureKind::WrongGuess => self.add(part, Defect::Unframed, value.span, || Detail::UnknownGuid),
+                FailureKind::OtherFraming => {
+                    batch.counts(part).apicurio += 1;
+                    self.add(part, Defect::Unframed, value.span, || Detail::Apicurio);
+                }
                 FailureKind::Invalid => self.skip(Obstacle::NoSchema(escaped(&problem.to_string()))),
                 FailureKind::Unavailable | FailureKind::Pending => {
                     self.skip(Obstacle::NoSchema(escaped(&failure.reason)));
@@ -258,7 +314,12 @@ impl Reader<'_> {
                         byte: *byte,
                         is_inflated: *is_inflated,
                         field: escaped(&fault.path),
-                        expected: fault.expected(),
+                        expected: match fault.kind {
+                            FaultKind::Value(ValueFault::OtherFormat(name)) => {
+                                format!("{}, not {name}", fault.expected())
+                            }
+                            _ => fault.expected(),
+                        },
                     }))
                 });
             }
@@ -284,6 +345,8 @@ impl<'m> Visitor<'m> for Reader<'m> {
             && let Some(mut batch) = self.batch.take()
         {
             batch.unread = batch.unread.saturating_sub(self.records.into());
+            batch.subjects =
+                [self.subject(RecordPart::Key, &batch.keys), self.subject(RecordPart::Value, &batch.values)];
             if self.side == Side::Request {
                 batch.offset = self.produced;
                 self.produced = self.produced.saturating_add(batch.length);
@@ -316,7 +379,18 @@ impl<'m> Visitor<'m> for Reader<'m> {
     }
 
     fn value(&mut self, member: Member<'m>, value: Value<'_>, span: Span) {
-        let Value::Bytes(Some(bytes)) = value else { return };
+        let bytes = match (value, member.field().and_then(|field| field.meaning)) {
+            (Value::Bytes(Some(bytes)), _) => bytes,
+            (Value::String(Some(name)), Some(Meaning::Topic)) if self.batch.is_none() => {
+                self.topic = topic_name(name).map(Arc::from);
+                return;
+            }
+            (Value::Uuid(id), Some(Meaning::TopicId)) if self.batch.is_none() => {
+                self.topic = self.options.topics.and_then(|topics| topics.name(id));
+                return;
+            }
+            _ => return,
+        };
         let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
         if bytes.len() == size_of::<i64>() && matches!(Framing::read(bytes), Framing::Id(_)) {
             batch.counts(part).ambiguous += 1;

@@ -17,9 +17,12 @@ pub struct Decoders {
     rules: Vec<Rule>,
     header_rules: Vec<HeaderRule>,
     lookups: Option<Arc<Lookups>>,
+    apicurio: Option<Arc<Failure>>,
     patience: Patience,
     /// Keys and values that seem to have a schema id, although there is no registry.
     likely_ids: Tally,
+    /// Keys and values with a [remark](super::SchemaValue::remark).
+    remarks: Tally,
     impatient: OnceLock<Box<Self>>,
 }
 
@@ -139,6 +142,9 @@ impl Decoders {
     pub fn set_registry(&mut self, registry: Arc<dyn Registry>) {
         self.impatient.take();
         self.lookups = Some(Lookups::new(registry));
+        // Apicurio's own ids differ from those that it serves to Confluent's clients, so they would find wrong schemas.
+        let reason = "framing of Apicurio 2, whose ids --registry can't look up; use --decode".into();
+        self.apicurio = Some(Arc::new(Failure { kind: FailureKind::OtherFraming, reason, tally: Tally::new() }));
     }
 
     /// The same decoders, with another limit on waiting for the registry.
@@ -187,6 +193,11 @@ impl Decoders {
         &self.likely_ids
     }
 
+    /// Counts keys and values with a [remark](super::SchemaValue::remark).
+    pub fn remarks(&self) -> &Tally {
+        &self.remarks
+    }
+
     /// Describes what wasn't decoded so far: one message for each reason, with a count.
     pub fn problems(&self) -> Vec<String> {
         /// Messages beyond this number are summed up.
@@ -198,6 +209,10 @@ impl Decoders {
             }
         };
         let misfit = ("decoded only in part", "the data doesn't fit, or exceeds a limit");
+        add(("may have wrong fields", "the framing selects another Protobuf message, or none"), None, &self.remarks);
+        if let Some(Failure { reason, tally, .. }) = self.apicurio() {
+            add(("not decoded", &**reason), None, tally);
+        }
         let mut counted_schemas = std::collections::HashSet::new();
         for (id, result) in self.lookups.iter().flat_map(|lookups| lookups.results()) {
             let name = id.map(|id| id.to_string());
@@ -248,6 +263,11 @@ impl Decoders {
         let mut rules = self.header_rules.iter().enumerate();
         let found = rules.rfind(|(index, rule)| formats.headers & 1 << index != 0 && rule.name.as_bytes() == name);
         found.map(|(_, rule)| rule.format)
+    }
+
+    /// Why the registry, if there is one, isn't asked for the ids of Apicurio 2.
+    pub(super) fn apicurio(&self) -> Option<&Failure> {
+        self.apicurio.as_deref()
     }
 
     /// Asks the registry, if there is one.

@@ -6,6 +6,7 @@ use super::decoders::Formats;
 use super::fit::{fit_request, fit_response};
 use super::inflate::{Codec, InflateError, zlib};
 use super::records::Compression;
+use super::schema_value::layout::Candidates;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
 use super::topic_schemas::TopicSchemas;
@@ -64,8 +65,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     pub(super) fn enter_topic(&mut self, name: Option<&[u8]>, options: DecodeOptions<'p>) {
         self.state.topic = name.and_then(|name| options.catalog.topic_format(name));
         self.state.formats = Formats::default();
-        if let Some(decoders) = options.decoders.filter(|decoders| !decoders.is_empty()) {
-            (self.state.formats, self.schemas) = TopicSchemas::new(decoders, name.unwrap_or_default());
+        let (name, decoders) = (name.unwrap_or_default(), options.decoders.filter(|decoders| !decoders.is_empty()));
+        if decoders.is_some() || Candidates::may_be_named(name) {
+            (self.state.formats, self.schemas) = TopicSchemas::new(decoders, name);
+        } else if self.schemas.is_some() {
+            self.schemas = None;
         }
     }
 

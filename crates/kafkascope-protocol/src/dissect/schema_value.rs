@@ -1,92 +1,46 @@
 //! A record's key or value that has a schema: its framing, and the walk over its fields.
 
+pub(super) mod layout;
+mod reading;
+
 use std::fmt;
 
+use self::layout::Piece;
+pub use self::reading::Reading;
+use self::reading::Shape;
+pub(super) use self::reading::Wrapped;
 use super::context::DecodeContext;
 use super::inflate::{Codec, InflateError};
 use super::walk::{Halt, ValueBudget, Walker};
-use super::{Fault, FaultKind, Format, Inflated, Member, Part, Scope, Span, ValueFault, Visitor, json_text};
+use super::{Fault, FaultKind, Format, Inflated, Member, Part, Scope, Span, Value, ValueFault, Visitor, json_text};
 use crate::protocol::Struct;
-use crate::values::framing::{Framing, Marker, message_indexes, message_name};
+use crate::values::framing::{Framing, Marker};
 use crate::values::registry::{SchemaId, SchemaType};
 use crate::values::{Failure, FailureKind, RecordSchema, Tally};
 use crate::wire::{self, Bytes};
 
-/// How the bytes of a key or value are read.
+/// Why the fields of a key or value may be wrong, although it is decoded completely.
 #[derive(Debug, Clone, Copy)]
-pub struct Reading<'p> {
-    /// How they name their schema.
-    pub framing: Framing,
-    /// The schema, or why there is none.
-    pub schema: Result<&'p RecordSchema, &'p Failure>,
-    /// The type that a header or the framing selects, if it selects one.
-    selected: Option<Selection<'p>>,
+pub enum Remark<'p> {
+    /// No indexes select a Protobuf message, so it is decoded as this one.
+    NoIndexes(&'p Struct),
+    /// A rule forces a Protobuf message, but the framing selects another one, which the schema may not have.
+    OtherMessage {
+        /// That of the rule.
+        forced: &'p Struct,
+        /// That of the framing.
+        selected: Option<&'p Struct>,
+    },
 }
 
-/// The type of the data.
-#[derive(Debug, Clone, Copy)]
-struct Selection<'p> {
-    /// `None` if the schema doesn't have the selected message.
-    root: Option<&'p Struct>,
-    /// The bytes at the start of the data that select it.
-    marker: Option<(Marker, u32)>,
-}
-
-impl<'p> Reading<'p> {
-    /// `indexes` are the bytes after the id in a header.
-    #[inline]
-    pub(super) fn new(framing: Framing, schema: Result<&'p RecordSchema, &'p Failure>, indexes: Option<&[u8]>) -> Self {
-        let selected = match (schema, indexes) {
-            (Ok(schema), Some(indexes @ [_, ..])) if schema.ty == SchemaType::Protobuf => {
-                let message = wire::read(indexes, message_indexes).and_then(|path| schema.message_at(path));
-                Some(Selection { root: schema.root_or(message), marker: None })
+impl fmt::Display for Remark<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoIndexes(root) => write!(f, "no message indexes, as from KafkaJS; decoded as {}", root.name),
+            Self::OtherMessage { forced, selected } => {
+                let selected = selected.map_or("another message", |selected| &selected.name);
+                write!(f, "the framing selects {selected}; decoded as {}, as the rule says", forced.name)
             }
-            _ => None,
-        };
-        Self { framing, schema, selected }
-    }
-
-    /// The same reading for data of another type. `None` is a Protobuf message that the schema doesn't have.
-    pub(super) fn with_root(self, root: Option<&'p Struct>) -> Self {
-        Self { selected: Some(Selection { root, marker: None }), ..self }
-    }
-
-    /// The compressed data of a key or value, if it has any.
-    #[inline]
-    pub fn compressed(self, bytes: &[u8]) -> Option<&[u8]> {
-        let is_compressed = matches!(self.framing, Framing::Glue { is_compressed: true, .. });
-        bytes.get(self.framing.size()..).filter(|_| is_compressed)
-    }
-
-    #[inline]
-    fn select(self, schema: &'p RecordSchema, data: Bytes<'_>) -> Selection<'p> {
-        let default = Selection { root: schema.root(), marker: None };
-        if schema.ty != SchemaType::Protobuf {
-            return self.selected.unwrap_or(default);
-        }
-        let selection = |marker, rest: Bytes<'_>, message| Selection {
-            root: schema.root_or(message),
-            marker: Some((marker, rest.offset() - data.offset())),
-        };
-        // Indexes and the fields after them can look like a name.
-        let has_indexes = || {
-            matches!(self.framing, Framing::Id(_) | Framing::Guid(_))
-                && message_indexes(data).is_ok_and(|(_, path)| schema.message_at(path).is_some())
-        };
-        match (self.selected, self.framing, message_name(data)) {
-            (Some(selected), ..) => selected,
-            (_, Framing::Bare, _) => default,
-            (_, Framing::Glue { .. }, _) => wire::uvarint(data).map_or(default, |(rest, number)| {
-                selection(Marker::MessageNumber, rest, schema.message_numbered(number))
-            }),
-            (_, _, Ok((rest, name))) if schema.message_named(name).is_some() || !has_indexes() => {
-                selection(Marker::MessageName, rest, schema.message_named(name))
-            }
-            (_, Framing::Id(_) | Framing::Guid(_), _) => match message_indexes(data) {
-                Ok((rest, path)) => selection(Marker::MessageIndexes, rest, schema.message_at(path)),
-                Err(_) => Selection { root: None, marker: Some((Marker::MessageIndexes, data.len().min(1) as u32)) },
-            },
-            _ => default,
         }
     }
 }
@@ -189,7 +143,62 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     /// The type of the data.
     #[inline]
     pub fn root(&self) -> Option<&'p Struct> {
-        self.reading.select(self.reading.schema.ok()?, self.data()).root
+        let schema = self.reading.schema.ok()?;
+        match self.reading.shape {
+            Shape::Data => self.reading.select(schema, self.data()).applied(schema),
+            Shape::Other(_) => None,
+            Shape::Wrapped(_) => schema.root(),
+        }
+    }
+
+    /// Whether it has a layout of Kafka Streams or MirrorMaker. [`SchemaValue::walk`] passes the application's data in
+    /// it to [`Visitor::schema_value`].
+    #[inline]
+    pub fn has_layout(&self) -> bool {
+        matches!(self.reading.shape, Shape::Wrapped(_))
+    }
+
+    /// Whether it is in a container or compression that isn't decoded.
+    #[inline]
+    pub fn is_packed(&self) -> bool {
+        matches!(self.reading.shape, Shape::Other(_))
+    }
+
+    /// The schema of the application's data; of several in a layout, the first.
+    #[inline]
+    pub fn data_schema(&self) -> Option<&'p RecordSchema> {
+        match self.reading.shape {
+            Shape::Wrapped(Wrapped { schemas: [first, _], .. }) => first,
+            _ => self.reading.schema.ok(),
+        }
+    }
+
+    /// What readers of its fields have to know.
+    #[inline]
+    pub fn remark(&self) -> Option<Remark<'p>> {
+        self.data_schema().filter(|schema| schema.ty == SchemaType::Protobuf).and_then(|schema| self.doubt(schema))
+    }
+
+    fn doubt(&self, schema: &'p RecordSchema) -> Option<Remark<'p>> {
+        let Reading { framing, selected, shape, .. } = self.reading;
+        if let Shape::Wrapped(_) = shape {
+            let mut first = FirstRemark(None);
+            self.walk(&mut first);
+            return first.0;
+        }
+        let selection = self.reading.select(schema, self.data());
+        let forced = selection.applied(schema).filter(|_| !self.is_packed())?;
+        match (selection.root, selection.marker) {
+            _ if selected.is_some() && matches!(framing, Framing::Id(_) | Framing::Guid(_)) => {
+                Some(Remark::NoIndexes(forced))
+            }
+            (Some(root), _) if std::ptr::eq(root, forced) => None,
+            // A position that the user's file lacks says nothing: it may have fewer messages than the producer's.
+            (Some(_), _) | (None, Some((Marker::MessageName, _))) => {
+                Some(Remark::OtherMessage { forced, selected: selection.root })
+            }
+            (None, _) => None,
+        }
     }
 
     /// Names the schema: by its id if the record has one, otherwise by its type.
@@ -211,7 +220,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
             Ok(schema) => schema,
             Err(failure) => return Some(ValueProblem::Schema(self.reading.framing.id()?, failure)),
         };
-        let fault = Box::new(fault?);
+        let (fault, schema) = (Box::new(fault?), self.data_schema().unwrap_or(schema));
         let is_inflated = fault.span.buffer != self.span.buffer;
         let byte = fault.span.start.saturating_sub(if is_inflated { 0 } else { self.start() });
         Some(ValueProblem::Data { schema, fault, byte, is_inflated })
@@ -227,17 +236,42 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     /// exactly once. Without a schema, it reports nothing.
     pub fn walk<V: Visitor<'p> + ?Sized>(&self, visitor: &mut V) {
         let Ok(schema) = self.reading.schema else { return };
+        if let Shape::Wrapped(wrapped) = self.reading.shape {
+            return self.walk_layout(wrapped, visitor);
+        }
         let mut walker = Walker::new(visitor, 0, DecodeContext::default());
         let limit = BASE_VALUES.saturating_add((self.data().len() as u32).saturating_mul(VALUES_PER_BYTE));
         (walker.buffer, walker.values) = (self.span.buffer, Some(ValueBudget { limit, used: 0 }));
         let mut input = Bytes::at(self.bytes, self.start());
         if walker.framing(&mut input, self.reading.framing, schema).is_ok() {
-            match self.inflated {
-                Some(inflated) => walker.compressed_data(&mut input, inflated, self.reading, schema),
-                None => walker.data(&mut input, self.reading, schema),
+            match (self.inflated, self.reading.shape) {
+                (Some(inflated), _) => walker.compressed_data(&mut input, inflated, self.reading, schema),
+                (_, Shape::Other(name)) => {
+                    walker.value_fault("content", "bytes", walker.rest_span(input), ValueFault::OtherFormat(name));
+                }
+                _ => walker.data(&mut input, self.reading, schema),
             }
         }
         walker.emit_rest(&mut input, Part::Undecoded);
+    }
+
+    #[inline(never)]
+    fn walk_layout<V: Visitor<'p> + ?Sized>(&self, wrapped: Wrapped<'p>, visitor: &mut V) {
+        wrapped.layout.split(Bytes::at(self.bytes, self.start()), &mut |piece, start, end| {
+            let span = Span { start, len: end - start, ..self.span };
+            match piece {
+                Piece::Value(field, value) => visitor.value(Member::Field(field), value, span),
+                Piece::Part(part) => visitor.part(part, span),
+                Piece::Enter(scope) => visitor.enter(scope, start),
+                Piece::Leave(scope) => visitor.leave(scope, end),
+                Piece::Data(field, bytes) => match self.reading.inner(wrapped, bytes) {
+                    Some(inner) => {
+                        visitor.schema_value(Member::Field(field), &SchemaValue::new(inner, bytes, span, None))
+                    }
+                    None => visitor.value(Member::Field(field), Value::Bytes(Some(bytes)), span),
+                },
+            }
+        });
     }
 
     #[inline]
@@ -253,9 +287,21 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     }
 }
 
+struct FirstRemark<'p>(Option<Remark<'p>>);
+
+impl<'p> Visitor<'p> for FirstRemark<'p> {
+    fn schema_value(&mut self, _: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.0 = self.0.or_else(|| value.remark());
+    }
+}
+
 struct FirstFault(Option<Fault>);
 
-impl Visitor<'_> for FirstFault {
+impl<'p> Visitor<'p> for FirstFault {
+    fn schema_value(&mut self, _: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        value.walk(self);
+    }
+
     fn fault(&mut self, fault: &Fault) {
         self.0.get_or_insert_with(|| fault.clone());
     }
@@ -279,8 +325,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     #[inline]
     fn marker(&mut self, input: &mut Bytes<'_>, marker: Marker, size: usize) -> Span {
         let (own, rest) = input.split(size);
-        let number =
-            own.as_slice().iter().take(size_of::<i64>()).fold(0, |number, byte| number << 8 | i64::from(*byte));
+        let number = match marker {
+            Marker::Length => wire::uvarint(own).map_or(0, |(_, length)| length.into()),
+            _ => own.as_slice().iter().take(size_of::<i64>()).fold(0, |number, byte| number << 8 | i64::from(*byte)),
+        };
         let at = self.span(own.offset(), rest);
         self.visitor.part(Part::Marker(marker, number), at);
         *input = rest;
@@ -317,7 +365,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Decodes all of the input.
     #[inline]
     fn data(&mut self, input: &mut Bytes<'_>, reading: Reading<'p>, schema: &'p RecordSchema) {
-        let Selection { root, marker } = reading.select(schema, *input);
+        let selection = reading.select(schema, *input);
+        let (root, marker) = (selection.applied(schema), selection.marker);
         let mut at = self.span(input.offset(), *input);
         if let Some((marker, size)) = marker {
             at = self.marker(input, marker, size as usize);

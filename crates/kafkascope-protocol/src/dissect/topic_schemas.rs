@@ -1,25 +1,29 @@
 //! Finds out which schema and framing a key or value has.
 
+mod layouts;
+
 use arrayvec::ArrayString;
 
 use super::decoders::{Decoders, Formats};
 use super::format::Format;
+use super::schema_value::layout::Candidates;
 use super::schema_value::{Reading, SchemaValue};
-use crate::values::framing::{Framing, RecordPart, SchemaHeader, message_header, message_name};
-use crate::values::registry::{SchemaId, SchemaType};
+use crate::values::framing::{Framing, RecordPart, SchemaHeader, message_header};
+use crate::values::registry::SchemaId;
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
-use crate::wire;
 
 /// What is known about the keys and values of a topic within one message.
 #[derive(Debug)]
 pub(super) struct TopicSchemas<'p> {
-    decoders: &'p Decoders,
+    decoders: Option<&'p Decoders>,
     /// Empty if unknown.
     topic: ArrayString<MAX_TOPIC>,
     key: PartSchemas<'p>,
     value: PartSchemas<'p>,
     /// The user has picked the bytes as a key or value with a schema.
     pub(super) is_pasted: bool,
+    /// The key that was just read has a layout without data.
+    has_fixed_key: bool,
 }
 
 /// Kafka's limit on the names of topics.
@@ -31,21 +35,47 @@ struct PartSchemas<'p> {
     given: Option<&'p RecordSchema>,
     /// The last answer of the registry. Most records have the schema of the one before.
     recent: Option<(SchemaId, Lookup<'p>)>,
+    layouts: Candidates,
 }
 
 type Lookup<'p> = Result<&'p RecordSchema, &'p Failure>;
 
+impl Decoders {
+    /// Whether the registry has the usual subject of a topic's keys or values. The error is why that isn't known.
+    pub fn has_subject(&self, topic: &[u8], part: RecordPart) -> Result<bool, &Failure> {
+        let Some(topic) = super::topics::topic_name(topic) else { return Ok(false) };
+        match self.look_up(&Query { id: None, subject: subject(topic, part), is_guess: false }) {
+            None => Ok(false),
+            Some(Ok(_)) => Ok(true),
+            Some(Err(failure)) if failure.kind == FailureKind::Missing => Ok(false),
+            Some(Err(failure)) => Err(failure),
+        }
+    }
+}
+
+fn subject(topic: &str, part: RecordPart) -> ArrayString<255> {
+    let mut subject = ArrayString::new();
+    for text in [topic, "-", part.name()] {
+        subject.push_str(text);
+    }
+    subject
+}
+
 impl<'p> TopicSchemas<'p> {
     /// Also returns the formats of the topic. `None` if nothing in it can have a schema.
-    pub(super) fn new(decoders: &'p Decoders, topic: &[u8]) -> (Formats, Option<Self>) {
-        let (formats, given) = decoders.for_topic(topic);
+    pub(super) fn new(decoders: Option<&'p Decoders>, topic: &[u8]) -> (Formats, Option<Self>) {
+        let (formats, given) = decoders.map(|decoders| decoders.for_topic(topic)).unwrap_or_default();
         let has_json = [formats.key, formats.value].contains(&Some(Format::Json));
-        if !decoders.has_registry() && given.iter().all(Option::is_none) && !has_json {
+        let layouts = [RecordPart::Key, RecordPart::Value].map(|part| Candidates::of(topic, part));
+        let has_schemas = decoders.is_some_and(Decoders::has_registry) || given.iter().any(Option::is_some);
+        if !has_schemas && !has_json && !layouts.into_iter().any(Candidates::has_named) {
             return (formats, None);
         }
         let topic = super::topics::topic_name(topic).and_then(|name| ArrayString::from(name).ok()).unwrap_or_default();
-        let [key, value] = given.map(|given| PartSchemas { given, recent: None });
-        (formats, Some(Self { decoders, topic, key, value, is_pasted: false }))
+        let ([key, value], [key_layouts, value_layouts]) = (given, layouts);
+        let key = PartSchemas { given: key, recent: None, layouts: key_layouts };
+        let value = PartSchemas { given: value, recent: None, layouts: value_layouts };
+        (formats, Some(Self { decoders, topic, key, value, is_pasted: false, has_fixed_key: false }))
     }
 
     /// Returns `None` for bytes without a schema.
@@ -57,8 +87,22 @@ impl<'p> TopicSchemas<'p> {
         header: Option<SchemaHeader<'_>>,
         bytes: &[u8],
     ) -> Option<Reading<'p>> {
+        if matches!(format, None | Some(Format::Json)) && self.part(part).layouts.may_fit(bytes) {
+            return self.with_layouts(part, format, header, bytes);
+        }
+        self.without_layout(part, format, header, bytes)
+    }
+
+    #[inline]
+    fn without_layout(
+        &mut self,
+        part: RecordPart,
+        format: Option<Format>,
+        header: Option<SchemaHeader<'_>>,
+        bytes: &[u8],
+    ) -> Option<Reading<'p>> {
         match (self.part(part).given, format) {
-            (Some(schema), _) => Some(with_given(schema, header, bytes)),
+            (Some(schema), _) => Some(Reading::given(schema, header, bytes)),
             (None, None) => self.with_registry(part, header, bytes),
             (None, Some(Format::Json)) => framed_json(bytes),
             (None, Some(_)) => None,
@@ -73,17 +117,34 @@ impl<'p> TopicSchemas<'p> {
         bytes: &[u8],
     ) -> Option<Reading<'p>> {
         if let Some(SchemaHeader { id, indexes: indexes @ Some(_), .. }) = header {
-            return Some(Reading::new(Framing::Header(id), self.look_up(part, id, false)?, indexes));
+            return Some(Reading::new(Framing::Header(id), self.look_up(part, id, false)?, indexes).unpacked(bytes));
         }
-        let framing @ (Framing::Id(_) | Framing::Guid(_)) = Framing::read(bytes) else { return None };
+        let framing = match Framing::read(bytes) {
+            framing @ (Framing::Id(_) | Framing::Guid(_)) => framing,
+            Framing::Bare if header.is_none() => return None,
+            framing => return self.apicurio(part, header, framing),
+        };
         let id = framing.id()?;
         if bytes.len() == size_of::<i64>() {
             return self.eight_bytes(part, framing, bytes);
         }
         match (self.look_up(part, id, !framing.is_distinctive())?, framing) {
             (Err(failure), Framing::Id(_)) if failure.kind == FailureKind::WrongGuess => None,
-            (lookup, _) => Some(Reading::new(framing, lookup, None)),
+            (lookup, _) => Some(Reading::new(framing, lookup, None).unpacked(bytes)),
         }
+    }
+
+    /// Names the framing of Apicurio 2. Many numbers start like its prefix, so the topic has to have a subject.
+    #[cold]
+    fn apicurio(&self, part: RecordPart, header: Option<SchemaHeader<'_>>, framing: Framing) -> Option<Reading<'p>> {
+        let (decoders, failure) = (self.decoders?, self.decoders?.apicurio()?);
+        let has_subject = || self.is_pasted || matches!(decoders.has_subject(self.topic.as_bytes(), part), Ok(true));
+        let framing = match (header, framing) {
+            (Some(header), _) => Framing::Header(header.id),
+            (_, Framing::LongId(_)) if framing.is_distinctive() && has_subject() => framing,
+            _ => return None,
+        };
+        Some(Reading::new(framing, Err(failure), None))
     }
 
     /// A plain number is more common than an id with three bytes of data, and many numbers would fit some schema. So the
@@ -92,9 +153,8 @@ impl<'p> TopicSchemas<'p> {
     fn eight_bytes(&mut self, part: RecordPart, framing: Framing, bytes: &[u8]) -> Option<Reading<'p>> {
         let id = framing.id()?;
         let is_recent = matches!(self.part(part).recent, Some((recent, Ok(_))) if recent == id);
-        if !is_recent && !self.is_pasted {
-            let query = Query { id: None, ..self.query(part, id, false) };
-            self.decoders.look_up(Some(&query).filter(|query| !query.subject.is_empty())?)?.ok()?;
+        if !is_recent && !self.is_pasted && !self.decoders?.has_subject(self.topic.as_bytes(), part).ok()? {
+            return None;
         }
         let reading = Reading::new(framing, Ok(self.look_up(part, id, true)?.ok()?), None);
         SchemaValue::alone(reading, bytes).problem().is_none().then_some(reading)
@@ -105,7 +165,7 @@ impl<'p> TopicSchemas<'p> {
         if let Some((_, lookup)) = self.part(part).recent.filter(|(recent, _)| *recent == id) {
             return Some(lookup);
         }
-        let lookup = self.decoders.look_up(&self.query(part, id, is_guess))?;
+        let lookup = self.decoders?.look_up(&self.query(part, id, is_guess))?;
         if lookup.is_ok() || !is_guess {
             self.part(part).recent = Some((id, lookup));
         }
@@ -113,13 +173,9 @@ impl<'p> TopicSchemas<'p> {
     }
 
     fn query(&self, part: RecordPart, id: SchemaId, is_guess: bool) -> Query {
-        let mut subject = ArrayString::new();
         // A GUID is the same in all contexts.
-        if !self.topic.is_empty() && matches!(id, SchemaId::Number(_)) {
-            for text in [&self.topic, "-", part.name()] {
-                subject.push_str(text);
-            }
-        }
+        let has_subject = !self.topic.is_empty() && matches!(id, SchemaId::Number(_));
+        let subject = if has_subject { subject(&self.topic, part) } else { ArrayString::new() };
         Query { id: Some(id), subject, is_guess }
     }
 
@@ -132,42 +188,14 @@ impl<'p> TopicSchemas<'p> {
 /// No JSON text starts like a framing, but a rule for a whole topic also applies to binary keys.
 fn framed_json(bytes: &[u8]) -> Option<Reading<'static>> {
     let framing = Framing::read(bytes);
+    let reading = Reading::new(framing, Ok(RecordSchema::shared_json()), None).unpacked(bytes);
+    if SchemaValue::alone(reading, bytes).is_packed() {
+        return Some(reading);
+    }
     if matches!(framing, Framing::Bare | Framing::SingleObject(_)) || bytes.len() == size_of::<i64>() {
         return None;
     }
-    let reading = Reading::new(framing, Ok(RecordSchema::shared_json()), None);
     (framing.is_distinctive() || SchemaValue::alone(reading, bytes).problem().is_none()).then_some(reading)
-}
-
-/// Finds the framing for the user's schema. Data without one can start like a prefix, so both readings are tried.
-fn with_given<'p>(schema: &'p RecordSchema, header: Option<SchemaHeader<'_>>, bytes: &[u8]) -> Reading<'p> {
-    let read = |framing, indexes: Option<&[u8]>| {
-        let reading = Reading::new(framing, Ok(schema), indexes);
-        let is_confluent = indexes.is_some() || matches!(framing, Framing::Id(_) | Framing::Guid(_));
-        schema.standard_root().filter(|_| !is_confluent).map_or(reading, |root| reading.with_root(Some(root)))
-    };
-    if let Some(header) = header {
-        let reading = read(Framing::Header(header.id), header.indexes);
-        // Apicurio 3 also has the name before the data.
-        let is_only_here = |name: &&[u8]| wire::read(bytes, message_name) != Some(name);
-        let name = header.message.filter(|_| schema.ty == SchemaType::Protobuf).filter(is_only_here);
-        return name.map_or(reading, |name| reading.with_root(schema.root_or(schema.message_named(name))));
-    }
-    let [framed, bare] = [Framing::read(bytes), Framing::Bare].map(|framing| read(framing, None));
-    match (framed.framing, schema.ty) {
-        (Framing::Bare, _) | (Framing::SingleObject(_), SchemaType::Protobuf) => bare,
-        // No field has the number 0.
-        (_, SchemaType::Protobuf | SchemaType::Json) => framed,
-        // An Avro value that starts like this by chance is unlikely to continue with a zlib header.
-        (Framing::Glue { is_compressed: true, .. }, _) => {
-            if framed.compressed(bytes).is_some_and(|data| data.first() == Some(&0x78)) { framed } else { bare }
-        }
-        (framing, _) => {
-            let (first, second) = if framing.is_distinctive() { (framed, bare) } else { (bare, framed) };
-            let fits = |reading| SchemaValue::alone(reading, bytes).problem().is_none();
-            if !fits(first) && fits(second) { second } else { first }
-        }
-    }
 }
 
 /// The headers of a record that name the schemas of its key and value. Like Java's clients, takes the last ones.

@@ -43,6 +43,8 @@ struct SchemaNode<'p> {
     reading: Reading<'p>,
     length: u32,
     inflated: Option<(u32, Result<(), InflateError>)>,
+    /// Position of the latest one with a layout, which this one may be in.
+    layout: Option<u32>,
 }
 
 /// A node of the tree.
@@ -210,8 +212,10 @@ impl<'p> Tree<'p> {
     pub fn value_plan(&self, index: usize) -> Option<&'p Plan> {
         let before = self.readings.partition_point(|node| node.index as usize <= index);
         let value = self.readings.get(before.checked_sub(1)?)?;
-        let last = value.index + self.nodes.get(value.index as usize)?.descendants;
-        value.reading.schema.ok().map(|schema| &schema.plan).filter(|_| index <= last as usize)
+        let layout = value.layout.and_then(|position| self.readings.get(position as usize));
+        let is_around = |node: &&SchemaNode<'p>| index < node.index as usize + self.subtree(node.index as usize).len();
+        let around = [value].into_iter().chain(layout).find(is_around)?;
+        around.reading.schema.ok().map(|schema| &schema.plan)
     }
 
     /// The node of a record, by the offset of its batch in the frame and its position in that batch.
@@ -362,7 +366,9 @@ impl<'p> Visitor<'p> for Tree<'p> {
         let SchemaValue { reading, bytes, span, inflated } = *value;
         let (index, length) = (self.nodes.len() as u32, bytes.len() as u32);
         let inflated = inflated.map(|(buffer, _, result)| (buffer, result));
-        self.readings.push(SchemaNode { index, reading, length, inflated });
+        let own = value.has_layout().then_some(self.readings.len() as u32);
+        let layout = own.or_else(|| self.readings.last()?.layout);
+        self.readings.push(SchemaNode { index, reading, length, inflated, layout });
         let Ok(schema) = reading.schema else { return self.value(member, Value::Bytes(Some(bytes)), span) };
         let scope = Scope::Payload(member, &schema.plan);
         self.enter(scope, span.start);

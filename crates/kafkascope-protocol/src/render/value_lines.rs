@@ -6,7 +6,7 @@ use kafkascope_base::units::byte_count;
 use super::datum::logical_text;
 use super::tree_formatter::NodeLine;
 use crate::dissect::{Decoders, Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
-use crate::protocol::{Logical, Type};
+use crate::protocol::{Field, Logical, Type};
 use crate::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};
 use crate::values::logical::{self, Text};
 use crate::values::registry::SchemaId;
@@ -17,12 +17,19 @@ pub(super) fn decoded_line(name: String, value: &SchemaValue<'_, '_>) -> NodeLin
     let format = value.reading.schema.map_or("", |schema| &*schema.plan.name);
     let framing = match value.reading.framing {
         Framing::Bare => String::new(),
+        Framing::Delimited(_) => ", length-delimited".to_owned(),
         Framing::Header(id) => format!(", schema {id} in a header"),
         Framing::SingleObject(_) => ", single-object encoding".to_owned(),
         framing => framing.id().map(|id| format!(", schema {id}")).unwrap_or_default(),
     };
     let ty = value.root().map_or("bytes", |root| &root.name).to_owned();
-    NodeLine { name, ty, value: byte_count(value.bytes.len() as u64), note: format!("{format}{framing}") }
+    let note = match value.remark() {
+        // The data in a layout has a line of its own.
+        _ if value.has_layout() => format.to_owned(),
+        Some(remark) => format!("{format}{framing}; {remark}"),
+        None => format!("{format}{framing}"),
+    };
+    NodeLine { name, ty, value: byte_count(value.bytes.len() as u64), note }
 }
 
 /// What bytes that weren't decoded have to do with a schema.
@@ -45,7 +52,12 @@ pub(super) fn schema_note(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[
 
 /// The symbol of an enum, or the text of a logical type.
 pub(super) fn label(tree: &Tree<'_>, index: usize, ty: Type, value: Value<'_>) -> Option<String> {
-    let Type::Value(_, logical, _) = ty else { return None };
+    let is_time = || tree.nodes().get(index)?.kind.member()?.field().map(Field::is_layout_time);
+    let logical = match ty {
+        Type::Value(_, logical, _) => logical,
+        Type::Int64 if is_time()? => Logical::Timestamp(3),
+        _ => return None,
+    };
     let mut text = Text::new();
     match (logical, value) {
         (Logical::None, Value::Int(number)) => tree.value_plan(index)?.symbols(ty)?.get(number).map(str::to_owned),
@@ -103,6 +115,16 @@ pub(super) fn marker_line(tree: &Tree<'_>, index: usize, (marker, number): (Mark
             ..0 => line("count", "long", plain, "elements in this block, negated because a size follows"),
             _ => line("count", "long", plain, "elements in this block"),
         },
+        Marker::Length => {
+            let ty = if wire::read(bytes, wire::int32).map(i64::from) == Some(number) { "int32" } else { "varint" };
+            let note = match number {
+                -2 => "the data is the same as that before",
+                -1 => "null",
+                _ => "number of bytes of the data",
+            };
+            line("length", ty, plain, note)
+        }
+        Marker::Format => line("format", "uint8", plain, "selects the layout"),
         Marker::BlockSize => line("size", "long", plain, "number of bytes in the block"),
     }
 }

@@ -31,6 +31,8 @@ pub enum Framing {
     },
     /// `C3 01` and a fingerprint: Avro's single-object encoding.
     SingleObject(u64),
+    /// A length of this many bytes, as from Protobuf's `writeDelimitedTo`. Only the schema can tell that it is one.
+    Delimited(u8),
 }
 
 /// Bytes in a key or value that aren't the value of a field.
@@ -58,15 +60,16 @@ pub enum Marker {
     BlockCount,
     /// Size of such a block.
     BlockSize,
+    /// Number of bytes of the data that follows.
+    Length,
+    /// Selects a layout of Kafka Streams.
+    Format,
 }
 
 impl Marker {
     /// Whether its bytes are one number.
     pub fn is_number(self) -> bool {
-        matches!(
-            self,
-            Self::Magic | Self::SchemaId | Self::Compression | Self::Branch | Self::BlockCount | Self::BlockSize
-        )
+        !matches!(self, Self::Guid | Self::Fingerprint | Self::MessageIndexes | Self::MessageNumber | Self::MessageName)
     }
 }
 
@@ -88,7 +91,7 @@ impl Framing {
             Self::Id(id) => Some(SchemaId::Number(id.into())),
             Self::LongId(id) => Some(SchemaId::Number(id)),
             Self::Guid(guid) | Self::Glue { version: guid, .. } => Some(SchemaId::Guid(guid)),
-            Self::Bare | Self::SingleObject(_) => None,
+            Self::Bare | Self::SingleObject(_) | Self::Delimited(_) => None,
         }
     }
 
@@ -102,6 +105,10 @@ impl Framing {
             Self::Guid(_) => &[(Marker::Magic, 1), (Marker::Guid, 16)],
             Self::Glue { .. } => &[(Marker::Magic, 1), (Marker::Compression, 1), (Marker::Guid, 16)],
             Self::SingleObject(_) => &[(Marker::Magic, 2), (Marker::Fingerprint, 8)],
+            Self::Delimited(1) => &[(Marker::Length, 1)],
+            Self::Delimited(2) => &[(Marker::Length, 2)],
+            Self::Delimited(3) => &[(Marker::Length, 3)],
+            Self::Delimited(_) => &[(Marker::Length, 4)],
         }
     }
 
@@ -118,7 +125,7 @@ impl Framing {
             Self::Id(id) => id <= MAX_LIKELY_ID,
             Self::LongId(id) => id <= MAX_LIKELY_ID.into(),
             Self::Header(_) | Self::Glue { .. } | Self::SingleObject(_) => true,
-            Self::Bare | Self::Guid(_) => false,
+            Self::Bare | Self::Guid(_) | Self::Delimited(_) => false,
         }
     }
 }
@@ -149,6 +156,44 @@ pub fn likely_id(bytes: &[u8]) -> Option<u32> {
         framing @ Framing::Id(id) if framing.is_distinctive() && bytes.len() != size_of::<i64>() => Some(id),
         _ => None,
     }
+}
+
+/// Names a container or a compression by its magic number. Other data can start with the same bytes.
+#[inline]
+pub fn other_format(bytes: &[u8]) -> Option<&'static str> {
+    Some(match bytes {
+        [b'O', b'b', b'j', 1, ..] => "an Avro object container",
+        [0x1f, 0x8b, 8, ..] => "gzip data",
+        [0x78, 0x01 | 0x5e | 0x9c | 0xda, _, _, _, _, _, _, ..] => "what starts like zlib data",
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => "zstd data",
+        [0x04, 0x22, 0x4d, 0x18, ..] => "lz4 data",
+        [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', ..] | [0xff, 6, 0, 0, b's', b'N', b'a', b'P', ..] => "snappy data",
+        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => "bzip2 data",
+        [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => "xz data",
+        [b'P', b'K', 3, 4, ..] => "a zip archive",
+        [b'P', b'A', b'R', b'1', .., b'P', b'A', b'R', b'1'] => "a Parquet file",
+        [0xac, 0xed, 0, 5, ..] => "a serialized Java object",
+        _ => return None,
+    })
+}
+
+/// The size of the first length and the number of messages, if the bytes are messages that each follow their length.
+#[inline]
+pub fn delimited(bytes: &[u8]) -> Option<(u8, usize)> {
+    let mut input = Bytes::new(bytes);
+    let size = wire::uvarint(input).ok()?.0.offset();
+    let mut count = 0;
+    while !input.is_empty() {
+        let (rest, length) = wire::uvarint(input).ok()?;
+        input = Some(rest).filter(|rest| length as usize <= rest.len())?.split(length as usize).1;
+        count += 1;
+    }
+    Some((u8::try_from(size).ok().filter(|size| *size <= 4)?, count))
+}
+
+/// The bytes as text, unless they have control characters other than whitespace.
+pub fn as_text(bytes: &[u8]) -> Option<&str> {
+    str::from_utf8(bytes).ok().filter(|text| !text.chars().any(|it| it.is_control() && !it.is_ascii_whitespace()))
 }
 
 /// The key or the value of a record.

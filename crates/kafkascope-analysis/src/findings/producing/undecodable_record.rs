@@ -22,7 +22,7 @@ use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity, Threshold, Thresholds};
 use crate::findings::{Cases, Detector, Interest, Unexamined};
 use crate::model::{Models, Partitions};
-use crate::observation::values::{BadValue, BatchValues, Counts, Defect, Detail, MAX_DESCRIBED, Obstacle};
+use crate::observation::values::{BadValue, BatchValues, Counts, Defect, Detail, MAX_DESCRIBED, Obstacle, Subject};
 use crate::observation::{BatchIdentity, Fact, Field, Observation, Place, Symbol};
 
 static INFO: Info = Info {
@@ -43,7 +43,7 @@ static INFO: Info = Info {
 static PERCENT: Threshold = Threshold {
     name: "undecodable-record.percent",
     default: 66,
-    about: "share of a topic's keys or values with a known schema, from which the others need one too",
+    about: "share of a topic's keys or values with a known schema, from which the others need one even without a subject",
 };
 
 /// Reasons for not examining keys and values that are named.
@@ -66,6 +66,7 @@ pub(super) struct UndecodableRecord {
 #[derive(Debug, Default)]
 struct Part {
     counts: Counts,
+    subject: Subject,
     /// For each of [`Defect::ALL`].
     cases: [Option<Box<Case>>; Defect::ALL.len()],
     /// The first ids that aren't in the registry.
@@ -128,6 +129,11 @@ impl UndecodableRecord {
             let part = if bad.part == RecordPart::Key { &mut *keys } else { &mut *values };
             part.describe(found, bad, is_new);
         }
+        for (part, subject) in [&mut *keys, &mut *values].into_iter().zip(&batch.subjects) {
+            if *subject > part.subject {
+                part.subject = subject.clone();
+            }
+        }
         if !is_new {
             return;
         }
@@ -181,8 +187,14 @@ impl Part {
         self.cases.get(defect as usize)?.as_deref().filter(|case| !case.records.is_empty())
     }
 
-    /// Whether enough have a schema of the registry that consumers expect one.
+    /// Whether consumers expect a schema id.
     fn needs_schemas(&self, percent: i64) -> bool {
+        // Apicurio's deserializers read its framing.
+        let has_no_id = self.counts.with(Defect::Unframed) > self.counts.apicurio;
+        self.subject == Subject::Registered && has_no_id || self.most_have_schemas(percent)
+    }
+
+    fn most_have_schemas(&self, percent: i64) -> bool {
         let known = self.counts.decoded + self.counts.with(Defect::Misfit);
         let all = known + self.counts.with(Defect::Unframed) + self.counts.ambiguous;
         self.counts.decoded > 0 && known * 100 >= all.saturating_mul(percent.max(0).cast_unsigned())
@@ -253,7 +265,10 @@ impl<'p> Detector<'p> for UndecodableRecord {
     fn unexamined(&self, unexamined: &mut Unexamined, thresholds: &Thresholds) {
         let percent = thresholds.get(&PERCENT);
         // Only the registry can say whether a topic with nothing but such values has a schema.
-        let may_need_schemas = |part: &&Part| self.without_schema > 0 || part.needs_schemas(percent);
+        let may_need_schemas = |part: &&Part| {
+            self.without_schema > 0 || part.subject == Subject::Registered || part.needs_schemas(percent)
+        };
+        let unjudged = || self.parts().filter(|part| !part.needs_schemas(percent));
         let ambiguous = self.parts().filter(may_need_schemas).map(|part| part.counts.ambiguous);
         let unreported = |part: &&Part| part.severity(RecordPart::Value, Defect::UnknownSchema, percent).is_none();
         let unknown = self.parts().filter(unreported).map(|part| part.counts.with(Defect::UnknownSchema));
@@ -265,10 +280,21 @@ impl<'p> Detector<'p> for UndecodableRecord {
             (self.skipped.others().copied().unwrap_or(0), "other reasons"),
             (unknown.sum(), "plain data, or schemas that aren't in the registry"),
             (ambiguous.sum(), "8 bytes, which may be a plain number"),
+            (unjudged().map(|part| part.counts.apicurio).sum(), "framing of Apicurio 2, which needs --decode"),
         ];
         for (count, reason) in skipped.chain(others).filter(|(count, _)| *count > 0) {
             let subject = counted(count, "key or value", "keys or values");
             unexamined.texts.push(format!("{subject} not examined ({reason})"));
+        }
+        let without_answer = || {
+            unjudged().filter_map(|part| match &part.subject {
+                Subject::Unknown(reason) => Some((part.counts.with(Defect::Unframed) - part.counts.apicurio, reason)),
+                _ => None,
+            })
+        };
+        if let Some((_, reason)) = without_answer().find(|(count, _)| *count > 0) {
+            let subject = counted(without_answer().map(|(count, _)| count).sum(), "key or value", "keys or values");
+            unexamined.texts.push(format!("{subject} without a schema id may need one ({reason})"));
         }
         if self.unread > 0 {
             let subject = counted(self.unread, "record", "records");

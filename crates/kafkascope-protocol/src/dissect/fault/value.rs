@@ -28,6 +28,8 @@ pub enum ValueFault {
     NoMessage,
     /// The data was written with another schema than the one that has this fingerprint.
     Fingerprint(u64),
+    /// The bytes are in this container or compression, which isn't decoded.
+    OtherFormat(&'static str),
     /// Compressed data is damaged.
     Zlib,
     /// This number of bytes follows the data.
@@ -73,6 +75,7 @@ impl ValueFault {
             Self::OpenGroup(number) => texts(&format!("the end of group {number}"), "none"),
             Self::NoMessage => texts("the position of a message in the schema", "one that it doesn't have"),
             Self::Fingerprint(expected) => texts(&format!("{expected:016x}"), "another fingerprint"),
+            Self::OtherFormat(name) => texts("data of the schema", name),
             Self::Zlib => texts("a valid zlib stream", "invalid data"),
             Self::Extra(extra) => texts("the end", &count(extra.into(), "more byte")),
             Self::JsonSyntax => texts("JSON", "other text"),
@@ -93,6 +96,7 @@ impl ValueFault {
             Self::Fingerprint(_) => "the data was written with another schema",
             Self::Extra(_) => "the data was written with a schema that has more fields, or something was appended",
             Self::Zlib | Self::JsonSyntax | Self::JsonEnd => "the data is truncated, modified or in another format",
+            Self::OtherFormat(_) => "the producer has packed the data in a way that isn't decoded",
             Self::DuplicateKey => "parsers differ in which value they keep",
             Self::Limit(..) => "decoding stopped to save time and memory",
             _ => "the data was written with another schema, or modified",

@@ -172,6 +172,10 @@ impl JsonWriter<'_, '_> {
             problem.tally().add();
             member(notes, json_key, &problem.to_string());
             notes.push(b',');
+        } else if let Some(remark) = value.remark() {
+            self.decoding.decoders.iter().for_each(|decoders| decoders.remarks().add());
+            member(notes, json_key, &remark.to_string());
+            notes.push(b',');
         }
     }
 

@@ -28,6 +28,8 @@ pub enum FailureKind {
     Unavailable,
     /// The registry hasn't answered yet.
     Pending,
+    /// The framing has an id that the registry's API doesn't know by that number.
+    OtherFraming,
 }
 
 impl Failure {

@@ -156,3 +156,41 @@ fn legacy_messages() {
     let note = first_value(&decoders, &message(1, 0, &hex("00000000090e04"))).note();
     assert_eq!(note, "byte 6, note: expected an index from 0 to 1, found 2");
 }
+
+const PAY: &str = "syntax = 'proto3'; package shop; message Pay { int64 id = 1; string who = 2; }
+    message Refund { int64 id = 1; string why = 2; }";
+/// Field 1 is 7, and field 2 is `ann`.
+const PAID: &str = "0807 1203616e6e";
+
+#[test]
+fn length_delimited_protobuf() {
+    let (decoders, pay) = (protobuf(PAY), json!({"id": "7", "who": "ann"}));
+    assert_eq!(decode(&decoders, &hex(&format!("07 {PAID}"))).whole(), pay);
+    let long = [&hex("cb01 12c801")[..], &[b'a'; 200]].concat();
+    assert_eq!(decode(&decoders, &long).whole(), json!({"who": "a".repeat(200)}));
+    // The key of field 2 is also the number of bytes after it.
+    assert_eq!(decode(&decoders, b"\x12\x11seventeen letters").whole(), json!({"who": "seventeen letters"}));
+    let several = decode(&decoders, &hex(&format!("07 {PAID} 07 {PAID}")));
+    assert!(several.note().ends_with("found several length-delimited messages"));
+}
+
+#[test]
+fn protobuf_without_message_indexes_has_a_note() {
+    for decoders in [protobuf(PAY), with_rule("protobuf:FILE#Pay", PAY)] {
+        let decoded = decode(&decoders, &hex(&format!("0000000005 {PAID}")));
+        assert_eq!(decoded.json, Some(json!({"id": "7", "who": "ann"})));
+        assert_eq!(decoded.note(), "no message indexes, as from KafkaJS; decoded as shop.Pay");
+    }
+}
+
+#[test]
+fn a_forced_message_has_a_note_if_the_framing_selects_another() {
+    let decoders = with_rule("protobuf:FILE#Pay", PAY);
+    let note = |prefix: &str| decode(&decoders, &hex(&format!("{prefix} {PAID}"))).note;
+    let refund = "the framing selects shop.Refund; decoded as shop.Pay, as the rule says";
+    assert_eq!((note("0000000005 00"), note("")), (None, None));
+    assert_eq!(note("0000000005 0202").unwrap(), refund);
+    assert_eq!(note("0000000005 080a06526566756e64").unwrap(), refund);
+    assert_eq!(note("0000000005 030a0151").unwrap(), refund.replace("shop.Refund", "another message"));
+    assert_eq!(with_headers(&decoders, &hex(PAID), &[("__value_schema_id", b"\0\0\0\0\x05\x02\x02")]).note(), refund);
+}

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use kafkascope_protocol::dissect::{BatchInfo, Decoders};
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::values::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
+use kafkascope_protocol::values::registry::{
+    LookupError, Reference, Registered, Registry, SavedRegistry, SchemaId, SchemaType,
+};
 
 use crate::findings::tests::{Link, Scenario, int, summaries, text};
 use crate::findings::{Finding, Severity, Unexamined};
@@ -210,6 +212,87 @@ fn a_schema_id_is_only_needed_where_most_values_have_one() {
     for values in [&[GOOD, PLAIN][..], &[PLAIN, &[1; 20]], &[PLAIN, PLAIN, MISFIT]] {
         assert_eq!(found(fetched(&batch(0, values).encode())), [""; 0], "{values:?}");
     }
+}
+
+/// Examines records of the topic `orders` with a saved registry, in which a subject has schema 1.
+fn with_subject(subject: &str, records: &RecordBatch) -> (Vec<String>, Vec<String>) {
+    let rows = format!(
+        r#"[{{"id":1,"subject":"{subject}","version":1,"schema":"{{\"type\":\"fixed\",\"name\":\"F\",\"size\":2}}"}},
+        {{"id":5,"subject":"pay","version":1,"schemaType":"PROTOBUF","schema":"message Pay {{ optional int64 id = 1; }}"}}]"#
+    );
+    with_registry(SavedRegistry::parse(&rows).unwrap(), records)
+}
+
+fn with_registry(registry: impl Registry + 'static, records: &RecordBatch) -> (Vec<String>, Vec<String>) {
+    let (mut scenario, mut decoders) = (Scenario::new(), Decoders::default());
+    decoders.set_registry(Arc::new(registry));
+    let id = send(&mut scenario, SHOP, &records.encode(), -1);
+    answer(&mut scenario, SHOP, id, 40, 0);
+    let (findings, unexamined) = scenario.findings_with(&decoders);
+    assert!(!unexamined.lacks_schemas);
+    (summaries(&findings, "undecodable-record"), unexamined.texts)
+}
+
+#[test]
+fn a_topic_with_a_subject_needs_schema_ids() {
+    let place = "partition 3, offset 40, from shop at 10.0.0.200 (byte 0: expected a schema id)";
+    for part in ["key", "value"] {
+        let expected = format!(
+            "1 {part} in orders doesn't start with a known schema id, although the registry has the subject \
+             orders-{part}: {place}"
+        );
+        assert_eq!(with_subject(&format!("orders-{part}"), &batch(0, &[PLAIN])).0, [expected]);
+    }
+    let expected = format!("1 value in orders doesn't start with a known schema id, unlike 1 other: {place}");
+    assert_eq!(with_subject("orders-value", &batch(0, &[PLAIN, GOOD])).0, [expected]);
+    assert_eq!(with_subject("payments-value", &batch(0, &[PLAIN, GOOD])), Default::default());
+}
+
+#[test]
+fn tombstones_and_ids_in_headers_need_no_prefix() {
+    let mut records = batch(0, &[b"ab", b""]);
+    records.records[0].headers = vec![(b"__value_schema_id".to_vec(), Some(b"\0\0\0\0\x01".to_vec()))];
+    records.records[1].value = None;
+    assert_eq!(with_subject("orders-value", &records), Default::default());
+}
+
+#[test]
+fn the_framings_of_apicurio_2_are_not_examined() {
+    let mut records = batch(0, &[b"ab", b"\0\0\0\0\0\0\0\0\x01ab"]);
+    records.records[0].headers = vec![(b"apicurio.value.globalId".to_vec(), Some(1_u64.to_be_bytes().to_vec()))];
+    let (found, unexamined) = with_subject("orders-value", &records);
+    assert_eq!(found, [""; 0]);
+    assert_eq!(unexamined, ["2 keys or values not examined (framing of Apicurio 2, which needs --decode)"]);
+}
+
+#[test]
+fn protobuf_needs_message_indexes() {
+    let (found, _) = with_subject("orders-value", &batch(0, &[b"\0\0\0\0\x05\x08\x07"]));
+    assert!(found[0].ends_with("(schema 5, byte 5: expected the message indexes that Confluent's deserializers need)"));
+}
+
+#[test]
+fn a_registry_that_does_not_answer_proves_nothing() {
+    #[derive(Debug)]
+    struct Down;
+
+    impl Registry for Down {
+        fn schema(&self, _: SchemaId, _: Option<&str>) -> Result<Registered, LookupError> {
+            Err(LookupError::Unavailable("the registry is down".to_owned()))
+        }
+
+        fn reference(&self, _: &Reference) -> Result<Registered, LookupError> {
+            self.schema(SchemaId::Number(1), None)
+        }
+
+        fn is_remote(&self) -> bool {
+            true
+        }
+    }
+
+    let (found, unexamined) = with_registry(Down, &batch(0, &[PLAIN]));
+    assert_eq!(found, [""; 0]);
+    assert_eq!(unexamined, ["2 keys or values without a schema id may need one (the registry is down)"]);
 }
 
 #[test]

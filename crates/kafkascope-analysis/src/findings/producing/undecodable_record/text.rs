@@ -7,12 +7,16 @@ use super::{INFO, Part, Record};
 use crate::findings::finding::{Draft, Findings};
 use crate::findings::info::Severity;
 use crate::observation::Symbol;
-use crate::observation::values::{Defect, Detail};
+use crate::observation::values::{Defect, Detail, Subject};
 
 const UNFRAMED_REMEDY: &str = "Make the producer use the same serializer as the others. Move stuck consumers past the \
                                record (kafka-consumer-groups.sh --reset-offsets --to-offset), or let them send such \
                                records to a topic for dead letters. For an unknown GUID, first make sure that a saved \
                                registry is up to date (kafkascope schema fetch).";
+const SUBJECT_REMEDY: &str = "Make the producer use the registry's serializer for this schema. Move stuck consumers past \
+                              the records (kafka-consumer-groups.sh --reset-offsets --to-offset), or let them send such \
+                              records to a topic for dead letters. If no consumer uses the registry for this topic, \
+                              delete the subject.";
 const UNKNOWN_REMEDY: &str = "If --registry is a file, save it again (kafkascope schema fetch). If the schema is still \
                               missing, the producer uses another registry, or the schema was deleted permanently: fix \
                               that, or move stuck consumers past the record.";
@@ -65,9 +69,17 @@ pub(super) fn write(
             format!("{} a schema that isn't in the registry, or is newer than a saved copy", verb("names", "name"))
         }
         _ => {
-            draft.remedy(UNFRAMED_REMEDY);
-            let others = counted(part.counts.decoded + part.counts.with(Defect::Misfit), "other", "others");
-            format!("{} with a known schema id, unlike {others}", verb("doesn't start", "don't start"))
+            let reason = match part.counts.decoded + part.counts.with(Defect::Misfit) {
+                0 if part.subject == Subject::Registered => {
+                    draft.remedy(SUBJECT_REMEDY);
+                    format!("although the registry has the subject {}-{one}", draft.text(topic))
+                }
+                others => {
+                    draft.remedy(UNFRAMED_REMEDY);
+                    format!("unlike {}", counted(others, "other", "others"))
+                }
+            };
+            format!("{} with a known schema id, {reason}", verb("doesn't start", "don't start"))
         }
     };
     let mut records = list(&draft, &case.records);
@@ -125,6 +137,7 @@ fn detail(detail: &Detail) -> String {
         }
         Detail::Empty => "empty, but not null".to_owned(),
         Detail::NoId => "byte 0: expected a schema id".to_owned(),
+        Detail::Apicurio => "framing of Apicurio 2".to_owned(),
         Detail::UnknownGuid => "byte 1: expected a GUID of the registry".to_owned(),
         Detail::UnknownSchema(id) => format!("schema {id}"),
     }
