@@ -394,6 +394,18 @@ pub trait Visitor<'p> {
         self.value(member, Value::Bytes(Some(value.bytes)), value.span);
     }
 
+    /// The next value is a branch of an Avro union. See [`Plan::branch_name`].
+    #[inline]
+    fn branch(&mut self, plan: &'p Plan, union: u32, branch: usize) {
+        let _ = (plan, union, branch);
+    }
+
+    /// What follows in a key or value has the types of this plan. The message in an `Any` may be from another schema.
+    #[inline]
+    fn switch_plan(&mut self, plan: &'p Plan) {
+        let _ = plan;
+    }
+
     /// Bytes that aren't the value of a field.
     #[inline]
     fn part(&mut self, part: Part<'_>, span: Span) {

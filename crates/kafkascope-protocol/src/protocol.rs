@@ -33,8 +33,8 @@ pub use parse::parse_schema;
 pub use payload::{FieldRole, PayloadCondition, PayloadSchema, TopicFormat};
 pub use plan::json_name;
 pub use plan::{
-    Element, ElementId, Encoding, Field, Form, LengthType, Logical, Nullable, Plan, Prefix, Skip, Struct, StructId,
-    Symbols, TopicField, Type, Union, ValuePlanBuilder,
+    Element, ElementId, Encoding, Field, Form, LengthType, Logical, Nullable, Plan, Prefix, Semantic, Skip, Struct,
+    StructId, Symbols, TopicField, Type, Union, ValuePlanBuilder,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use routine::Routine;

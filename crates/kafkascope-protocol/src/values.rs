@@ -4,6 +4,7 @@
 //! messages.
 
 mod avro;
+pub(crate) mod connect;
 pub mod framing;
 pub mod logical;
 mod lookups;

@@ -1,8 +1,11 @@
 //! Conditions on what is in the key or value of a record, such as `records.value.customer.id = 7`.
 
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
-use kafkascope_protocol::render::datum::{Container, Name, Scalar, Sink};
+use kafkascope_base::quantity::DURATIONS;
+use kafkascope_protocol::protocol;
+use kafkascope_protocol::render::datum::{self, Container, Forms, Name, Scalar, Sink};
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::RecordPart;
 
@@ -60,15 +63,23 @@ pub(super) struct DatumMatcher<'e, 'm, 'p> {
     path: Vec<u8>,
     /// For each open container: the length of its path, and the number of containers in it.
     open: Vec<(usize, i64)>,
+    /// The open branches of unions: the length of their path, and their name after a dot.
+    branches: Vec<(usize, String)>,
 }
 
 impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
     pub(super) fn new(evaluation: &'e mut Evaluation<'m, 'p>, targets: &'e [Target], part: RecordPart) -> Self {
-        Self { evaluation, targets, part, path: Vec::new(), open: Vec::new() }
+        Self { evaluation, targets, part, path: Vec::new(), open: Vec::new(), branches: Vec::new() }
     }
 
     /// Evaluates the conditions on JSON text. Other bytes meet none.
     pub(super) fn json(&mut self, text: &[u8]) {
+        if !datum::emit_envelope(text, self) {
+            self.plain_json(text);
+        }
+    }
+
+    fn plain_json(&mut self, text: &[u8]) {
         if let Ok(value) = serde_json::from_slice(text) {
             self.json_value(&value);
         }
@@ -101,14 +112,39 @@ impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
     /// Evaluates the conditions on the current path.
     fn note(&mut self, accepts: impl Fn(&Condition) -> bool) {
         for target in self.targets {
-            if target.part == self.part && target.path.as_bytes().eq_ignore_ascii_case(&self.path) {
+            if target.part == self.part && self.rests(target).contains(&Some(&[])) {
                 self.evaluation.note(target.condition, true, &accepts);
             }
         }
     }
+
+    /// What follows the current path in that of a target, if it is read without and with the names of branches.
+    fn rests<'t>(&self, target: &'t Target) -> [Option<&'t [u8]>; 2] {
+        let after = |rest: &'t [u8], names: &[u8]| {
+            rest.split_at_checked(names.len()).filter(|(own, _)| own.eq_ignore_ascii_case(names)).map(|(_, rest)| rest)
+        };
+        let with_branches = || {
+            let (mut rest, mut done) = (target.path.as_bytes(), 0);
+            for (length, name) in &self.branches {
+                (rest, done) = (after(rest, self.path.get(done..*length)?)?, *length);
+                // Case matters, because another branch may have a field with this name.
+                rest =
+                    rest.strip_prefix(name.as_bytes()).filter(|rest| matches!(rest, [] | [b'.', ..])).unwrap_or(rest);
+            }
+            after(rest, self.path.get(done..)?)
+        };
+        [after(target.path.as_bytes(), &self.path), if self.branches.is_empty() { None } else { with_branches() }]
+    }
+
+    /// Evaluates conditions on a scalar. Only those that `applies` to can be met.
+    fn compare(&mut self, scalar: Scalar<'_>, applies: impl Fn(&Condition) -> bool) {
+        self.note(|condition| applies(condition) && accepts(condition, scalar));
+    }
 }
 
 impl Sink for DatumMatcher<'_, '_, '_> {
+    const FORMS: Forms = Forms::Both;
+
     fn name(&mut self, name: Name<'_>) {
         self.path.truncate(self.open.last().map_or(0, |(length, _)| *length));
         self.path.push(b'.');
@@ -120,21 +156,35 @@ impl Sink for DatumMatcher<'_, '_, '_> {
 
     fn scalar(&mut self, scalar: Scalar<'_>) {
         match scalar {
-            Scalar::Null => self.note(Condition::accepts_null),
-            Scalar::Bool(flag) => self.note(|condition| condition.accepts_name(if flag { "true" } else { "false" })),
-            Scalar::Int(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
-            Scalar::Float(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
-            Scalar::Double(number) => self.note(|condition| accepts_digits(condition, number.to_string().as_bytes())),
-            Scalar::Digits(digits) => self.note(|condition| accepts_digits(condition, digits)),
-            Scalar::Text(text) | Scalar::Formatted(text, None) => self.note(|condition| accepts_text(condition, text)),
-            // Trees show the number beside the text, so either may be typed.
-            Scalar::Formatted(text, Some(number)) => self.note(|condition| {
-                let is_number = literals(condition).any(is_number_of_time);
-                if is_number { condition.accepts_number(number) } else { accepts_text(condition, text) }
-            }),
-            Scalar::Bytes(bytes) => self.note(|condition| condition.accepts_text(bytes)),
-            Scalar::Json(text) => self.json(text.as_bytes()),
+            Scalar::Json(text) => self.plain_json(text.as_bytes()),
+            _ => self.compare(scalar, |_| true),
         }
+    }
+
+    fn converted(&mut self, text: Scalar<'_>) {
+        // Numbers are compared with the number of a time, which follows.
+        let has_number = |condition: &Condition| literals(condition).any(|literal| Decimal::parse(literal).is_some());
+        let is_time = !matches!(text, Scalar::Digits(_));
+        self.compare(text, |condition| !(is_time && condition.operator.is_ordering() && has_number(condition)));
+    }
+
+    fn open_branch(&mut self, name: &str) {
+        self.branches.push((self.path.len(), format!(".{name}")));
+    }
+
+    fn close_branch(&mut self) {
+        self.branches.pop();
+    }
+
+    fn wants_zero_values(&self) -> bool {
+        let is_below = |rest: &Option<&[u8]>| matches!(rest, Some([b'.', ..]));
+        self.targets.iter().any(|target| target.part == self.part && self.rests(target).iter().any(is_below))
+    }
+
+    /// A path alone asks whether a field is set, so `not value.retries` is met by zero.
+    fn zero_value(&mut self, field: &protocol::Field, value: Scalar<'_>) {
+        self.name(Name::Field(field));
+        self.compare(value, |condition| condition.operator != Operator::Exists);
     }
 
     fn open(&mut self, container: Container) {
@@ -157,6 +207,34 @@ impl Sink for DatumMatcher<'_, '_, '_> {
     }
 }
 
+fn accepts(condition: &Condition, scalar: Scalar<'_>) -> bool {
+    match scalar {
+        Scalar::Null | Scalar::Json(_) => condition.accepts_null(),
+        Scalar::Bool(flag) => condition.accepts_name(if flag { "true" } else { "false" }),
+        Scalar::Int(number) => accepts_digits(condition, number.to_string().as_bytes()),
+        Scalar::Float(number) => accepts_digits(condition, number.to_string().as_bytes()),
+        Scalar::Double(number) => accepts_digits(condition, number.to_string().as_bytes()),
+        Scalar::Digits(digits) => accepts_digits(condition, digits),
+        Scalar::Text(text) | Scalar::Formatted(text, None) => accepts_text(condition, text),
+        // Trees show the number beside the text, so either may be typed.
+        Scalar::Formatted(text, Some(number)) => {
+            let is_number = literals(condition).any(is_number_of_time);
+            if is_number { condition.accepts_number(number) } else { accepts_text(condition, text) }
+        }
+        Scalar::Symbol(name, number) => {
+            let is_number = |literal| Decimal::parse(literal).is_some();
+            let is_by_number = condition.operator.is_ordering() && literals(condition).any(is_number);
+            condition.accepts_number(number) || !is_by_number && accepts_text(condition, name)
+        }
+        Scalar::Duration(text) => {
+            let nanoseconds = |text| DURATIONS.parse(str::from_utf8(text).ok()?, None);
+            let order = |literal| Some(nanoseconds(text)?.cmp(&nanoseconds(literal)?));
+            condition.accepts_text(text) || literals(condition).any(|own| accepts_order(condition.operator, order(own)))
+        }
+        Scalar::Bytes(bytes) | Scalar::Base64(bytes) => condition.accepts_text(bytes),
+    }
+}
+
 /// Compares a number exactly, however many digits it has.
 fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
     let order = |literal: &[u8]| Some(Decimal::parse(digits)?.compare(&Decimal::parse(literal)?));
@@ -175,11 +253,20 @@ pub(super) fn accepts_text(condition: &Condition, text: &[u8]) -> bool {
         return accepts_digits(condition, text);
     }
     let order = |literal: &[u8]| {
+        let literal = &*with_separator_of(text, literal);
         let by_time = instant(literal).and_then(|literal| Some(instant(text)?.cmp(&literal)));
         Some(by_time.unwrap_or_else(|| without_zeros(text).cmp(without_zeros(literal))))
     };
     let mut texts = literals(condition).filter(|literal| !is_number_of_time(literal));
     condition.accepts_text(text) || texts.any(|literal| accepts_order(condition.operator, order(literal)))
+}
+
+/// Databases print a space between date and time.
+fn with_separator_of<'l>(text: &[u8], literal: &'l [u8]) -> Cow<'l, [u8]> {
+    match (text.get(7..11), literal.split_at_checked("2026-09-21".len())) {
+        (Some([b'-', _, _, b'T']), Some((date, [b' ', time @ ..]))) => [date, b"T", time].concat().into(),
+        _ => literal.into(),
+    }
 }
 
 /// Whether a literal is an integer, but no year. Its order among the texts of times would mean nothing.

@@ -25,7 +25,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     #[inline(always)]
     fn avro(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, mut member: Member<'p>) -> Result<(), Halt> {
         if let Type::Value(Encoding::Union, _, index) = member.ty() {
-            member = self.branch(input, plan.union(index).ok_or(Halt)?, member)?;
+            member = self.branch(input, (plan, index), member)?;
         }
         match member.ty() {
             Type::Struct(id) => self.avro_record(input, plan, plan.structure(id), member),
@@ -39,7 +39,13 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     /// Reads the index of a union's branch, and returns the member with that type.
     #[inline(always)]
-    fn branch(&mut self, input: &mut Bytes<'_>, union: &'p Union, member: Member<'p>) -> Result<Member<'p>, Halt> {
+    fn branch(
+        &mut self,
+        input: &mut Bytes<'_>,
+        (plan, number): (&'p Plan, u32),
+        member: Member<'p>,
+    ) -> Result<Member<'p>, Halt> {
+        let union = plan.union(number).ok_or(Halt)?;
         let before = *input;
         let index;
         (*input, index) = match long(before) {
@@ -60,6 +66,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             return Err(self.misfit(member, at, ValueFault::Index(index, count as u32)));
         };
         self.visitor.part(Part::Marker(Marker::Branch, index), at);
+        self.visitor.branch(plan, number, position);
         Ok(branch)
     }
 
@@ -201,7 +208,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn spend(&mut self, values: u32, input: Bytes<'_>) -> Result<(), Halt> {
         let Some(budget) = &mut self.values else { return Err(Halt) };
         budget.used = budget.used.saturating_add(values);
-        if budget.used >= budget.limit {
+        if budget.used > budget.limit {
             let kind = ValueFault::Limit(budget.limit, "values");
             return Err(self.value_fault("count", "long", self.span(input.offset(), input), kind));
         }

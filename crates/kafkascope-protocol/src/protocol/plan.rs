@@ -4,7 +4,7 @@ mod skip;
 mod value;
 
 pub use skip::{LengthType, Nullable, Skip};
-pub use value::{Encoding, Form, Logical, Symbols, Union, ValuePlanBuilder};
+pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union, ValuePlanBuilder};
 
 use super::header::header_version;
 use super::meaning::Meaning;
@@ -69,6 +69,7 @@ pub struct Struct {
     pub form: Form,
     /// The oneof of each field, by its declared index.
     oneofs: Box<[Option<u32>]>,
+    semantic: Option<Semantic>,
     first: u32,
     untagged: u32,
     tagged: u32,

@@ -2,14 +2,25 @@
 //!
 //! Trees show the wire. Here, unions and framings are gone, maps have their keys as names, Protobuf fields that occur
 //! twice are merged, and logical types are text. JSON output and filters both take keys and values in this form.
+//!
+//! The readable form differs from this JSON form in two ways: values with a [`Semantic`] are text too, and the branch of
+//! a union is named if it looks like another.
 
+mod json;
 mod protobuf;
 
+pub use self::json::{emit_envelope, may_be_envelope};
 pub(super) use self::protobuf::special_text;
-use crate::dissect::{Fault, Format, Member, SchemaValue, Scope, Span, Value, ValueProblem, Visitor};
-use crate::protocol::{Encoding, Field, Form, Logical, Plan, Type};
+use crate::dissect::{
+    Fault, FaultKind, Format, Member, SchemaValue, Scope, Span, Value, ValueFault, ValueProblem, Visitor,
+};
+use crate::protocol::{Encoding, Field, Form, Logical, Plan, Semantic, Type};
+use crate::values::connect::Outline;
 use crate::values::logical::{self, Text};
 use crate::values::registry::SchemaType;
+
+/// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.
+pub(super) const MAX_LENGTH: u32 = 64 << 20;
 
 /// A value without parts.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -28,6 +39,12 @@ pub enum Scalar<'a> {
     Digits(&'a [u8]),
     /// A string or symbol. Invalid UTF-8 comes with a fault.
     Text(&'a [u8]),
+    /// A symbol of a Protobuf enum, and its number.
+    Symbol(&'a [u8], i64),
+    /// A length of time in seconds, with the unit `s`.
+    Duration(&'a [u8]),
+    /// The bytes of a decimal in JSON.
+    Base64(&'a [u8]),
     /// A date, time or UUID, which needs no escaping, and the number that it stands for.
     Formatted(&'a [u8], Option<i64>),
     /// Bytes.
@@ -53,8 +70,22 @@ pub enum Container {
     Array,
 }
 
+/// The forms in which a sink takes a value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Forms {
+    /// The JSON form.
+    Json,
+    /// The readable form.
+    Readable,
+    /// The JSON form, with what the readable form adds.
+    Both,
+}
+
 /// Receives one value. After a fault, a name may be the last thing in its object.
 pub trait Sink {
+    /// What it takes.
+    const FORMS: Forms;
+
     /// The name of the next value.
     fn name(&mut self, name: Name<'_>);
     /// A value without parts.
@@ -63,6 +94,18 @@ pub trait Sink {
     fn open(&mut self, container: Container);
     /// They have ended.
     fn close(&mut self, container: Container);
+    /// The text of a value with a [`Semantic`]. With [`Forms::Both`], the value follows as it was written.
+    fn converted(&mut self, text: Scalar<'_>);
+    /// The next value is a branch of a union that looks like another. Not for [`Forms::Json`].
+    fn open_branch(&mut self, name: &str);
+    /// It has ended.
+    fn close_branch(&mut self);
+    /// Whether it takes the zero values of the current object.
+    fn wants_zero_values(&self) -> bool {
+        false
+    }
+    /// A Protobuf field that is absent from the JSON form because it has this value.
+    fn zero_value(&mut self, _field: &Field, _value: Scalar<'_>) {}
     /// Returns true to end the value early.
     fn is_full(&self) -> bool {
         false
@@ -79,21 +122,45 @@ pub fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> 
     if is_record {
         sink.open(Container::Object);
     }
-    let mut mapper = Mapper { sink, plan: &schema.plan, entry: Entry::Outside, fault: None };
+    let (plan, outline) = (&schema.plan, schema.outline());
+    let (entry, decimal) = (Entry::Outside, Decimal::Outside);
+    let mut mapper = Mapper { sink, plan, outline, entry, branch: None, branches: 0, decimal, fault: None };
     value.walk(&mut mapper);
-    let fault = mapper.fault;
+    let fault = mapper.fault.map(|fault| with_limit(fault, LENGTH_LIMIT));
     if is_record {
         sink.close(Container::Object);
     }
     value.problem_with(fault)
 }
 
+const LENGTH_LIMIT: ValueFault = ValueFault::Limit(MAX_LENGTH, "bytes in the JSON form");
+
+/// The decoder only knows that its visitor is full.
+#[cold]
+fn with_limit(fault: Fault, limit: ValueFault) -> Fault {
+    if fault.kind == FaultKind::ValueLimit { Fault { kind: FaultKind::Value(limit), ..fault } } else { fault }
+}
+
 /// Maps Avro and JSON while they are decoded: unlike in Protobuf, nothing later changes a value.
 struct Mapper<'s, 'p, S: ?Sized> {
     sink: &'s mut S,
     plan: &'p Plan,
+    outline: Option<&'p Outline>,
     entry: Entry,
+    /// The name of the next value's branch.
+    branch: Option<&'p str>,
+    /// A bit for each open container, from the innermost: whether it is such a branch.
+    branches: u128,
+    decimal: Decimal<'p>,
     fault: Option<Fault>,
+}
+
+/// The progress in a [`Semantic::VariableDecimal`]. It is held back until it is known whether it has a text.
+#[derive(Clone, Copy)]
+enum Decimal<'p> {
+    Outside,
+    Held(Option<(&'p Field, i64)>),
+    Replaced,
 }
 
 /// Which part of a map's entry comes next.
@@ -104,7 +171,8 @@ enum Entry {
     Value,
 }
 
-impl<S: Sink + ?Sized> Mapper<'_, '_, S> {
+impl<'p, S: Sink + ?Sized> Mapper<'_, 'p, S> {
+    /// Starts a value.
     #[inline]
     fn name(&mut self, member: Member<'_>) {
         match member {
@@ -112,7 +180,58 @@ impl<S: Sink + ?Sized> Mapper<'_, '_, S> {
             Member::Field(field) if !field.is_bare() => self.sink.name(Name::Field(field)),
             _ => {}
         }
+        if S::FORMS != Forms::Json {
+            self.branches = self.branches << 1 | u128::from(self.branch.is_some());
+            if let Some(name) = self.branch.take() {
+                self.sink.open_branch(name);
+            }
+        }
     }
+
+    /// Ends it.
+    #[inline]
+    fn end(&mut self) {
+        if S::FORMS != Forms::Json {
+            if self.branches & 1 == 1 {
+                self.sink.close_branch();
+            }
+            self.branches >>= 1;
+        }
+    }
+
+    /// Returns whether a field of a decimal is dealt with.
+    fn hold(&mut self, member: Member<'p>, value: Value<'_>) -> bool {
+        let mut text = Text::new();
+        match (self.decimal, member, value) {
+            (Decimal::Held(None), Member::Field(field), Value::Int(scale)) => {
+                self.decimal = Decimal::Held(Some((field, scale)));
+            }
+            (Decimal::Held(Some((_, scale))), _, Value::Bytes(Some(bytes)))
+                if logical::scaled(&mut text, bytes, scale).is_some() && !convert(Scalar::Digits(&text), self.sink) =>
+            {
+                self.decimal = Decimal::Replaced;
+            }
+            _ => self.release(),
+        }
+        !matches!(self.decimal, Decimal::Outside)
+    }
+
+    /// Passes on what was held back.
+    fn release(&mut self) {
+        if let Decimal::Held(scale) = std::mem::replace(&mut self.decimal, Decimal::Outside) {
+            self.sink.open(Container::Object);
+            if let Some((field, scale)) = scale {
+                self.sink.name(Name::Field(field));
+                self.sink.scalar(Scalar::Int(scale));
+            }
+        }
+    }
+}
+
+/// Passes on the text of a value. Returns whether the sink also takes it as it was written.
+fn convert<S: Sink + ?Sized>(text: Scalar<'_>, sink: &mut S) -> bool {
+    sink.converted(text);
+    S::FORMS != Forms::Readable
 }
 
 #[inline]
@@ -126,6 +245,10 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         match scope {
             Scope::Struct(_, of) if of.form == Form::MapEntry => self.entry = Entry::Key,
+            Scope::Struct(member, of) if S::FORMS != Forms::Json && of.semantic().is_some() => {
+                self.name(member);
+                self.decimal = Decimal::Held(None);
+            }
             Scope::Struct(member, _) => {
                 self.name(member);
                 self.sink.open(Container::Object);
@@ -141,9 +264,24 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
     #[inline(always)]
     fn leave(&mut self, scope: Scope<'p>, _: u32) {
         match scope {
+            Scope::Struct(_, of) if S::FORMS != Forms::Json && of.semantic().is_some() => {
+                let is_replaced = matches!(self.decimal, Decimal::Replaced);
+                self.release();
+                if !is_replaced {
+                    self.sink.close(Container::Object);
+                }
+            }
             Scope::Struct(_, of) if of.form != Form::MapEntry => self.sink.close(Container::Object),
             Scope::Array(member, ..) => self.sink.close(container(member)),
-            _ => {}
+            _ => return,
+        }
+        self.end();
+    }
+
+    #[inline(always)]
+    fn branch(&mut self, plan: &'p Plan, union: u32, branch: usize) {
+        if S::FORMS != Forms::Json {
+            self.branch = plan.branch_name(union, branch);
         }
     }
 
@@ -153,17 +291,29 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
             self.entry = Entry::Value;
             return self.sink.name(Name::Key(key));
         }
+        if S::FORMS != Forms::Json && !matches!(self.decimal, Decimal::Outside) && self.hold(member, value) {
+            return;
+        }
         self.name(member);
         match (member.ty(), value) {
             (Type::Value(_, logical, _), Value::Int(_) | Value::Bytes(_)) if logical != Logical::None => {
                 emit_logical(logical, value, self.sink);
             }
+            (ty, _)
+                if S::FORMS != Forms::Json
+                    && let Some(semantic) = self.plan.semantic(ty) =>
+            {
+                if semantic_text(&mut Text::new(), semantic, value).is_none_or(|text| convert(text, self.sink)) {
+                    self.sink.scalar(plain(value));
+                }
+            }
             (ty, _) => self.sink.scalar(scalar(self.plan, ty, value)),
         }
+        self.end();
     }
 
     fn content(&mut self, _: Member<'p>, bytes: &[u8], _: Format, _: Span) {
-        self.sink.scalar(Scalar::Json(str::from_utf8(bytes).unwrap_or("null")));
+        json::emit(str::from_utf8(bytes).unwrap_or("null"), self.outline, self.sink);
     }
 
     #[inline]
@@ -182,6 +332,7 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
 fn scalar<'a>(plan: &'a Plan, ty: Type, value: Value<'a>) -> Scalar<'a> {
     match value {
         Value::Int(number) => match plan.symbols(ty).and_then(|symbols| symbols.get(number)) {
+            Some(symbol) if matches!(ty, Type::Value(Encoding::Enum, ..)) => Scalar::Symbol(symbol.as_bytes(), number),
             Some(symbol) => Scalar::Text(symbol.as_bytes()),
             None => Scalar::Int(number),
         },
@@ -208,6 +359,22 @@ pub(super) fn logical_text(out: &mut Text, logical: Logical, value: Value<'_>) -
     match value {
         Value::Int(number) => logical::number(out, logical, number),
         Value::Bytes(Some(bytes)) => logical::bytes(out, logical, bytes),
+        _ => None,
+    }
+}
+
+/// Writes the text of a number or of bytes with a [`Semantic`]. `None` if it is of another type, or out of range.
+pub(super) fn semantic_text<'t>(out: &'t mut Text, semantic: Semantic, value: Value<'_>) -> Option<Scalar<'t>> {
+    match (semantic, value) {
+        (Semantic::Logical(logical), Value::Int(number)) => {
+            logical::number(out, logical, number).map(|()| Scalar::Formatted(out, None))
+        }
+        (Semantic::Duration(digits), Value::Int(number)) => {
+            logical::elapsed(out, digits, number).map(|()| Scalar::Duration(out))
+        }
+        (Semantic::Decimal(scale), Value::Bytes(Some(bytes))) => {
+            logical::scaled(out, bytes, scale.into()).map(|()| Scalar::Digits(out))
+        }
         _ => None,
     }
 }

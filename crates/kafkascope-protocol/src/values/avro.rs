@@ -3,13 +3,22 @@
 //! Only what determines the encoding is checked. Defaults, aliases and the spelling of names don't matter for reading
 //! data with the writer's schema, and registries accept schemas in which they are wrong.
 
+mod files;
+mod json;
+
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
 
 use kafkascope_base::text::display_text;
 use serde_json::{Map, Value};
 
-use crate::protocol::{Element, Encoding, Field, Form, Logical, Plan, StructId, Type, Union, ValuePlanBuilder};
+use self::files::Library;
+pub(super) use self::files::compile_file;
+use self::json::parse;
+use super::connect;
+use crate::protocol::{
+    Element, Encoding, Field, Form, Logical, Plan, Semantic, StructId, Type, Union, ValuePlanBuilder,
+};
 
 /// A compiled schema.
 pub(super) struct Avro {
@@ -19,89 +28,107 @@ pub(super) struct Avro {
     pub(super) unsized_root: Option<StructId>,
     /// CRC-64-AVRO of the Parsing Canonical Form.
     pub(super) fingerprint: u64,
+    /// If a file is a list of types that was taken as a union: the name of the last one.
+    pub(super) last_of_list: Option<String>,
 }
 
 type Object = Map<String, Value>;
 
 /// Compiles a schema. `references` define the names that it uses, each after those that it uses itself.
 pub(super) fn compile(text: &str, references: &[&str]) -> Result<Avro, String> {
-    let mut compiler =
-        Compiler { builder: ValuePlanBuilder::new("Avro"), names: HashMap::new(), canonical: String::new() };
+    let library = Library::default();
+    let mut compiler = Compiler::new(&library);
     for reference in references {
         compiler.shape(&parse(reference)?, "").map_err(|error| format!("in a referenced schema: {error}"))?;
     }
     compiler.canonical.clear();
     let shape = compiler.shape(&parse(text)?, "")?;
-    let root = if let Shape::One(Type::Struct(id)) = shape { id } else { compiler.bare(&shape)? };
-    let is_bytes = matches!(shape, Shape::One(Type::Value(Encoding::Bytes, Logical::None, _)));
-    let rest = Shape::One(Type::Value(Encoding::Rest, Logical::None, 0));
-    let unsized_root = is_bytes.then(|| compiler.bare(&rest)).transpose()?;
-    let fingerprint = fingerprint(compiler.canonical.as_bytes());
-    Ok(Avro { plan: compiler.builder.finish(), root, unsized_root, fingerprint })
+    compiler.finish(&shape)
 }
 
-/// Parses JSON. Its nesting is limited by the parser, and with it the recursion of the compiler.
-fn parse(text: &str) -> Result<Value, String> {
-    serde_json::from_str(text).or_else(|error| {
-        // Java's parser allows comments, and schema files often have them.
-        let without = without_comments(text);
-        if without == text { Err(error) } else { serde_json::from_str(&without) }
-            .map_err(|error| format!("invalid JSON: {error}"))
-    })
-}
-
-/// Replaces comments with spaces, so that positions stay the same.
-fn without_comments(text: &str) -> String {
-    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
-    while let Some(first) = rest.chars().next() {
-        let until =
-            |end: &str| rest.get(2..).and_then(|after| after.find(end)).map_or(rest.len(), |at| at + 2 + end.len());
-        let (length, is_comment) = match first {
-            '"' => (string_length(rest), false),
-            _ if rest.starts_with("//") => (until("\n"), true),
-            _ if rest.starts_with("/*") => (until("*/"), true),
-            _ => (first.len_utf8(), false),
-        };
-        let (token, after) = rest.split_at(length);
-        out.extend(token.chars().map(|character| if is_comment && character != '\n' { ' ' } else { character }));
-        rest = after;
-    }
-    out
-}
-
-/// Length of the JSON string at the start of a text, with its quotes.
-fn string_length(text: &str) -> usize {
-    let mut is_escaped = true;
-    let end = text.bytes().position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
-        is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    });
-    end.map_or(text.len(), |end| end + 1)
-}
+/// Maximum length of a full name in a [`Library`]. Plans have the same limit.
+const MAX_NAME: usize = 500;
+/// Maximum nesting of types, including those from other files.
+const MAX_DEPTH: usize = json::MAX_DEPTH;
 
 /// A type before it is known whether a field or an element has it.
 enum Shape {
     One(Type),
-    Union(Vec<Type>),
+    /// With the names of the branches that need one.
+    Union(Vec<Type>, Vec<Option<String>>),
 }
 
-struct Compiler {
+/// What the JSON of a type is.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum JsonKind {
+    Null,
+    Boolean,
+    Number,
+    String,
+    Array,
+    Object,
+}
+
+impl JsonKind {
+    fn of(ty: Type) -> Self {
+        match ty {
+            Type::Value(Encoding::Null, ..) => Self::Null,
+            Type::Value(Encoding::Boolean, ..) => Self::Boolean,
+            Type::Value(Encoding::Int | Encoding::Long | Encoding::Float | Encoding::Double, Logical::None, _) => {
+                Self::Number
+            }
+            Type::Value(Encoding::Array, ..) => Self::Array,
+            Type::Struct(_) | Type::Value(Encoding::Map, ..) | Type::Value(_, Logical::Duration, _) => Self::Object,
+            _ => Self::String,
+        }
+    }
+}
+
+struct Compiler<'l> {
     builder: ValuePlanBuilder,
+    library: &'l Library<'l>,
     /// Records, enums and fixed types by full name.
     names: HashMap<String, Type>,
     /// The Parsing Canonical Form of what was compiled.
     canonical: String,
+    /// The name of the latest type that was defined or used.
+    latest: String,
+    depth: usize,
+    /// The error is that of a name without a definition.
+    lacks_type: bool,
 }
 
-impl Compiler {
+impl<'l> Compiler<'l> {
+    fn new(library: &'l Library<'l>) -> Self {
+        let (builder, names) = (ValuePlanBuilder::new("Avro"), HashMap::new());
+        Self { builder, library, names, canonical: String::new(), latest: String::new(), depth: 0, lacks_type: false }
+    }
+
+    fn finish(mut self, shape: &Shape) -> Result<Avro, String> {
+        let root = match shape {
+            Shape::One(Type::Struct(id)) => *id,
+            _ => self.bare(shape)?,
+        };
+        let is_bytes = matches!(shape, Shape::One(Type::Value(Encoding::Bytes, Logical::None, _)));
+        let rest = Shape::One(Type::Value(Encoding::Rest, Logical::None, 0));
+        let unsized_root = is_bytes.then(|| self.bare(&rest)).transpose()?;
+        let fingerprint = fingerprint(self.canonical.as_bytes());
+        Ok(Avro { plan: self.builder.finish(), root, unsized_root, fingerprint, last_of_list: None })
+    }
+
     fn shape(&mut self, schema: &Value, namespace: &str) -> Result<Shape, String> {
-        match schema {
+        if self.depth > MAX_DEPTH {
+            return Err(format!("its types exceed the limit of {MAX_DEPTH} levels of nesting"));
+        }
+        self.depth += 1;
+        let shape = match schema {
             Value::String(name) => self.named(name, namespace).map(Shape::One),
             Value::Array(branches) => self.union(branches, namespace),
             Value::Object(object) => self.object(object, namespace),
             other => Err(format!("expected a type, found {other}")),
-        }
+        };
+        self.depth -= 1;
+        shape
     }
 
     /// A primitive type, or one that was defined before.
@@ -112,29 +139,72 @@ impl Compiler {
             self.write(format_args!("\"{name}\""));
             return Ok(Type::Value(encoding, Logical::None, 0));
         }
-        let found = self.names.get_key_value(&full_name(name, namespace)).or_else(|| self.names.get_key_value(name));
-        let (name, ty) =
-            found.map(|(name, ty)| (name.clone(), *ty)).ok_or_else(|| format!("unknown type {}", quoted(name)))?;
-        self.write(format_args!("\"{name}\""));
-        Ok(ty)
+        for name in [&full_name(name, namespace), name] {
+            if let Some(ty) = self.names.get(name).copied() {
+                self.write(format_args!("\"{name}\""));
+                name.clone_into(&mut self.latest);
+                return Ok(ty);
+            }
+        }
+        // The canonical form has a definition where its name is first used.
+        for name in [&full_name(name, namespace), name] {
+            if let Some(definition) = self.library.find(name)?
+                && let Shape::One(ty) = self.shape(definition.schema, &definition.namespace)?
+            {
+                return Ok(ty);
+            }
+        }
+        self.lacks_type = true;
+        Err(format!("unknown type {}", quoted(name)))
     }
 
     fn union(&mut self, branches: &[Value], namespace: &str) -> Result<Shape, String> {
         self.canonical.push('[');
-        let mut types = Vec::with_capacity(branches.len());
+        let (mut types, mut names) = (Vec::with_capacity(branches.len()), Vec::with_capacity(branches.len()));
         for branch in branches {
             self.separate(types.len());
             let Shape::One(ty) = self.shape(branch, namespace)? else { return Err("a union contains a union".into()) };
             types.push(ty);
+            names.push(match ty {
+                Type::Value(encoding, ..) if !matches!(encoding, Encoding::Symbol | Encoding::Fixed) => {
+                    encoding.name().to_owned()
+                }
+                _ => std::mem::take(&mut self.latest),
+            });
         }
         self.canonical.push(']');
-        Ok(Shape::Union(types))
+        let names = self.names_of_lookalikes(&types, &names);
+        Ok(Shape::Union(types, names))
+    }
+
+    /// Names the branches whose JSON is of the same kind as that of another. Namespaces are only kept if they are needed.
+    fn names_of_lookalikes(&self, types: &[Type], names: &[String]) -> Vec<Option<String>> {
+        let kinds: Vec<[JsonKind; 2]> = types
+            .iter()
+            .map(|ty| [JsonKind::of(*ty), self.builder.semantic(*ty).map_or(JsonKind::of(*ty), |_| JsonKind::String)])
+            .collect();
+        let short = |name: &'_ String| name.rsplit('.').next().unwrap_or_default().to_owned();
+        let (mut by_kind, mut by_name) = (HashMap::new(), HashMap::new());
+        for (kinds, name) in kinds.iter().zip(names) {
+            for in_form in kinds.iter().enumerate() {
+                *by_kind.entry(in_form).or_insert(0) += 1;
+            }
+            *by_name.entry(short(name)).or_insert(0) += 1;
+        }
+        let name = |(kinds, name): (&[JsonKind; 2], &String)| {
+            let is_alike = kinds.iter().enumerate().any(|in_form| by_kind.get(&in_form) > Some(&1));
+            is_alike.then(|| if by_name.get(&short(name)) > Some(&1) { name.clone() } else { short(name) })
+        };
+        kinds.iter().zip(names).map(name).collect()
     }
 
     fn object(&mut self, object: &Object, namespace: &str) -> Result<Shape, String> {
         let kind = required(object, "type")?;
         let ty = match kind.as_str() {
             None => return self.shape(kind, namespace),
+            Some("record" | "error" | "enum" | "fixed") if let Some(name) = self.taken_early(object, namespace) => {
+                self.named(&name, "")?
+            }
             Some("record" | "error") => self.record(object, namespace)?,
             Some("enum") => self.enumeration(object, namespace)?,
             Some("fixed") => self.fixed(object, namespace)?,
@@ -146,12 +216,34 @@ impl Compiler {
             Some("map") => self.map(object, namespace)?,
             Some(name) => match self.named(name, namespace)? {
                 Type::Value(encoding, Logical::None, 0) if encoding != Encoding::Fixed => {
-                    Type::Value(encoding, logical(object, encoding, 0), 0)
+                    self.primitive(object, encoding)
                 }
                 ty => ty,
             },
         };
         Ok(Shape::One(ty))
+    }
+
+    /// The name of a definition that was already compiled from the library.
+    fn taken_early(&self, object: &Object, namespace: &str) -> Option<String> {
+        let namespace = object.get("namespace").and_then(Value::as_str).unwrap_or(namespace);
+        let name =
+            Some(full_name(object.get("name")?.as_str()?, namespace)).filter(|name| self.names.contains_key(name))?;
+        std::ptr::eq(self.library.find(&name).ok()??.schema.as_object()?, object).then_some(name)
+    }
+
+    fn primitive(&mut self, object: &Object, encoding: Encoding) -> Type {
+        match (logical(object, encoding, 0), encoding, connect_type(object)) {
+            (
+                Logical::None,
+                Encoding::Int | Encoding::Long,
+                Some(meant @ (Semantic::Logical(_) | Semantic::Duration(_))),
+            )
+            | (Logical::None, Encoding::Bytes, Some(meant @ Semantic::Decimal(_))) => {
+                self.builder.with_semantic(encoding, meant)
+            }
+            (logical, ..) => Type::Value(encoding, logical, 0),
+        }
     }
 
     fn record(&mut self, object: &Object, namespace: &str) -> Result<Type, String> {
@@ -177,7 +269,16 @@ impl Compiler {
             fields.push((self.field(Some(own), &shape, field.get("doc").and_then(Value::as_str))?, None));
         }
         self.canonical.push_str("]}");
+        let meant = connect_type(object).or_else(|| connect::semantic(Some(&name.as_str().into()), None));
+        let layout = fields.iter().map(|(field, _)| (&*field.name, field.ty));
+        let plain = |encoding| Type::Value(encoding, Logical::None, 0);
+        if meant == Some(Semantic::VariableDecimal)
+            && layout.eq([("scale", plain(Encoding::Int)), ("value", plain(Encoding::Bytes))])
+        {
+            self.builder.set_semantic(id, Semantic::VariableDecimal);
+        }
         self.builder.define(id, fields);
+        self.latest = name;
         Ok(Type::Struct(id))
     }
 
@@ -225,15 +326,16 @@ impl Compiler {
         let name = full_name(name, object.get("namespace").and_then(Value::as_str).unwrap_or(namespace));
         ValuePlanBuilder::name(&name)?;
         self.write(format_args!("{{\"name\":\"{name}\",\"type\":\"{kind}\","));
+        self.latest.clone_from(&name);
         Ok(name)
     }
 
     fn field(&mut self, name: Option<&str>, shape: &Shape, about: Option<&str>) -> Result<Field, String> {
         let ty = match shape {
             Shape::One(ty) => *ty,
-            Shape::Union(types) => {
+            Shape::Union(types, names) => {
                 let branches = types.iter().map(|ty| self.builder.field(name, *ty, about)).collect::<Result<_, _>>()?;
-                self.builder.union(Union::Fields(branches))
+                self.builder.named_union(Union::Fields(branches), names)?
             }
         };
         self.builder.field(name, ty, about)
@@ -242,9 +344,9 @@ impl Compiler {
     fn element(&mut self, shape: &Shape) -> Result<Element, String> {
         let ty = match shape {
             Shape::One(ty) => *ty,
-            Shape::Union(types) => {
+            Shape::Union(types, names) => {
                 let branches = types.iter().map(|ty| self.builder.element(*ty)).collect::<Result<_, _>>()?;
-                self.builder.union(Union::Elements(branches))
+                self.builder.named_union(Union::Elements(branches), names)?
             }
         };
         self.builder.element(ty)
@@ -266,6 +368,10 @@ impl Compiler {
         // Writing to a string can't fail.
         let _ = self.canonical.write_fmt(text);
     }
+}
+
+fn connect_type(object: &Object) -> Option<Semantic> {
+    connect::semantic(object.get("connect.name"), object.get("connect.parameters"))
 }
 
 /// The logical type of a schema. As the specification says, those that are unknown or invalid are ignored.
@@ -297,7 +403,8 @@ fn required<'o>(object: &'o Object, key: &str) -> Result<&'o Value, String> {
 fn integer(object: &Object, key: &str) -> Option<u32> {
     match object.get(key)? {
         Value::String(digits) => digits.parse().ok(),
-        number => number.as_u64()?.try_into().ok(),
+        // Tools that only know floats write `2.0`.
+        number => number.to_string().trim_end_matches(".0").parse().ok(),
     }
 }
 

@@ -53,6 +53,33 @@ pub fn bytes(out: &mut Text, logical: Logical, bytes: &[u8]) -> Option<()> {
     }
 }
 
+/// Writes a decimal whose scale may be negative. Returns `None` if it is too long.
+pub fn scaled(out: &mut Text, bytes: &[u8], scale: i64) -> Option<()> {
+    let digits = u8::try_from(scale.unsigned_abs()).ok().filter(|_| !bytes.is_empty())?;
+    decimal(out, bytes, if scale < 0 { 0 } else { digits })?;
+    let zeros = if scale < 0 && **out != *b"0" { digits } else { 0 };
+    (0..zeros).try_for_each(|_| out.try_push(b'0').ok())
+}
+
+/// Writes a length of time like [`proto_duration`]. Its unit has `digits` digits after the point of seconds.
+pub fn elapsed(out: &mut Text, digits: u8, number: i64) -> Option<()> {
+    let unit = 10_i64.pow(digits.into());
+    proto_duration(out, number / unit, number % unit * (1_000_000_000 / unit))
+}
+
+/// Writes a `google.type.Date`. Returns `None` if it lacks a part, or is out of range.
+pub fn proto_date(out: &mut Text, [year, month, day]: [i64; 3]) -> Option<()> {
+    let is_valid = (1..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
+    is_valid.then(|| out.extend(format!("{year:04}-{month:02}-{day:02}").bytes()))
+}
+
+/// Writes a `google.type.TimeOfDay`. Returns `None` if it is out of range.
+pub fn proto_time(out: &mut Text, [hours, minutes, seconds, nanoseconds]: [i64; 4]) -> Option<()> {
+    let is_valid = (0..24).contains(&hours) && (0..60).contains(&minutes) && (0..60).contains(&seconds);
+    let part = short_fraction(nanoseconds)?;
+    is_valid.then(|| time(out, (hours * 60 + minutes) * 60 + seconds, part))
+}
+
 /// The months, days and milliseconds of an Avro duration.
 pub fn duration(bytes: &[u8]) -> Option<[(&'static str, u32); 3]> {
     let ([months, days, milliseconds], []) = bytes.as_chunks() else { return None };

@@ -11,7 +11,7 @@ use arrayvec::ArrayString;
 
 pub use self::failure::{Failure, FailureKind};
 use self::fetch::Fetcher;
-use super::registry::{Registry, SchemaId};
+use super::registry::{Registry, SchemaId, SchemaType};
 use super::schema::RecordSchema;
 
 /// A question to the registry.
@@ -23,6 +23,13 @@ pub struct Query {
     pub subject: ArrayString<255>,
     /// The bytes may not be an id at all.
     pub is_guess: bool,
+}
+
+/// A query, or the search for the Protobuf message that its subject names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Question {
+    query: Query,
+    is_message: bool,
 }
 
 /// How long a decoder waits for a remote registry.
@@ -53,7 +60,7 @@ pub struct Lookups {
     fetcher: Mutex<Fetcher>,
     answers: boxcar::Vec<Answer>,
     /// Positions in `answers`.
-    known: RwLock<foldhash::HashMap<Query, usize>>,
+    known: RwLock<foldhash::HashMap<Question, usize>>,
     queue: Mutex<Queue>,
     answered: Condvar,
     pending: Failure,
@@ -71,9 +78,9 @@ struct Answer {
 /// Queries that a thread is working on.
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: VecDeque<Query>,
+    waiting: VecDeque<Question>,
     /// Those that wait, and the current one.
-    open: HashSet<Query>,
+    open: HashSet<Question>,
     wrong_guesses: usize,
     /// Start of the current [`BRIEF_PERIOD`], and how long decoders have waited in it.
     waited: Option<(Instant, Duration)>,
@@ -100,13 +107,32 @@ impl Lookups {
 
     /// Returns the answer to a query.
     pub fn get<'l>(self: &'l Arc<Self>, query: &Query, patience: Patience) -> Result<&'l RecordSchema, &'l Failure> {
-        let answer = match self.current(query) {
+        self.answer(&Question { query: *query, is_message: false }, patience)
+    }
+
+    /// Finds a schema that may define the Protobuf message with a full name from the wire.
+    pub fn message<'l>(self: &'l Arc<Self>, name: &[u8], patience: Patience) -> Option<&'l RecordSchema> {
+        let is_word =
+            |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        let name = str::from_utf8(name).ok().filter(|name| name.split('.').all(is_word))?;
+        let query = Query { id: None, subject: ArrayString::from(name).ok()?, is_guess: true };
+        self.answer(&Question { query, is_message: true }, patience)
+            .ok()
+            .filter(|schema| schema.ty == SchemaType::Protobuf)
+    }
+
+    fn answer<'l>(
+        self: &'l Arc<Self>,
+        question: &Question,
+        patience: Patience,
+    ) -> Result<&'l RecordSchema, &'l Failure> {
+        let answer = match self.current(question) {
             Some(answer) => answer,
-            None if self.is_remote => self.ask_remote(query, patience)?,
-            None => self.ask_file(query)?,
+            None if self.is_remote => self.ask_remote(question, patience)?,
+            None => self.ask_file(question)?,
         };
         match &answer.result {
-            Err(failure) if query.is_guess && failure.kind == FailureKind::Missing => Err(&self.wrong_guess),
+            Err(failure) if question.query.is_guess && failure.kind == FailureKind::Missing => Err(&self.wrong_guess),
             result => result.as_deref(),
         }
     }
@@ -123,28 +149,31 @@ impl Lookups {
         answers.chain([&self.pending, &self.exhausted, &self.wrong_guess].map(|failure| (None, Err(failure))))
     }
 
-    fn current(&self, query: &Query) -> Option<&Answer> {
-        let position = *self.known.read().unwrap_or_else(PoisonError::into_inner).get(query)?;
+    fn current(&self, question: &Question) -> Option<&Answer> {
+        let position = *self.known.read().unwrap_or_else(PoisonError::into_inner).get(question)?;
         self.answers.get(position).filter(|answer| answer.expires.is_none_or(|expires| Instant::now() < expires))
     }
 
-    fn ask_file(&self, query: &Query) -> Result<&Answer, &Failure> {
+    fn ask_file(&self, question: &Question) -> Result<&Answer, &Failure> {
         let mut fetcher = lock(&self.fetcher);
-        if self.current(query).is_none() && self.answers.count() < MAX_QUERIES.1 {
-            match fetcher.fetch(query) {
+        if self.current(question).is_none() && self.answers.count() < MAX_QUERIES.1 {
+            match fetcher.fetch(question) {
                 // Random bytes would fill the cache.
-                Err(failure) if query.is_guess && failure.kind == FailureKind::Missing => return Err(&self.wrong_guess),
-                result => self.store(query, result),
+                Err(failure) if question.query.is_guess && failure.kind == FailureKind::Missing => {
+                    return Err(&self.wrong_guess);
+                }
+                result => self.store(question, result),
             }
         }
-        self.current(query).ok_or(&self.exhausted)
+        self.current(question).ok_or(&self.exhausted)
     }
 
     /// Leaves the query to a thread, so that the caller can stop waiting.
-    fn ask_remote<'l>(self: &'l Arc<Self>, query: &Query, patience: Patience) -> Result<&'l Answer, &'l Failure> {
+    fn ask_remote<'l>(self: &'l Arc<Self>, question: &Question, patience: Patience) -> Result<&'l Answer, &'l Failure> {
         let mut queue = lock(&self.queue);
-        if !queue.open.contains(query) && self.current(query).is_none() {
-            let has_guessed_enough = query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES;
+        if !queue.open.contains(question) && self.current(question).is_none() {
+            let has_guessed_enough =
+                question.query.is_guess && queue.wrong_guesses + queue.open.len() >= MAX_WRONG_GUESSES;
             if has_guessed_enough || self.answers.count() + queue.open.len() >= MAX_QUERIES.0 {
                 return Err(&self.exhausted);
             }
@@ -152,10 +181,10 @@ impl Lookups {
                 let lookups = Arc::clone(self);
                 std::thread::Builder::new().spawn(move || lookups.work()).map_err(|_| &self.exhausted)?;
             }
-            queue.open.insert(*query);
-            queue.waiting.push_back(*query);
+            queue.open.insert(*question);
+            queue.waiting.push_back(*question);
         }
-        let is_open = |queue: &mut Queue| queue.open.contains(query);
+        let is_open = |queue: &mut Queue| queue.open.contains(question);
         if patience == Patience::Full {
             drop(self.answered.wait_while(queue, is_open));
         } else if patience == Patience::Brief {
@@ -166,29 +195,29 @@ impl Lookups {
             let (mut queue, _) = result.unwrap_or_else(PoisonError::into_inner);
             queue.waited = queue.waited.max(Some((start, waited + now.elapsed())));
         }
-        self.current(query).ok_or(&self.pending)
+        self.current(question).ok_or(&self.pending)
     }
 
     /// Answers queries until none is open.
     fn work(&self) {
         let mut next = lock(&self.queue).waiting.pop_front();
-        while let Some(query) = next {
-            let result = lock(&self.fetcher).fetch(&query);
-            let is_wrong_guess = query.is_guess && result.is_err();
-            self.store(&query, result);
+        while let Some(question) = next {
+            let result = lock(&self.fetcher).fetch(&question);
+            let is_wrong_guess = question.query.is_guess && result.is_err();
+            self.store(&question, result);
             let mut queue = lock(&self.queue);
             queue.wrong_guesses += usize::from(is_wrong_guess);
-            queue.open.remove(&query);
+            queue.open.remove(&question);
             next = queue.waiting.pop_front();
             self.answered.notify_all();
         }
     }
 
-    fn store(&self, query: &Query, result: Result<Arc<RecordSchema>, Failure>) {
+    fn store(&self, question: &Question, result: Result<Arc<RecordSchema>, Failure>) {
         let is_unavailable = result.as_ref().is_err_and(|failure| failure.kind == FailureKind::Unavailable);
         let expires = is_unavailable.then(|| Instant::now() + RETRY_AFTER);
         let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        known.insert(*query, self.answers.push(Answer { id: query.id, result, expires }));
+        known.insert(*question, self.answers.push(Answer { id: question.query.id, result, expires }));
     }
 }
 

@@ -122,6 +122,21 @@ impl Definitions {
     }
 }
 
+/// The full names of the messages that a text defines, without those of its imports. None if it is invalid.
+pub(super) fn message_names(text: &str) -> Vec<String> {
+    let Ok(input) = files::read_text("schema", text) else { return Vec::new() };
+    let file = input.main();
+    let (mut names, mut open) = (Vec::new(), vec![(file.package.clone(), &file.messages)]);
+    while let Some((scope, messages)) = open.pop() {
+        for message in messages.iter().filter(|message| scope.len() + message.name.len() < MAX_NAME) {
+            let name = if scope.is_empty() { message.name.clone() } else { format!("{scope}.{}", message.name) };
+            open.push((name.clone(), &message.messages));
+            names.push(name);
+        }
+    }
+    names
+}
+
 /// Errors quote the input, which can contain line ends and escape sequences.
 fn one_line(error: &str) -> String {
     error.replace(char::is_control, " ")

@@ -1,13 +1,18 @@
 //! Turns the definitions of Protocol Buffers messages into a plan.
 
 use super::proto::{self, Definitions, FieldType};
-use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, StructId, Type, ValuePlanBuilder};
+use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Semantic, StructId, Type, ValuePlanBuilder};
 
 /// Returns the plan, and the struct of each message.
 pub(super) fn compile(definitions: &Definitions) -> Result<(Plan, Vec<StructId>), String> {
     let mut builder = ValuePlanBuilder::new("Protobuf");
     let structs = definitions.messages.iter().map(|message| builder.declare(&message.name, form(message), true));
     let structs: Vec<StructId> = structs.collect::<Result<_, _>>()?;
+    for (message, id) in definitions.messages.iter().zip(&structs) {
+        if let Some(semantic) = semantic(message) {
+            builder.set_semantic(*id, semantic);
+        }
+    }
     let enums = definitions.enums.iter().map(|declared| {
         let symbols = declared.values.iter().map(|(number, name)| (i64::from(*number), name.as_str()));
         builder.symbols(Encoding::Enum, &declared.name, symbols)
@@ -34,6 +39,21 @@ fn form(message: &proto::Message) -> Form {
         Some(name) if name.strip_suffix("Value").is_some_and(|name| WRAPPERS.contains(&name)) => Form::Wrapper,
         None if message.name == "confluent.type.Decimal" => Form::Decimal,
         _ => Form::Plain,
+    }
+}
+
+/// The messages that Kafka Connect's converters write dates, times and decimals as.
+fn semantic(message: &proto::Message) -> Option<Semantic> {
+    let layout = message.fields.iter().map(|field| (field.number, &*field.name, field.ty, field.is_repeated));
+    let decimal = [(1, "scale", FieldType::Int32, false), (2, "value", FieldType::Bytes, false)];
+    match &*message.name {
+        "google.type.Date" => Some(Semantic::CivilDate),
+        "google.type.TimeOfDay" => Some(Semantic::TimeOfDay),
+        // The converter nests it in the message that uses it, without its package.
+        name if name.rsplit('.').next() == Some("VariableScaleDecimal") && layout.eq(decimal) => {
+            Some(Semantic::VariableDecimal)
+        }
+        _ => None,
     }
 }
 

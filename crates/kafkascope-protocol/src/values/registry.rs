@@ -6,6 +6,7 @@ mod saved;
 use std::fmt;
 
 pub use row::{Row, ServerError, Subject};
+pub(super) use row::{number, saved_schema};
 pub use saved::SavedRegistry;
 
 /// How a record names its schema.
@@ -83,6 +84,11 @@ pub trait Registry: fmt::Debug + Send + Sync {
 
     /// Finds the target of a reference, also if it is soft-deleted.
     fn reference(&self, reference: &Reference) -> Result<Registered, LookupError>;
+
+    /// Finds a schema that may define a Protobuf message. `RecordNameStrategy` registers it under its full name.
+    fn message(&self, name: &str) -> Result<Registered, LookupError> {
+        self.reference(&Reference { name: String::new(), subject: name.to_owned(), version: -1 })
+    }
 
     /// Whether lookups go over a network, so that they may take long.
     fn is_remote(&self) -> bool;

@@ -3,10 +3,11 @@
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 
+use super::connect::Outline;
 use super::proto::Definitions;
 use super::registry::SchemaType;
 use super::{Tally, avro, proto_plan};
@@ -21,6 +22,8 @@ pub struct RecordSchema {
     pub plan: Plan,
     /// Keys and values that don't fit the schema.
     pub misfits: Tally,
+    /// Keys and values that exceed a limit of kafkascope.
+    pub refusals: Tally,
     /// The type of the data, unless that selects another Protobuf message. `None` for a file without messages.
     root: Option<StructId>,
     /// See [`RecordSchema::standard_root`].
@@ -29,6 +32,10 @@ pub struct RecordSchema {
     is_pinned: bool,
     fingerprint: Option<u64>,
     messages: Messages,
+    /// The types of Kafka Connect in a JSON Schema.
+    outline: Option<Outline>,
+    /// Says which type is taken if nothing selects one of several, and whether that has happened.
+    choice: Option<(String, AtomicBool)>,
 }
 
 /// The ways in which data selects a Protobuf message.
@@ -44,9 +51,17 @@ struct Messages {
 impl RecordSchema {
     /// Compiles an Avro schema. Each of the `references` comes after those that it uses.
     pub fn avro(text: &str, references: &[&str]) -> Result<Self, String> {
-        let avro::Avro { plan, root, unsized_root, fingerprint } = avro::compile(text, references)?;
+        avro::compile(text, references).map(Self::of_avro)
+    }
+
+    fn of_avro(avro::Avro { plan, root, unsized_root, fingerprint, last_of_list }: avro::Avro) -> Self {
         let schema = Self::new(SchemaType::Avro, plan, unsized_root.or(Some(root)));
-        Ok(Self { fingerprint: Some(fingerprint), standard_root: unsized_root.and(Some(root)), ..schema })
+        let choice = last_of_list.map(|last| {
+            let last = kafkascope_base::text::escaped(&last);
+            let text = format!("its list of types was read as a union; to select one type, add #NAME, as in #{last}");
+            (text, AtomicBool::new(false))
+        });
+        Self { fingerprint: Some(fingerprint), standard_root: unsized_root.and(Some(root)), choice, ..schema }
     }
 
     /// Compiles Protobuf definitions. Without the name of a `message`, the data selects one, or it is the first.
@@ -63,10 +78,20 @@ impl RecordSchema {
             all: structs.into_iter().zip(nested).collect(),
             top: definitions.top.clone(),
         };
-        Ok(Self { is_pinned: message.is_some(), messages, ..Self::new(SchemaType::Protobuf, plan, root) })
+        let mut schema = Self { is_pinned: message.is_some(), messages, ..Self::new(SchemaType::Protobuf, plan, root) };
+        let name = |index| schema.message_at(std::iter::once(index)).map(|message| &message.name);
+        let count = definitions.top.len();
+        let last = name(i32::try_from(count).unwrap_or(0) - 1).filter(|_| count > 1 && message.is_none());
+        schema.choice = name(0).zip(last).map(|(first, last)| {
+            let text = format!(
+                "read as {first}, the first of {count} messages; to select another, add #MESSAGE, as in #{last}"
+            );
+            (text, AtomicBool::new(false))
+        });
+        Ok(schema)
     }
 
-    /// The schema of JSON text. JSON Schema doesn't affect the encoding, so all of them are the same.
+    /// The schema of JSON text. JSON Schema doesn't affect the encoding.
     pub fn json() -> Self {
         let mut builder = ValuePlanBuilder::new("JSON");
         let root = builder.declare("json", Form::Bare, false).ok();
@@ -76,16 +101,26 @@ impl RecordSchema {
         Self::new(SchemaType::Json, builder.finish(), root)
     }
 
+    /// Like [`RecordSchema::json`], with the dates, times and decimals of Kafka Connect that a JSON Schema names.
+    pub fn json_schema(text: &str) -> Self {
+        let outline = serde_json::from_str(text).ok().and_then(|schema| Outline::of_json_schema(&schema));
+        Self { outline, ..Self::json() }
+    }
+
     /// [`RecordSchema::json`], for callers that don't own a schema.
     pub fn shared_json() -> &'static Self {
         static JSON: LazyLock<RecordSchema> = LazyLock::new(RecordSchema::json);
         &JSON
     }
 
+    /// Reads an `.avsc` file, or the type in it with a `name`. Types that it doesn't define come from its folder.
+    pub fn avro_type(path: &Path, name: Option<&str>) -> Result<Self, String> {
+        avro::compile_file(path, name).map(Self::of_avro)
+    }
+
     /// Reads an `.avsc` file.
     pub fn avro_file(path: &Path) -> Result<Self, String> {
-        let text = small_file::read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-        Self::avro(&text, &[]).map_err(|error| format!("{}: {error}", path.display()))
+        Self::avro_type(path, None)
     }
 
     /// Reads a `.proto` file or a file of descriptors.
@@ -96,8 +131,50 @@ impl RecordSchema {
     }
 
     fn new(ty: SchemaType, plan: Plan, root: Option<StructId>) -> Self {
-        let (misfits, messages) = (Tally::new(), Messages::default());
-        Self { ty, plan, misfits, root, standard_root: None, is_pinned: false, fingerprint: None, messages }
+        Self {
+            ty,
+            plan,
+            misfits: Tally::new(),
+            refusals: Tally::new(),
+            root,
+            standard_root: None,
+            is_pinned: false,
+            fingerprint: None,
+            messages: Messages::default(),
+            outline: None,
+            choice: None,
+        }
+    }
+
+    /// Counts the keys and values that exceed a limit, or else those that don't fit.
+    pub fn tally(&self, is_limit: bool) -> &Tally {
+        if is_limit { &self.refusals } else { &self.misfits }
+    }
+
+    /// Notes that data didn't select a type.
+    #[inline]
+    pub fn note_default_root(&self) {
+        if let Some((_, is_made)) = &self.choice
+            && !is_made.load(Ordering::Relaxed)
+        {
+            is_made.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Says which of several types was taken for such data, and how to select another.
+    pub fn choice(&self) -> Option<&str> {
+        self.choice.as_ref().filter(|(_, is_made)| is_made.load(Ordering::Relaxed)).map(|(text, _)| &**text)
+    }
+
+    /// Whether the readable form of a key or value may differ from its JSON form.
+    #[inline]
+    pub fn may_have_readable_form(&self) -> bool {
+        self.plan.has_readable_form() || self.outline.is_some()
+    }
+
+    #[inline]
+    pub(crate) fn outline(&self) -> Option<&Outline> {
+        self.outline.as_ref()
     }
 
     /// The type of data that doesn't select one.

@@ -124,6 +124,25 @@ impl Logical {
     }
 }
 
+/// What a value stands for by a convention outside of its format, such as Kafka Connect's. The JSON form has the value as
+/// it was written, and the readable form its text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Semantic {
+    /// A number that means the same as one of Avro's dates and times.
+    Logical(Logical),
+    /// A length of time, in units as for [`Logical::Time`].
+    Duration(u8),
+    /// Like [`Logical::Decimal`], with a scale that may be negative.
+    Decimal(i16),
+    /// A struct with the `scale` and the bytes of a decimal, in `value`.
+    VariableDecimal,
+    /// `google.type.Date`.
+    CivilDate,
+    /// `google.type.TimeOfDay`.
+    TimeOfDay,
+}
+
 /// What a struct stands for. Most forms are the messages of `google.protobuf` that JSON writes in a special way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[allow(missing_docs, reason = "named after the messages")]
@@ -180,7 +199,25 @@ pub enum Union {
 pub(super) struct ValueTypes {
     symbols: Vec<Symbols>,
     unions: Vec<Union>,
+    /// For each union, the names of the branches that their JSON doesn't tell.
+    branch_names: Vec<Box<[Option<Box<str>>]>>,
+    /// Integers and bytes refer to these from 1.
+    semantics: Vec<Semantic>,
+    has_readable_form: bool,
     structs_by_name: HashMap<Box<[u8]>, StructId>,
+}
+
+impl ValueTypes {
+    #[inline]
+    fn semantic(&self, plan: &Plan, ty: Type) -> Option<Semantic> {
+        match ty {
+            Type::Value(Encoding::Int | Encoding::Long | Encoding::Bytes, _, number) => {
+                self.semantics.get(number.checked_sub(1)? as usize).copied()
+            }
+            Type::Struct(id) => plan.structure(id).semantic,
+            _ => None,
+        }
+    }
 }
 
 /// The start of [`Field::path`] in keys and values. No name in Kafka's schemas starts with it.
@@ -206,6 +243,12 @@ impl Field {
 }
 
 impl Struct {
+    /// What the struct stands for in the readable form.
+    #[inline]
+    pub fn semantic(&self) -> Option<Semantic> {
+        self.semantic
+    }
+
     /// The oneof that one of the struct's fields belongs to.
     pub fn oneof(&self, field: &Field) -> Option<u32> {
         *self.oneofs.get(field.declared_index as usize)?
@@ -230,6 +273,24 @@ impl Plan {
     #[inline]
     pub fn union(&self, index: u32) -> Option<&Union> {
         self.value_types.as_ref()?.unions.get(index as usize)
+    }
+
+    /// The name of a union's branch, if its JSON looks like that of another.
+    #[inline]
+    pub fn branch_name(&self, union: u32, branch: usize) -> Option<&str> {
+        self.value_types.as_ref()?.branch_names.get(union as usize)?.get(branch)?.as_deref()
+    }
+
+    /// What values of a type stand for in the readable form.
+    #[inline]
+    pub fn semantic(&self, ty: Type) -> Option<Semantic> {
+        self.value_types.as_ref()?.semantic(self, ty)
+    }
+
+    /// Whether the readable form of a key or value may differ from its JSON form.
+    #[inline]
+    pub fn has_readable_form(&self) -> bool {
+        self.value_types.as_ref().is_some_and(|types| types.has_readable_form)
     }
 
     /// The element of an [`Encoding::Array`] or [`Encoding::Map`], by the number of its type.
@@ -321,6 +382,7 @@ impl ValuePlanBuilder {
     /// Creates a field. Without a name, it is that of a [`Form::Bare`] struct.
     pub fn field(&mut self, name: Option<&str>, ty: Type, about: Option<&str>) -> Result<Field, String> {
         self.count_member()?;
+        self.note_use(ty);
         if name == Some("") {
             return Err("a field has an empty name".to_owned());
         }
@@ -352,6 +414,7 @@ impl ValuePlanBuilder {
     /// Creates an element.
     pub fn element(&mut self, ty: Type) -> Result<Element, String> {
         self.count_member()?;
+        self.note_use(ty);
         let name = self.type_name(ty).into();
         Ok(Element { ty, name, min_size: 0, enumeration: None, has_topics: false, skip: Skip::Decode })
     }
@@ -376,7 +439,36 @@ impl ValuePlanBuilder {
     /// The type of an [`Encoding::Union`].
     pub fn union(&mut self, union: Union) -> Type {
         self.types.unions.push(union);
+        self.types.branch_names.push(Box::default());
         Type::Value(Encoding::Union, Logical::None, self.types.unions.len() as u32 - 1)
+    }
+
+    /// Like [`union`](Self::union), with names for the branches that their JSON doesn't tell.
+    pub fn named_union(&mut self, union: Union, names: &[Option<String>]) -> Result<Type, String> {
+        let ty = self.union(union);
+        self.types.has_readable_form |= names.iter().any(Option::is_some);
+        if let Some(own) = self.types.branch_names.last_mut() {
+            *own = names.iter().map(|name| name.as_deref().map(Self::name).transpose()).collect::<Result<_, _>>()?;
+        }
+        Ok(ty)
+    }
+
+    /// The type of an integer or of bytes that stand for something else.
+    pub fn with_semantic(&mut self, encoding: Encoding, semantic: Semantic) -> Type {
+        self.types.semantics.push(semantic);
+        Type::Value(encoding, Logical::None, self.types.semantics.len() as u32)
+    }
+
+    /// Sets what a struct stands for, before other structs use it.
+    pub fn set_semantic(&mut self, id: StructId, semantic: Semantic) {
+        if let Some(structure) = self.plan.structs.get_mut(id.0 as usize) {
+            structure.semantic = Some(semantic);
+        }
+    }
+
+    /// See [`Plan::semantic`].
+    pub fn semantic(&self, ty: Type) -> Option<Semantic> {
+        self.types.semantic(&self.plan, ty)
     }
 
     /// The type of an [`Encoding::Symbol`] or [`Encoding::Enum`].
@@ -415,9 +507,19 @@ impl ValuePlanBuilder {
         }
     }
 
+    fn note_use(&mut self, ty: Type) {
+        // An `Any` may hold every type.
+        let form = self.plan.struct_in(ty).map(|of| of.form);
+        self.types.has_readable_form |= self.semantic(ty).is_some() || matches!(form, Some(Form::Any | Form::Decimal));
+    }
+
     fn count_member(&mut self) -> Result<(), String> {
         self.members += 1;
-        if self.members > MAX_MEMBERS { Err(format!("more than {MAX_MEMBERS} types and fields")) } else { Ok(()) }
+        if self.members > MAX_MEMBERS {
+            Err(format!("more than {MAX_MEMBERS} types and fields, which is the limit"))
+        } else {
+            Ok(())
+        }
     }
 }
 

@@ -4,10 +4,14 @@
 
 use std::collections::HashMap;
 
-use super::{Container, Name, Scalar, Sink, scalar};
-use crate::dissect::{Member, NodeKind, Part, SchemaValue, Scope, Tree, Value, ValueProblem, Visitor, value_of};
-use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Struct, Type};
+use super::{Container, Forms, LENGTH_LIMIT, Name, Scalar, Sink, convert, scalar, with_limit};
+use crate::dissect::{
+    Decoders, Member, NodeKind, Part, SchemaValue, Scope, Tree, Value, ValueFault, ValueProblem, Visitor, value_of,
+};
+use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Semantic, Struct, Type};
 use crate::values::logical::{self, Text};
+
+const NODE_LIMIT: ValueFault = ValueFault::Limit(1 << 22, "keys, lengths and values");
 
 pub(super) fn emit<'p, S: Sink + ?Sized>(
     value: &SchemaValue<'_, 'p>,
@@ -19,23 +23,26 @@ pub(super) fn emit<'p, S: Sink + ?Sized>(
     tree.enter(Scope::Message, 0);
     value.walk(&mut tree);
     tree.leave(Scope::Message, value.span.len);
-    let mut fault = tree.faults().first().cloned();
+    let mut fault = tree.faults().first().map(|fault| with_limit(fault.clone(), NODE_LIMIT));
     if let Some(root) = value.root() {
-        let messages = Messages { tree: &tree, frame: value.bytes, plan };
+        let (decoders, is_whole) = (None, fault.is_none());
+        let messages = Messages { tree: &tree, frame: value.bytes, plan, decoders, is_whole };
         let is_inflated = |index: &usize| matches!(messages.kind(*index), Some(NodeKind::Scope(Scope::Inflated(_))));
         messages.message(root, &[tree.children(0).find(is_inflated).unwrap_or(0)], sink);
-        fault = fault.or_else(|| sink.is_full().then(|| value.limit_fault()));
+        fault = fault.or_else(|| sink.is_full().then(|| with_limit(value.limit_fault(), LENGTH_LIMIT)));
     }
     value.problem_with(fault)
 }
 
 /// The text that a timestamp, duration or decimal in a tree stands for.
 pub(in crate::render) fn special_text(tree: &Tree<'_>, frame: &[u8], index: usize, of: &Struct) -> Option<String> {
-    if !matches!(of.form, Form::Timestamp | Form::Duration | Form::Decimal) {
+    if !matches!(of.form, Form::Timestamp | Form::Duration | Form::Decimal) && of.semantic().is_none() {
         return None;
     }
-    let messages = Messages { tree, frame, plan: tree.value_plan(index)? };
-    let text = messages.text(of.form, &messages.occurrences(of, &[index]).0)?;
+    let messages = Messages { tree, frame, plan: tree.value_plan(index)?, decoders: None, is_whole: false };
+    let has_fault = |child: usize| matches!(messages.kind(child), Some(NodeKind::Fault(_)));
+    let text =
+        messages.text(of, &messages.occurrences(of, &[index]).0).filter(|_| !tree.children(index).any(has_fault))?;
     Some(String::from_utf8_lossy(&text).into_owned())
 }
 
@@ -46,6 +53,10 @@ struct Messages<'t, 'p> {
     tree: &'t Tree<'p>,
     frame: &'t [u8],
     plan: &'p Plan,
+    /// For the types in an `Any`.
+    decoders: Option<&'p Decoders>,
+    /// There is no fault, so a field that wasn't found isn't set.
+    is_whole: bool,
 }
 
 impl<'t, 'p> Messages<'t, 'p> {
@@ -93,6 +104,17 @@ impl<'t, 'p> Messages<'t, 'p> {
 
     fn message<S: Sink + ?Sized>(&self, of: &'p Struct, nodes: &[usize], sink: &mut S) {
         let (fields, unknown) = self.occurrences(of, nodes);
+        if S::FORMS != Forms::Json
+            && (of.form == Form::Decimal || of.semantic().is_some())
+            && self.is_whole
+            && unknown.is_empty()
+            && let Some(text) = self.text(of, &fields)
+        {
+            let is_time = matches!(of.semantic(), Some(Semantic::CivilDate | Semantic::TimeOfDay));
+            if !convert(if is_time { Scalar::Formatted(&text, None) } else { Scalar::Digits(&text) }, sink) {
+                return;
+            }
+        }
         if self.special(of, &fields, sink).is_none() {
             sink.open(Container::Object);
             self.members(of, &fields, &unknown, sink);
@@ -101,16 +123,17 @@ impl<'t, 'p> Messages<'t, 'p> {
     }
 
     fn members<S: Sink + ?Sized>(&self, of: &Struct, fields: &[Occurrence<'p>], unknown: &[u32], sink: &mut S) {
+        if self.is_whole && sink.wants_zero_values() {
+            self.zero_values(of, fields, sink);
+        }
         for same in fields.chunk_by(|(first, _), (second, _)| first.tag == second.tag) {
             let Some(&(field, last)) = same.last().filter(|_| !sink.is_full()) else { return };
-            let is_default =
-                !field.nullable && !matches!(field.ty, Type::Array(_)) && self.value(last).is_some_and(is_zero);
-            if !is_default {
+            if !has_implicit_presence(field) || !self.value(last).is_some_and(is_zero) {
                 sink.name(Name::Field(field));
                 self.field(field, same, sink);
             }
         }
-        if let Some(text) = self.text(of.form, fields).filter(|_| of.form == Form::Decimal) {
+        if let Some(text) = (of.form == Form::Decimal).then(|| self.text(of, fields)).flatten() {
             sink.name(Name::Key(b"_decimal"));
             sink.scalar(Scalar::Digits(&text));
         }
@@ -122,6 +145,16 @@ impl<'t, 'p> Messages<'t, 'p> {
                 sink.scalar(Scalar::Int((*number).into()));
             }
             sink.close(Container::Array);
+        }
+    }
+
+    /// The fields that libraries read as zero, whether that is on the wire or not.
+    fn zero_values<S: Sink + ?Sized>(&self, of: &Struct, fields: &[Occurrence<'p>], sink: &mut S) {
+        for field in self.plan.tagged(of).iter().filter(|field| has_implicit_presence(field)) {
+            let last = field.tag.and_then(|tag| numbered(fields, tag).last());
+            if last.is_none_or(|(_, node)| self.value(*node).is_some_and(is_zero)) {
+                self.with_scalar(field.ty, None, |zero| sink.zero_value(field, zero));
+            }
         }
     }
 
@@ -189,7 +222,8 @@ impl<'t, 'p> Messages<'t, 'p> {
     /// Writes a message that has a special form. Returns `None` for others, and if its values are out of range.
     fn special<S: Sink + ?Sized>(&self, of: &'p Struct, fields: &[Occurrence<'p>], sink: &mut S) -> Option<()> {
         match of.form {
-            Form::Timestamp | Form::Duration => sink.scalar(Scalar::Text(&self.text(of.form, fields)?)),
+            Form::Timestamp => sink.scalar(Scalar::Text(&self.text(of, fields)?)),
+            Form::Duration => sink.scalar(Scalar::Duration(&self.text(of, fields)?)),
             Form::Wrapper => {
                 // A user's own version of the type may differ.
                 let [field] = self.plan.tagged(of) else { return None };
@@ -216,15 +250,20 @@ impl<'t, 'p> Messages<'t, 'p> {
         sink.open(Container::Object);
         sink.name(Name::Key(b"@type"));
         sink.scalar(Scalar::Text(url));
-        let named = || self.plan.struct_named(url.rsplit(|byte| *byte == b'/').next()?);
-        match node.map_or_else(named, |node| self.structure(node)) {
+        let named = self
+            .plan
+            .struct_named(url.rsplit(|byte| *byte == b'/').next()?)
+            .map(|of| (self.plan, of))
+            .filter(|_| self.decoders.is_none());
+        let inner = Self { plan: named.map_or(self.plan, |(plan, _)| plan), ..*self };
+        match node.map_or(named.map(|(_, of)| of), |node| self.structure(node)) {
             Some(of) if matches!(of.form, Form::Plain | Form::MapEntry | Form::Decimal) => {
                 let (fields, unknown) = self.occurrences(of, node.as_slice());
-                self.members(of, &fields, &unknown, sink);
+                inner.members(of, &fields, &unknown, sink);
             }
             Some(of) => {
                 sink.name(Name::Key(b"value"));
-                self.message(of, node.as_slice(), sink);
+                inner.message(of, node.as_slice(), sink);
             }
             None => {
                 sink.name(Name::Key(b"_undecoded"));
@@ -235,8 +274,10 @@ impl<'t, 'p> Messages<'t, 'p> {
         Some(())
     }
 
-    fn text(&self, form: Form, fields: &[Occurrence<'p>]) -> Option<Text> {
-        let number = |tag| match numbered(fields, tag).last() {
+    /// Also for Avro's records, whose fields have no numbers.
+    fn text(&self, of: &Struct, fields: &[Occurrence<'p>]) -> Option<Text> {
+        let last = |tag: u32| if of.unordered { numbered(fields, tag).last() } else { fields.get(tag as usize - 1) };
+        let number = |tag| match last(tag) {
             None => Some(0),
             Some((_, node)) => {
                 if let Value::Int(number) = self.value(*node)? {
@@ -247,14 +288,19 @@ impl<'t, 'p> Messages<'t, 'p> {
             }
         };
         let mut text = Text::new();
-        match form {
+        match of.form {
             Form::Timestamp => logical::proto_timestamp(&mut text, number(1)?, number(2)?),
             Form::Duration => logical::proto_duration(&mut text, number(1)?, number(2)?),
             Form::Decimal => {
-                let bytes = self.bytes(numbered(fields, 1).last()?.1)?;
+                let bytes = self.bytes(last(1)?.1)?;
                 logical::bytes(&mut text, Logical::Decimal(number(3)?.try_into().ok()?), bytes)
             }
-            _ => None,
+            _ => match of.semantic()? {
+                Semantic::VariableDecimal => logical::scaled(&mut text, self.bytes(last(2)?.1)?, number(1)?),
+                Semantic::CivilDate => logical::proto_date(&mut text, [number(1)?, number(2)?, number(3)?]),
+                Semantic::TimeOfDay => logical::proto_time(&mut text, [number(1)?, number(2)?, number(3)?, number(4)?]),
+                _ => None,
+            },
         }?;
         Some(text)
     }
@@ -268,6 +314,11 @@ impl<'t, 'p> Messages<'t, 'p> {
 fn numbered<'f, 'p>(fields: &'f [Occurrence<'p>], number: u32) -> &'f [Occurrence<'p>] {
     let [start, end] = [number, number + 1].map(|number| fields.partition_point(|(field, _)| field.tag < Some(number)));
     fields.get(start..end).unwrap_or_default()
+}
+
+/// Whether a field's zero value is the same as none.
+fn has_implicit_presence(field: &Field) -> bool {
+    !field.nullable && !matches!(field.ty, Type::Array(_) | Type::Struct(_) | Type::Value(Encoding::Group, ..))
 }
 
 /// The value of a scalar field that isn't set.
@@ -287,7 +338,7 @@ fn is_zero(value: Value<'_>) -> bool {
 
 fn key_text(key: Scalar<'_>) -> Vec<u8> {
     match key {
-        Scalar::Text(text) | Scalar::Digits(text) | Scalar::Bytes(text) => text.to_vec(),
+        Scalar::Text(text) | Scalar::Symbol(text, _) | Scalar::Digits(text) | Scalar::Bytes(text) => text.to_vec(),
         Scalar::Bool(flag) => flag.to_string().into(),
         Scalar::Int(number) => number.to_string().into(),
         _ => Vec::new(),

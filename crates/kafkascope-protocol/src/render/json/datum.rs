@@ -2,16 +2,17 @@
 
 use super::map_keys::MapKeys;
 use super::text::{base64, close_bracket, float, integer, lossy_string};
-use crate::dissect::{SchemaValue, ValueProblem, minify};
-use crate::render::datum::{self, Container, Name, Scalar, Sink};
+use crate::dissect::{Format, SchemaValue, ValueProblem, minify};
+use crate::render::datum::{self, Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
+use crate::values::registry::SchemaType;
 
-/// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.
-const MAX_LENGTH: usize = 64 << 20;
+/// Maximum nesting of the readable form, which the names of branches add to. Common parsers support about 128 levels.
+const MAX_READABLE_DEPTH: u32 = 100;
 
 /// Writes a key or value as far as it can be decoded, which may be not at all.
 pub fn schema_value<'p>(out: &mut Vec<u8>, value: &SchemaValue<'_, 'p>) -> Option<ValueProblem<'p>> {
     let start = out.len();
-    let problem = datum::emit(value, &mut JsonSink { limit: start + MAX_LENGTH, keys: MapKeys::default(), out });
+    let problem = datum::emit(value, &mut JsonSink::<false>::new(out));
     if out.len() > start {
         // The comma.
         out.pop();
@@ -26,13 +27,58 @@ pub fn schema_text<'p>(value: &SchemaValue<'_, 'p>) -> (Option<String>, Option<V
     (String::from_utf8(json).ok().filter(|json| !json.is_empty()), problem)
 }
 
-struct JsonSink<'o> {
+/// The readable form of a key or value, as far as it can be decoded. `None` if it is the same as the JSON form.
+#[inline]
+#[allow(dead_code, reason = "no output has it yet")]
+fn readable_text(value: &SchemaValue<'_, '_>) -> Option<String> {
+    let schema = value.reading.schema.ok()?;
+    if schema.may_have_readable_form() {
+        return readable(|sink| drop(datum::emit(value, sink)));
+    }
+    (schema.ty == SchemaType::Json).then(|| readable_envelope(value.bytes))?
+}
+
+/// The readable form of bytes without a schema, if they are Kafka Connect's JSON with dates, times or decimals.
+#[inline]
+fn readable_envelope(bytes: &[u8]) -> Option<String> {
+    datum::may_be_envelope(bytes).then_some(())?;
+    readable(|sink| sink.differs = datum::emit_envelope(bytes, sink))
+        .filter(|_| Format::Json.decode(bytes).value.is_some())
+}
+
+#[inline(never)]
+fn readable(write: impl FnOnce(&mut JsonSink<'_, true>)) -> Option<String> {
+    let mut json = Vec::new();
+    let mut sink = JsonSink::new(&mut json);
+    write(&mut sink);
+    (sink.differs && sink.depth.1 <= MAX_READABLE_DEPTH && !sink.is_full()).then_some(())?;
+    // The comma.
+    json.pop();
+    String::from_utf8(json).ok()
+}
+
+struct JsonSink<'o, const IS_READABLE: bool> {
     out: &'o mut Vec<u8>,
     limit: usize,
     keys: MapKeys,
+    /// For the readable form: whether it isn't the JSON form, and the current and greatest nesting.
+    differs: bool,
+    depth: (u32, u32),
 }
 
-impl JsonSink<'_> {
+impl<'o, const IS_READABLE: bool> JsonSink<'o, IS_READABLE> {
+    #[inline]
+    fn new(out: &'o mut Vec<u8>) -> Self {
+        // Every value is followed by a comma.
+        Self {
+            limit: out.len() + MAX_LENGTH as usize + 1,
+            keys: MapKeys::default(),
+            out,
+            differs: false,
+            depth: (0, 0),
+        }
+    }
+
     #[inline]
     fn text(&mut self, text: &[u8]) {
         if is_plain(text) {
@@ -51,7 +97,9 @@ impl JsonSink<'_> {
 }
 
 #[allow(clippy::inline_always, reason = "the kind of name or value is known where these are called")]
-impl Sink for JsonSink<'_> {
+impl<const IS_READABLE: bool> Sink for JsonSink<'_, IS_READABLE> {
+    const FORMS: Forms = if IS_READABLE { Forms::Readable } else { Forms::Json };
+
     #[inline(always)]
     fn name(&mut self, name: Name<'_>) {
         match name {
@@ -80,8 +128,8 @@ impl Sink for JsonSink<'_> {
             }
             Scalar::Float(number) => float(out, number.into()),
             Scalar::Double(number) => float(out, number),
-            Scalar::Digits(text) | Scalar::Formatted(text, _) => self.quoted(text),
-            Scalar::Text(text) => self.text(text),
+            Scalar::Digits(text) | Scalar::Formatted(text, _) | Scalar::Duration(text) => self.quoted(text),
+            Scalar::Text(text) | Scalar::Symbol(text, _) | Scalar::Base64(text) => self.text(text),
             Scalar::Bytes(bytes) => base64(out, bytes),
             Scalar::Json(json) => out.extend_from_slice(minify(json).as_bytes()),
         }
@@ -90,15 +138,37 @@ impl Sink for JsonSink<'_> {
 
     #[inline(always)]
     fn open(&mut self, container: Container) {
+        if IS_READABLE {
+            self.depth = (self.depth.0 + 1, self.depth.1.max(self.depth.0 + 1));
+        }
         self.keys.open();
         self.out.push(if container == Container::Object { b'{' } else { b'[' });
     }
 
     #[inline(always)]
     fn close(&mut self, container: Container) {
+        if IS_READABLE {
+            self.depth.0 = self.depth.0.saturating_sub(1);
+        }
         self.keys.close(self.out);
         close_bracket(self.out, if container == Container::Object { b'}' } else { b']' });
         self.out.push(b',');
+    }
+
+    fn converted(&mut self, text: Scalar<'_>) {
+        self.differs = true;
+        self.scalar(text);
+    }
+
+    /// As in Avro's JSON encoding.
+    fn open_branch(&mut self, name: &str) {
+        self.differs = true;
+        self.open(Container::Object);
+        self.name(Name::Key(name.as_bytes()));
+    }
+
+    fn close_branch(&mut self) {
+        self.close(Container::Object);
     }
 
     #[inline]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kafkascope_base::text::{escaped, sanitize};
 
-use super::Query;
+use super::Question;
 use super::failure::{Failure, FailureKind};
 use crate::values::proto::Definitions;
 use crate::values::registry::{LookupError, Reference, Registered, Registry, SchemaType};
@@ -47,9 +47,11 @@ impl Fetcher {
         Self { registry, referenced: HashMap::new(), compiled: HashMap::new(), total_text: 0 }
     }
 
-    pub(super) fn fetch(&mut self, query: &Query) -> Result<Arc<RecordSchema>, Failure> {
+    pub(super) fn fetch(&mut self, question: &Question) -> Result<Arc<RecordSchema>, Failure> {
+        let query = &question.query;
         let subject = query.subject.as_str();
         let found = match query.id {
+            _ if question.is_message => self.registry.message(subject),
             Some(id) => self.registry.schema(id, Some(subject).filter(|subject| !subject.is_empty())),
             None => self.registry.reference(&Reference { name: String::new(), subject: subject.into(), version: -1 }),
         };
@@ -64,7 +66,8 @@ impl Fetcher {
     }
 
     fn compile(&mut self, Registered { ty, text, references }: Registered) -> Result<Arc<RecordSchema>, LookupError> {
-        if ty == SchemaType::Json {
+        let has_connect_types = || text.contains("io.debezium.") || text.contains("org.apache.kafka.connect.");
+        if ty == SchemaType::Json && !has_connect_types() {
             return Ok(Arc::new(RecordSchema::json()));
         }
         let key = (text, references);
@@ -74,8 +77,12 @@ impl Fetcher {
         let (text, references) = &key;
         let mut closure = Closure::default();
         self.add_text(&mut closure, text)?;
-        self.add_references(&mut closure, references, 0)?;
-        let (language, compiled) = if ty == SchemaType::Avro {
+        if ty != SchemaType::Json {
+            self.add_references(&mut closure, references, 0)?;
+        }
+        let (language, compiled) = if ty == SchemaType::Json {
+            ("JSON", Ok(RecordSchema::json_schema(text)))
+        } else if ty == SchemaType::Avro {
             let texts: Vec<&str> = closure.schemas.iter().map(|(_, schema)| schema.text.as_str()).collect();
             ("Avro", RecordSchema::avro(text, &texts))
         } else {
@@ -154,5 +161,5 @@ impl Fetcher {
 }
 
 fn too_large(limit: &str) -> LookupError {
-    LookupError::Unusable(format!("too large: more than {limit}"))
+    LookupError::Unusable(format!("too large: more than {limit}, which is a limit of kafkascope"))
 }

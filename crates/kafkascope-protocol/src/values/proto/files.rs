@@ -34,6 +34,12 @@ pub(super) struct Input {
     origin: Origin,
 }
 
+impl Input {
+    pub(super) fn main(&self) -> &File {
+        &self.main
+    }
+}
+
 /// Reads `.proto` text, or descriptors in base64.
 pub(super) fn read_text(name: &str, text: &str) -> Result<Input, String> {
     if text.len() > MAX_BYTES {

@@ -61,6 +61,39 @@ impl Row {
     }
 }
 
+/// The schema in a file that holds a registry's answer, or that answer's `schema` as a JSON string. `None` for other JSON.
+pub(in crate::values) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
+    let is_answer = |json: &Value| json.get("type").is_none() && json.get("schema").is_some();
+    let answer = match json {
+        // No name of a type has these.
+        Value::String(text) => return Ok(text.contains(['{', '[', '"']).then(|| text.clone())),
+        Value::Array(rows) if rows.iter().any(is_answer) => {
+            return Err("this is a list of a registry's schemas; use it with --registry".to_owned());
+        }
+        _ if is_answer(json) => json,
+        _ => {
+            let error = ServerError::from_json(json).filter(|_| json.get("type").is_none());
+            return error.map_or(Ok(None), |ServerError { code, message }| {
+                Err(format!("the file has an error of the registry instead of a schema: {message} (code {code})"))
+            });
+        }
+    };
+    let mut answer = answer.clone();
+    // After `jq '.schema |= fromjson'`.
+    if let Some(schema) = answer.get_mut("schema").filter(|schema| !schema.is_string()) {
+        *schema = schema.to_string().into();
+    }
+    let Some(row) = Row::from_json(&answer) else { return Ok(None) };
+    let Registered { ty, text, .. } = row.schema?;
+    let (language, rule) = match ty {
+        _ if ty == wanted => return Ok(Some(text)),
+        SchemaType::Avro => ("an Avro schema", "avro:FILE"),
+        SchemaType::Protobuf => ("a Protobuf schema", "protobuf:FILE"),
+        SchemaType::Json => ("a JSON Schema", "json"),
+    };
+    Err(format!("this answer of a registry has {language}; use the format {rule}"))
+}
+
 /// A subject, split into context and name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Subject<'s> {
@@ -131,10 +164,11 @@ fn reference(json: &Value) -> Option<Reference> {
     Some(Reference { name: string("name")?, subject: string("subject")?, version: number(json, "version")? })
 }
 
-/// Reads an integer, which may be quoted.
-fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
+/// Reads an integer, which may be quoted, or end in `.0` after a trip through a spreadsheet or data frame.
+pub(in crate::values) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
     let value = json.get(key)?;
-    value.as_i64().or_else(|| value.as_str()?.parse().ok())?.try_into().ok()
+    let text = value.as_str().map_or_else(|| value.as_number().map(ToString::to_string), |text| Some(text.into()))?;
+    text.trim().trim_end_matches(".0").parse::<i64>().ok()?.try_into().ok()
 }
 
 fn guid(text: &str) -> Option<[u8; 16]> {

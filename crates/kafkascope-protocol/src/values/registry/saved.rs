@@ -6,15 +6,17 @@ mod tests;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use kafkascope_base::text::escaped;
+use kafkascope_base::units::counted;
 use kafkascope_base::{saved_text, small_file};
 use serde::de::{Deserializer, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::{LookupError, Reference, Registered, Registry, Row, SchemaId, ServerError, Subject};
+use super::{LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject};
+use crate::values::proto::message_names;
 
 /// Number of rows after which Confluent's registry ends a list without saying so.
 const SERVER_PAGE: usize = 1000;
@@ -28,6 +30,10 @@ pub struct SavedRegistry {
     subjects: HashMap<String, BTreeMap<i32, Version>>,
     /// The last list has as many rows as a full page.
     is_cut: bool,
+    /// Rows whose id or schema can't be read.
+    damaged_rows: usize,
+    /// Protobuf schemas by the full names of their messages. Only an `Any` needs them.
+    messages: OnceLock<HashMap<String, Lookup>>,
 }
 
 type Lookup = Arc<Result<Registered, LookupError>>;
@@ -110,7 +116,33 @@ impl SavedRegistry {
         version.is_some() || ids.iter().any(Option::is_some)
     }
 
+    /// Of several schemas with a message, takes the one that was registered last.
+    fn index_messages(&self) -> HashMap<String, Lookup> {
+        let mut entries: Vec<_> = self
+            .ids
+            .iter()
+            .flat_map(|(id, contexts)| contexts.iter().map(move |(context, entry)| (id, context, entry)))
+            .collect();
+        entries.sort_by_key(|(id, context, _)| match id {
+            SchemaId::Guid(guid) => (context.is_empty(), None, *context, *guid),
+            SchemaId::Number(number) => (context.is_empty(), Some(*number), *context, [0; 16]),
+        });
+        let mut messages = HashMap::new();
+        for (_, _, entry) in entries {
+            if let Ok(Registered { ty: SchemaType::Protobuf, text, .. }) = &*entry.schema {
+                messages.extend(message_names(text).into_iter().map(|name| (name, Arc::clone(&entry.schema))));
+            }
+        }
+        messages
+    }
+
     fn missing(&self) -> LookupError {
+        if self.damaged_rows > 0 {
+            let rows = counted(self.damaged_rows as u64, "row", "rows");
+            return LookupError::Unusable(format!(
+                "not in the registry file, which has {rows} without a valid `id` or `schema`"
+            ));
+        }
         if !self.is_cut {
             return LookupError::Missing;
         }
@@ -161,6 +193,19 @@ impl Registry for SavedRegistry {
         found.map_or_else(|| Err(self.missing()), |version| Result::clone(&version.schema))
     }
 
+    fn message(&self, name: &str) -> Result<Registered, LookupError> {
+        let own = self.reference(&Reference { name: String::new(), subject: name.to_owned(), version: -1 });
+        own.ok().filter(|schema| schema.ty == SchemaType::Protobuf).map_or_else(
+            || {
+                self.messages
+                    .get_or_init(|| self.index_messages())
+                    .get(name)
+                    .map_or(Err(LookupError::Missing), |found| Result::clone(found))
+            },
+            Ok,
+        )
+    }
+
     fn is_remote(&self) -> bool {
         false
     }
@@ -189,8 +234,12 @@ impl Loader {
         if !value.get().starts_with('{') {
             return;
         }
-        let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return };
-        match Row::from_json(&json).map(|row| self.registry.insert(row)) {
+        let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
+        let row = Row::from_json(&json);
+        // The `_schemas` topic also has rows without either, such as settings.
+        let is_damaged = row.as_ref().map_or(json.get("id").is_some(), |row| row.id.is_none() && row.guid.is_none());
+        self.registry.damaged_rows += usize::from(is_damaged);
+        match row.map(|row| self.registry.insert(row)) {
             Some(true) => self.has_rows = true,
             Some(false) => self.has_nameless_row = true,
             None => self.error = self.error.take().or_else(|| ServerError::from_json(&json)),

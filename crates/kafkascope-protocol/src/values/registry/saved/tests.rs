@@ -167,3 +167,16 @@ fn finds_every_row_however_it_is_saved() {
         }
     }
 }
+
+#[test]
+fn a_damaged_row_is_not_a_missing_schema() {
+    let lookup = |row: &str| {
+        let registry = SavedRegistry::parse(&format!(r#"[{{"id": 1, "schema": "a"}}, {row}]"#)).unwrap();
+        registry.schema(SchemaId::Number(2), None).map(|schema| schema.text)
+    };
+    assert_eq!(lookup(r#"{"id": 2.0, "schema": "b"}"#), Ok("b".to_owned()));
+    assert_eq!(lookup(r#"{"compatibilityLevel": "NONE"}"#), Err(LookupError::Missing));
+    for row in [r#"{"id": "two", "subject": "s", "version": 1, "schema": "b"}"#, r#"{"id": 2, "Schema": "b"}"#] {
+        assert!(lookup(row).unwrap_err().to_string().ends_with("1 row without a valid `id` or `schema`"));
+    }
+}

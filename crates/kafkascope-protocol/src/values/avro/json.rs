@@ -1,0 +1,135 @@
+//! The JSON of Avro schemas, which may have comments and be deeper than `serde_json` allows.
+
+use std::fmt;
+
+use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+/// Maximum nesting of arrays and objects. An optional record takes four levels.
+pub(super) const MAX_DEPTH: usize = 400;
+/// A new parser takes over after this many levels, before the old one reaches its own limit.
+const LEVELS_PER_PARSER: usize = 100;
+
+pub(super) fn parse(text: &str) -> Result<Value, String> {
+    let result = Nested(0).parse(text).or_else(|error| {
+        // Java's parser allows comments, and schema files often have them.
+        let without = without_comments(text);
+        if without == text { Err(error) } else { Nested(0).parse(&without) }
+    });
+    result.map_err(|error| {
+        if error.is_data() && error.to_string().starts_with(TOO_DEEP) {
+            format!("its JSON exceeds the limit of {MAX_DEPTH} levels of nesting")
+        } else {
+            format!("invalid JSON: {error}")
+        }
+    })
+}
+
+const TOO_DEEP: &str = "too deep";
+
+/// A value in this number of arrays and objects.
+#[derive(Clone, Copy)]
+struct Nested(usize);
+
+impl Nested {
+    fn parse(self, text: &str) -> serde_json::Result<Value> {
+        let mut reader = serde_json::Deserializer::from_str(text);
+        let value = reader.deserialize_any(self)?;
+        reader.end().map(|()| value)
+    }
+
+    fn inner<E: de::Error>(self) -> Result<Self, E> {
+        if self.0 < MAX_DEPTH { Ok(Self(self.0 + 1)) } else { Err(E::custom(TOO_DEEP)) }
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for Nested {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+        if self.0.is_multiple_of(LEVELS_PER_PARSER) {
+            self.parse(<&RawValue>::deserialize(deserializer)?.get()).map_err(de::Error::custom)
+        } else {
+            deserializer.deserialize_any(self)
+        }
+    }
+}
+
+impl<'de> Visitor<'de> for Nested {
+    type Value = Value;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a JSON value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
+        Ok(value.into())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Value, A::Error> {
+        let (inner, mut array) = (self.inner()?, Vec::new());
+        while let Some(element) = elements.next_element_seed(inner)? {
+            array.push(element);
+        }
+        Ok(array.into())
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
+        let (inner, mut object) = (self.inner()?, serde_json::Map::new());
+        while let Some(key) = members.next_key()? {
+            object.insert(key, members.next_value_seed(inner)?);
+        }
+        Ok(object.into())
+    }
+}
+
+/// Replaces comments with spaces, so that positions stay the same.
+fn without_comments(text: &str) -> String {
+    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(first) = rest.chars().next() {
+        let until =
+            |end: &str| rest.get(2..).and_then(|after| after.find(end)).map_or(rest.len(), |at| at + 2 + end.len());
+        let (length, is_comment) = match first {
+            '"' => (string_length(rest), false),
+            _ if rest.starts_with("//") => (until("\n"), true),
+            _ if rest.starts_with("/*") => (until("*/"), true),
+            _ => (first.len_utf8(), false),
+        };
+        let (token, after) = rest.split_at(length);
+        out.extend(token.chars().map(|character| if is_comment && character != '\n' { ' ' } else { character }));
+        rest = after;
+    }
+    out
+}
+
+/// Length of the JSON string at the start of a text, with its quotes.
+fn string_length(text: &str) -> usize {
+    let mut is_escaped = true;
+    let end = text.bytes().position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    });
+    end.map_or(text.len(), |end| end + 1)
+}
