@@ -7,6 +7,7 @@
 //! a union is named if it looks like another.
 
 mod json;
+mod layout;
 mod protobuf;
 
 pub use self::json::{emit_envelope, may_be_envelope};
@@ -114,6 +115,14 @@ pub trait Sink {
 
 /// Passes a key or value to a sink: up to its first fault, or nothing if there is no schema.
 pub fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
+    match value.reading.schema {
+        Ok(schema) if value.has_layout() => layout::emit(value, &schema.plan, sink),
+        _ if value.is_packed() => value.problem(),
+        _ => emit_data(value, sink),
+    }
+}
+
+fn emit_data<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
     let Ok(schema) = value.reading.schema else { return value.problem_with(None) };
     if schema.ty == SchemaType::Protobuf {
         return protobuf::emit(value, &schema.plan, sink);

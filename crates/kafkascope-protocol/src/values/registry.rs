@@ -90,6 +90,11 @@ pub trait Registry: fmt::Debug + Send + Sync {
         self.reference(&Reference { name: String::new(), subject: name.to_owned(), version: -1 })
     }
 
+    /// Finds the latest schema of a subject that isn't soft-deleted.
+    fn latest(&self, subject: &str) -> Result<Registered, LookupError> {
+        self.reference(&Reference { name: String::new(), subject: subject.to_owned(), version: -1 })
+    }
+
     /// Whether lookups go over a network, so that they may take long.
     fn is_remote(&self) -> bool;
 }

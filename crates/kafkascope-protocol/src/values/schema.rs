@@ -107,6 +107,11 @@ impl RecordSchema {
         Self { outline, ..Self::json() }
     }
 
+    /// The types of a layout of Kafka Streams or MirrorMaker. As in Avro, their fields have a fixed order.
+    pub(crate) fn of_layout(plan: Plan, root: StructId) -> Self {
+        Self::new(SchemaType::Avro, plan, Some(root))
+    }
+
     /// [`RecordSchema::json`], for callers that don't own a schema.
     pub fn shared_json() -> &'static Self {
         static JSON: LazyLock<RecordSchema> = LazyLock::new(RecordSchema::json);

@@ -1,5 +1,6 @@
 //! Keys and values with schemas. Every value that a test decodes is also checked for what holds for all of them.
 
+mod ecosystem;
 mod framings;
 mod limits;
 mod lookups;

@@ -65,14 +65,16 @@ impl<'p> TopicSchemas<'p> {
                 continue;
             };
             let Ok(schema) = first.schema else {
-                damaged = damaged.or(Some(first));
+                damaged = damaged.or(Some(first).filter(|_| times != Times::Early));
                 continue;
             };
             let second = data.second.and_then(|second| second.schema.ok()).filter(|_| !data.has_third);
             let wrapped = Wrapped { layout, schemas: [Some(schema), second], is_given: given.is_some() };
             let reading = Reading::wrapped(Some(first), wrapped);
             match SchemaValue::alone(reading, bytes).problem() {
-                Some(problem) if problem.breaks_consumers() => damaged = damaged.or(Some(reading)),
+                Some(problem) if problem.breaks_consumers() => {
+                    damaged = damaged.or(Some(reading).filter(|_| times != Times::Early));
+                }
                 _ => return Some(reading),
             }
         }

@@ -133,7 +133,7 @@ fn member<'t>(members: &Members<'t>, name: &str) -> Option<&'t str> {
     members.iter().rfind(|(own, _)| own == name).map(|(_, value)| value.get())
 }
 
-fn members(text: &str) -> Option<Members<'_>> {
+pub(super) fn members(text: &str) -> Option<Members<'_>> {
     struct Object;
 
     impl<'t> Visitor<'t> for Object {

@@ -53,7 +53,7 @@ impl Fetcher {
         let found = match query.id {
             _ if question.is_message => self.registry.message(subject),
             Some(id) => self.registry.schema(id, Some(subject).filter(|subject| !subject.is_empty())),
-            None => self.registry.reference(&Reference { name: String::new(), subject: subject.into(), version: -1 }),
+            None => self.registry.latest(subject),
         };
         found.and_then(|found| self.compile(found)).map_err(|error| {
             let kind = match error {

@@ -193,6 +193,12 @@ impl Registry for SavedRegistry {
         found.map_or_else(|| Err(self.missing()), |version| Result::clone(&version.schema))
     }
 
+    fn latest(&self, subject: &str) -> Result<Registered, LookupError> {
+        let versions = self.subjects.get(&Subject::parse(subject).to_string()).ok_or_else(|| self.missing())?;
+        let found = versions.values().rfind(|version| !version.is_deleted).ok_or(LookupError::Missing)?;
+        Result::clone(&found.schema)
+    }
+
     fn message(&self, name: &str) -> Result<Registered, LookupError> {
         let own = self.reference(&Reference { name: String::new(), subject: name.to_owned(), version: -1 });
         own.ok().filter(|schema| schema.ty == SchemaType::Protobuf).map_or_else(

@@ -171,6 +171,7 @@ fn length_delimited_protobuf() {
     // The key of field 2 is also the number of bytes after it.
     assert_eq!(decode(&decoders, b"\x12\x11seventeen letters").whole(), json!({"who": "seventeen letters"}));
     let several = decode(&decoders, &hex(&format!("07 {PAID} 07 {PAID}")));
+    assert_eq!(several.json, None);
     assert!(several.note().ends_with("found several length-delimited messages"));
 }
 
@@ -193,4 +194,26 @@ fn a_forced_message_has_a_note_if_the_framing_selects_another() {
     assert_eq!(note("0000000005 080a06526566756e64").unwrap(), refund);
     assert_eq!(note("0000000005 030a0151").unwrap(), refund.replace("shop.Refund", "another message"));
     assert_eq!(with_headers(&decoders, &hex(PAID), &[("__value_schema_id", b"\0\0\0\0\x05\x02\x02")]).note(), refund);
+}
+
+#[test]
+fn containers_and_compression_are_named_instead_of_decoded() {
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(&hex(DATA)).unwrap();
+    for (bytes, name) in [
+        (b"Obj\x01\x04\x14avro.codec\x08null".to_vec(), "an Avro object container"),
+        (gzip.finish().unwrap(), "gzip data"),
+        (hex("789ce36362c9c80400019800e6"), "what starts like zlib data"),
+        (zstd::encode_all(&*hex(DATA), 1).unwrap(), "zstd data"),
+    ] {
+        for decoders in [avro(ORDER), protobuf(PAY), with_rule("json", "")] {
+            for prefix in ["", "0000000009"] {
+                let decoded = decode(&decoders, &[&hex(prefix)[..], &bytes].concat());
+                assert_eq!(decoded.json, None, "{name}");
+                assert!(decoded.note().ends_with(&format!("found {name}")), "{name}");
+            }
+        }
+    }
+    let fixed = avro(r#"{"type": "fixed", "name": "F", "size": 4}"#);
+    assert_eq!(decode(&fixed, b"Obj\x01").whole(), "T2JqAQ==");
 }

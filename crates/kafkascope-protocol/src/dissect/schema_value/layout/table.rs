@@ -6,7 +6,6 @@ use super::{Extent, Kind, RecordLayout, Step, TIME};
 use crate::protocol::{Encoding, Form, Logical, Type, ValuePlanBuilder};
 use crate::values::RecordSchema;
 use crate::values::framing::RecordPart;
-use crate::values::registry::SchemaType;
 
 const TEXT: &str = include_str!("../../../../schemas/record_layouts.tsv");
 
@@ -96,11 +95,9 @@ fn entries(text: &'static str) -> Vec<Entry> {
 fn layout(([name, part, topics], fields): &Entry, entries: &[Entry]) -> Option<RecordLayout> {
     let part = [RecordPart::Key, RecordPart::Value].into_iter().find(|known| known.name() == *part)?;
     let mut builder = ValuePlanBuilder::new(if name.starts_with("Mirror") { "MirrorMaker" } else { "Kafka Streams" });
-    builder.declare(name, Form::Plain, false).ok()?;
+    let root = builder.declare(name, Form::Plain, false).ok()?;
     let steps = steps(&mut builder, fields, entries)?;
-    // Like that of JSON, the root is the first struct. Its fields are in a fixed order, as in Avro.
-    let mut schema = RecordSchema::json();
-    (schema.ty, schema.plan) = (SchemaType::Avro, builder.finish());
+    let schema = RecordSchema::of_layout(builder.finish(), root);
     Some(RecordLayout { schema, has_data: has_data(&steps), part, topics: topics.split(' ').collect(), steps })
 }
 

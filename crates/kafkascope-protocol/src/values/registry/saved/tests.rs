@@ -180,3 +180,13 @@ fn a_damaged_row_is_not_a_missing_schema() {
         assert!(lookup(row).unwrap_err().to_string().ends_with("1 row without a valid `id` or `schema`"));
     }
 }
+
+#[test]
+fn a_deleted_subject_has_no_latest_schema() {
+    let rows = r#"[{"id":1,"subject":"a","version":1,"schema":"\"int\""},
+        {"id":2,"subject":"a","version":2,"schema":"\"long\"","deleted":true},
+        {"id":2,"subject":"b","version":1,"schema":"\"long\"","deleted":true}]"#;
+    let registry = SavedRegistry::parse(rows).unwrap();
+    assert_eq!(registry.latest("a").unwrap().text, "\"int\"");
+    assert_eq!(registry.latest("b"), Err(LookupError::Missing));
+}
