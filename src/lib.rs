@@ -71,6 +71,8 @@ mod report;
 #[cfg(feature = "cli")]
 mod slice;
 #[cfg(feature = "cli")]
+mod trust;
+#[cfg(feature = "cli")]
 mod tui;
 
 pub use api::{

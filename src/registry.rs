@@ -10,6 +10,7 @@ mod location;
 pub(crate) mod roots;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};

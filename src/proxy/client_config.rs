@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
 
+use self::encryption::Budget;
 use self::properties::Properties;
 use super::address::Address;
 use super::upstream::Connector;
@@ -47,13 +48,13 @@ impl ClientConfig {
         let folder = path.parent().unwrap_or(path);
         let read = || {
             let (properties, alternative) = Properties::parse(&bytes)?;
-            Self::from_properties(&properties, folder)
-                .or_else(|error| alternative.and_then(|other| Self::from_properties(&other, folder).ok()).ok_or(error))
+            let read = |properties: &Properties| Self::from_properties(properties, folder, Budget::FULL);
+            read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))
         };
         read().map_err(|cause| format!("{name}: {cause}"))
     }
 
-    fn from_properties(properties: &Properties, folder: &Path) -> Result<Self, String> {
+    fn from_properties(properties: &Properties, folder: &Path, budget: Budget) -> Result<Self, String> {
         let mut config = Self::default();
         if let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])? {
             config.bootstrap = Address::parse_list(list).map_err(|cause| format!("{key}: {cause}"))?;
@@ -64,14 +65,17 @@ impl ClientConfig {
             Some("SSL") => (false, true),
             Some("SASL_PLAINTEXT") => (true, false),
             Some("SASL_SSL") => (true, true),
-            Some(_) => return Err("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".into()),
+            Some(_) => {
+                let hint = properties.hint("security.protocol");
+                return Err(format!("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL{hint}"));
+            }
         };
         config.has_sasl = has_sasl;
         if has_sasl {
             check_mechanism(properties)?;
         }
         if has_tls {
-            tls::configure(&mut config, properties, folder)?;
+            tls::configure(&mut config, properties, folder, budget)?;
         } else if protocol.is_none() && properties.keys().any(suggests_security) {
             config.warnings.push("security.protocol isn't set, so the SSL and SASL settings aren't used".into());
         }
@@ -90,6 +94,9 @@ fn check_mechanism(properties: &Properties) -> Result<(), String> {
         None => "sasl.mechanism isn't set, and its default GSSAPI".to_owned(),
         Some((key, name)) if ["GSSAPI", "AWS_MSK_IAM"].iter().any(|bound| name.eq_ignore_ascii_case(bound)) => {
             format!("{key}: {name}")
+        }
+        Some((key, name)) if !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) => {
+            return Err(format!("{key} must be a name like PLAIN or SCRAM-SHA-512{}", properties.hint(key)));
         }
         Some(_) => return Ok(()),
     };

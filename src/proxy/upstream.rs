@@ -1,13 +1,10 @@
 //! Connections to brokers, with or without TLS.
 
-pub(super) mod certificate;
-pub(super) mod der;
 mod failure;
 pub(super) mod identity;
 mod session;
 #[cfg(test)]
 pub(super) mod tests;
-pub(super) mod trust;
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream, ToSocketAddrs};

@@ -9,14 +9,15 @@ use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use kafkascope_base::text::escaped;
 use kafkascope_protocol::values::registry::ServerError;
-use rustls::CertificateError;
-use rustls::pki_types::CertificateDer;
 use serde_json::Value;
 use ureq::http::{HeaderValue, Response, Uri};
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::{Connector, TcpConnector};
 use ureq::{Agent, Body, Error, Timeout};
 
-use super::{Credentials, Url, roots};
+use super::tls::TlsConnector;
+use super::{Credentials, Url};
+use crate::trust::{self, Roots, Trust};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Size limit for the body of an error response.
@@ -100,7 +101,7 @@ pub(crate) struct Client {
     credentials: Credentials,
     headers: Vec<(&'static str, HeaderValue)>,
     /// `None`: those of the system.
-    roots: Option<Vec<CertificateDer<'static>>>,
+    trust: Option<Arc<Trust>>,
     limits: Limits,
     /// Created by the first request, because reading the system's certificates takes milliseconds.
     agent: OnceLock<Agent>,
@@ -111,10 +112,11 @@ impl Client {
     pub(crate) fn new(
         url: Url,
         credentials: Credentials,
-        roots: Option<Vec<CertificateDer<'static>>>,
+        roots: Option<Roots>,
         limits: Limits,
     ) -> Result<Self, &'static str> {
-        Ok(Self { url, headers: credentials.headers()?, credentials, roots, limits, agent: OnceLock::new() })
+        let trust = roots.map(|roots| Arc::new(Trust::ChainAndName(roots)));
+        Ok(Self { url, headers: credentials.headers()?, credentials, trust, limits, agent: OnceLock::new() })
     }
 
     /// Requests JSON. `path` is encoded, and starts with a slash.
@@ -179,13 +181,9 @@ impl Client {
     }
 
     fn agent(&self) -> Agent {
-        let roots = self.roots.clone().or_else(|| self.url.is_https().then(roots::system)).unwrap_or_default();
-        let roots = roots.iter().map(|root| Certificate::from_der(root).to_owned()).collect();
-        let tls = TlsConfig::builder()
-            .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
-            .root_certs(RootCerts::Specific(Arc::new(roots)));
+        let system = || Arc::new(Trust::ChainAndName(Roots::of_system("use --registry-ca FILE")));
+        let tls = TlsConnector(self.url.is_https().then(|| self.trust.clone().unwrap_or_else(system)));
         let config = Agent::config_builder()
-            .tls_config(tls.build())
             // Either would send credentials to a host that the user didn't name.
             .proxy(None)
             .max_redirects(0)
@@ -194,7 +192,7 @@ impl Client {
             .timeout_global(Some(self.limits.timeout))
             .user_agent(concat!("kafkascope/", env!("CARGO_PKG_VERSION")))
             .accept("application/vnd.schemaregistry.v1+json, application/json");
-        config.build().new_agent()
+        Agent::with_parts(config.build(), ().chain(TcpConnector::default()).chain(tls), DefaultResolver::default())
     }
 
     fn interpret(&self, response: &Response<Vec<u8>>) -> Result<Value, Failure> {
@@ -237,8 +235,13 @@ impl Client {
             Error::Io(error) => error.get_ref().and_then(|inner| inner.downcast_ref()),
             _ => None,
         };
+        let unreachable =
+            |cause: &str| Failure::Unavailable(format!("cannot reach the registry {}: {cause}", self.url));
+        if let Some(cause) = tls.and_then(trust::refusal) {
+            return unreachable(&cause);
+        }
         let cause = match (error, tls) {
-            (_, Some(error)) => self.tls_cause(error),
+            (_, Some(error)) => tls_cause(error),
             (Error::BodyExceedsLimit(_), _) => {
                 let size = self.limits.size >> 20;
                 return Failure::TooLarge(format!("the registry's answer is larger than {size} MiB"));
@@ -255,37 +258,29 @@ impl Client {
             (Error::Http(_), _) => return Failure::TooLarge("the subject is too long for a URL".to_owned()),
             _ => "the request failed".to_owned(),
         };
-        Failure::Unavailable(format!("cannot reach the registry {}: {}", self.url, escaped(&cause)))
-    }
-
-    fn tls_cause(&self, error: &rustls::Error) -> String {
-        use CertificateError::{BadSignature, Expired, ExpiredContext, Other, UnknownIssuer};
-        use rustls::Error::{AlertReceived, InvalidCertificate, InvalidMessage};
-        let text = match error {
-            InvalidCertificate(UnknownIssuer | BadSignature) if self.roots.is_some() => {
-                "its certificate isn't signed by a CA in the file of --registry-ca"
-            }
-            InvalidCertificate(UnknownIssuer | BadSignature) => {
-                "its certificate is signed by an unknown CA; use --registry-ca FILE"
-            }
-            // The error's own text has the current time.
-            InvalidCertificate(Expired | ExpiredContext { .. }) => "its certificate has expired",
-            InvalidCertificate(Other(other)) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
-                "its certificate is that of a CA (CA:TRUE), which servers can't use"
-            }
-            AlertReceived(rustls::AlertDescription::CertificateRequired) => {
-                "it requires a client certificate, which isn't supported"
-            }
-            InvalidMessage(_) => "it doesn't speak TLS; try http://",
-            _ => return format!("TLS: {error}").replace('"', "'"),
-        };
-        text.to_owned()
+        unreachable(&escaped(&cause))
     }
 }
 
 impl fmt::Debug for Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Client").field("url", &self.url).finish_non_exhaustive()
+    }
+}
+
+fn tls_cause(error: &rustls::Error) -> String {
+    use rustls::AlertDescription::{CertificateRequired, HandshakeFailure};
+    match error {
+        rustls::Error::AlertReceived(CertificateRequired) => {
+            "it requires a client certificate, which isn't supported".into()
+        }
+        rustls::Error::AlertReceived(HandshakeFailure) => format!(
+            "it refuses the TLS handshake; it must not require a client certificate, and needs a cipher suite with \
+             ECDHE and AES-GCM or ChaCha20, and a key of {}",
+            trust::SUPPORTED_KEYS
+        ),
+        rustls::Error::InvalidMessage(_) => "it doesn't speak TLS; try http://".into(),
+        _ => format!("TLS: {error}").replace('"', "'"),
     }
 }
 

@@ -1,32 +1,26 @@
-//! The certificate authorities that TLS clients trust.
+//! Reads the file of `--registry-ca`.
 
 use std::path::Path;
 
-use kafkascope_base::{saved_text, small_file};
-use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
+use kafkascope_base::saved_text::Encoding;
+use kafkascope_base::small_file;
 
-/// Those of the operating system, or of `SSL_CERT_FILE` and `SSL_CERT_DIR`. Unreadable ones are skipped.
-pub(crate) fn system() -> Vec<CertificateDer<'static>> {
-    rustls_native_certs::load_native_certs().certs
-}
+use crate::trust::Roots;
+use crate::trust::pem::{self, Layout, Sections};
 
-/// Those in a PEM or DER file. Errors don't include its name.
-pub(crate) fn read(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+/// The certificates in a PEM or DER file. Errors don't include its name.
+pub(crate) fn read(path: &Path) -> Result<Roots, String> {
+    const INVALID: &str = "invalid PEM data";
     let bytes = small_file::read(path, 16 << 20).map_err(|error| error.to_string())?;
-    let mut certificates = match saved_text::decode(&bytes) {
-        // The parser's errors can quote lines, and the file may also have a private key.
-        Ok(text) => CertificateDer::pem_slice_iter(text.as_bytes())
-            .collect::<Result<Vec<_>, _>>()
-            .map_err(|_| "invalid PEM data")?,
-        Err(_) => vec![CertificateDer::from(bytes)],
-    };
-    certificates.retain(|certificate| RootCertStore::empty().add(certificate.clone()).is_ok());
-    if certificates.is_empty() {
-        return Err(
-            "no certificate in PEM or DER format; to convert a Java trust store, use `keytool -list -rfc`".into()
-        );
+    let sections = Sections::parse(&Encoding::detect(&bytes).decode_lossy(&bytes), Layout::Lines).ok_or(INVALID)?;
+    let note = if sections.has_skipped { format!(" ({})", pem::SKIPPED) } else { String::new() };
+    let bodies = sections.all.iter().filter(|(label, _)| pem::is_certificate(label));
+    let certificates: Option<Vec<_>> = bodies.map(|(_, body)| pem::decode(body).map(Into::into)).collect();
+    let certificates = if sections.all.is_empty() { vec![bytes.into()] } else { certificates.ok_or(INVALID)? };
+    let roots = Roots::new(&certificates, &format!("the file of --registry-ca{note}"));
+    if roots.is_empty() {
+        let remedy = "to convert a Java trust store, use `keytool -list -rfc`";
+        return Err(format!("no certificate in PEM or DER format{note}; {remedy}"));
     }
-    Ok(certificates)
+    Ok(roots)
 }

@@ -147,7 +147,7 @@ fn names_network_problems() {
     let client = std::net::TcpStream::connect(silent.local_addr().unwrap()).unwrap();
     assert!(outage(&connect(&format!("http://{}", client.local_addr().unwrap()))).ends_with("connection refused"));
     let (server, _) = Server::with_tls("127.0.0.1", |_| schema());
-    assert!(outage(&connect(&server.url)).ends_with("unknown CA; use --registry-ca FILE"));
+    assert!(outage(&connect(&server.url)).ends_with("so use --registry-ca FILE"));
 }
 
 #[test]

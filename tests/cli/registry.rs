@@ -245,10 +245,13 @@ fn verifies_certificates() {
     home.write("kafkascope/ca.pem", pem.replace('\n', "\r\n"));
     home.write("other.pem", other);
     let fetch = format!("schema fetch {}", server.url);
-    home.fail(&fetch, "unknown CA; use --registry-ca FILE");
-    home.fail(&format!("{fetch} --registry-ca other.pem"), "isn't signed by a CA in the file");
+    home.fail(&fetch, "the system doesn't trust it, so use --registry-ca FILE");
+    home.fail(&format!("{fetch} --registry-ca other.pem"), "add it to the file of --registry-ca");
     home.fail(&format!("{fetch} --registry-ca tour.pcapng"), "cannot read the CA file tour.pcapng: no certificate");
-    home.fail(&format!("schema fetch {} --registry-ca other.pem", misnamed.url), "not valid for name");
+    home.fail(
+        &format!("schema fetch {} --registry-ca other.pem", misnamed.url),
+        "is for example.com, not for 127.0.0.1",
+    );
     assert!(server.requests().is_empty());
     home.succeed(&format!("{fetch} --registry-ca kafkascope/ca.pem"));
     home.succeed(&format!("--registry-ca kafkascope/ca.pem {fetch}"));

@@ -10,7 +10,7 @@ use ring::pbkdf2;
 
 use super::jks;
 use super::store::{OrDamaged, StoreError};
-use crate::proxy::upstream::der::{Der, OCTET_STRING, SEQUENCE};
+use crate::trust::der::{Der, OCTET_STRING, SEQUENCE};
 
 pub(super) const UNSUPPORTED: StoreError = StoreError::Unsupported(
     "unsupported encryption; convert a key with `openssl pkcs8 -topk8 -v2 aes256 -in OLD -out NEW`, \
@@ -25,7 +25,8 @@ const PKCS12_SCHEMES: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01";
 const HMACS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x02";
 
 /// The iterations of key derivation that are left, so that no file takes more than seconds.
-pub(super) struct Budget(u32);
+#[derive(Clone, Copy)]
+pub(super) struct Budget(pub(super) u32);
 
 /// What PKCS12 derives bytes for.
 #[derive(Clone, Copy)]
@@ -46,9 +47,7 @@ enum Cipher {
 }
 
 impl Budget {
-    pub(super) fn new() -> Self {
-        Self(10_000_000)
-    }
+    pub(super) const FULL: Self = Self(10_000_000);
 
     fn spend(&mut self, iterations: u32) -> Result<NonZeroU32, StoreError> {
         let excess = StoreError::Unsupported("more than 10 million iterations of key derivation; save it with fewer");

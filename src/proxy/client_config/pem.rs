@@ -1,22 +1,15 @@
-//! Reads PEM, also without its line breaks, as it is in the value of a property.
-
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+//! Reads the certificates and keys in PEM text.
 
 use super::store::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
-use crate::proxy::upstream::der::{Der, SEQUENCE};
+use crate::trust::der::{Der, SEQUENCE};
+use crate::trust::pem::{self, Layout, Sections};
 
-pub(super) const BEGIN: &str = "-----BEGIN ";
-
-pub(super) fn parse(text: &str) -> Result<Store, StoreError> {
-    let mut store = Store::default();
-    // Files for librdkafka have no other way to write a line break.
-    let text = text.replace("\\r", " ").replace("\\n", " ");
-    for section in text.split(BEGIN).skip(1) {
-        let (label, rest) = section.split_once("-----").or_damaged()?;
-        let (body, _) = rest.split_once("-----END ").or_damaged()?;
-        let data = match label {
-            "CERTIFICATE" | "X509 CERTIFICATE" => {
+pub(super) fn parse(text: &str, layout: Layout) -> Result<Store, StoreError> {
+    let sections = Sections::parse(text, layout).or_damaged()?;
+    let mut store = Store { has_skipped: sections.has_skipped, ..Store::default() };
+    for (label, body) in &sections.all {
+        let data = match label.as_str() {
+            _ if pem::is_certificate(label) => {
                 store.certificates.push(Entry { der: decode(body)?.into(), is_trusted: true, key_id: None });
                 continue;
             }
@@ -39,5 +32,5 @@ pub(super) fn parse(text: &str) -> Result<Store, StoreError> {
 }
 
 fn decode(body: &str) -> Result<Vec<u8>, StoreError> {
-    STANDARD.decode(body.split_whitespace().collect::<String>()).ok().or_damaged()
+    pem::decode(body).or_damaged()
 }

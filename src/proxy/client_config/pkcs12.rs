@@ -4,7 +4,7 @@ use ring::hmac;
 
 use super::encryption::{self, Budget, Purpose};
 use super::store::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
-use crate::proxy::upstream::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
+use crate::trust::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
 
 const DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";
 const ENCRYPTED_DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x06";

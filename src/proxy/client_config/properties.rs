@@ -1,4 +1,4 @@
-//! Parses properties files. Backslashes are escapes for Java, and ordinary characters for librdkafka's programs.
+//! Parses properties files. Backslashes are escapes for Java, but hardly ever for librdkafka's programs.
 
 use std::collections::BTreeMap;
 
@@ -26,18 +26,21 @@ const LIBRDKAFKA_KEYS: [&str; 9] = [
     "ssl.key.location",
     "ssl.key.pem",
 ];
+const QUOTES: [char; 13] = ['"', '\'', '`', '‘', '’', '‚', '“', '”', '„', '«', '»', '\u{91}', '\u{93}'];
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// Keys and values. It doesn't implement `Debug`, because it has passwords.
-#[derive(PartialEq, Eq)]
+#[derive(Default)]
 pub(super) struct Properties {
     values: BTreeMap<String, String>,
     /// Keys whose values lost a backslash that wasn't doubled.
     unescaped: Vec<String>,
+    /// Keys that weren't read as their author meant them, and why. That only matters for those that are used.
+    doubts: BTreeMap<String, String>,
 }
 
 impl Properties {
-    /// Returns the properties and, if the keys don't show whose file it is, also those in librdkafka's syntax.
+    /// Returns the properties and, if the file can be read in two ways, also those with literal backslashes.
     pub(super) fn parse(bytes: &[u8]) -> Result<(Self, Option<Self>), String> {
         let text = decode(bytes)?;
         let literal = Self::parse_literal(&text);
@@ -49,10 +52,15 @@ impl Properties {
             Ok(java) if !has(&LIBRDKAFKA_KEYS) => {
                 // A continued line must not turn into a reading without TLS.
                 let is_alternative =
-                    java != literal && java.raw("security.protocol") == literal.raw("security.protocol");
+                    java.values != literal.values && java.raw("security.protocol") == literal.raw("security.protocol");
                 Ok((java, is_alternative.then_some(literal)))
             }
-            _ => Ok((literal, None)),
+            _ => {
+                // These are the escapes that kcat knows.
+                let kcat = Self::parse_literal(&text.replace("\\:", ":").replace("\\=", "="));
+                let is_alternative = kcat.values != literal.values && kcat.keys().eq(literal.keys());
+                Ok((kcat, is_alternative.then_some(literal)))
+            }
         }
     }
 
@@ -67,6 +75,9 @@ impl Properties {
 
     /// The value, unless it is empty.
     pub(super) fn get(&self, key: &str) -> Result<Option<&str>, String> {
+        if let Some(doubt) = self.doubts.get(key) {
+            return Err(doubt.clone());
+        }
         let Some(value) = self.raw(key).filter(|value| !value.is_empty()) else { return Ok(None) };
         let is_placeholder = if key.ends_with("password") && self.raw("config.providers").is_none() {
             value.starts_with("${") && value.ends_with('}')
@@ -86,24 +97,53 @@ impl Properties {
         keys.iter().find_map(|key| self.get(key).map(|value| Some((*key, value?))).transpose()).transpose()
     }
 
-    /// An addition to an error about a path or password.
-    pub(super) fn backslash_hint(&self, key: &str) -> &'static str {
-        if self.unescaped.iter().any(|other| other == key) { "; in Java properties, write \\ as \\\\" } else { "" }
+    /// An addition to an error about a value, which may be a password.
+    pub(super) fn hint(&self, key: &str) -> &'static str {
+        let value = self.raw(key).unwrap_or_default();
+        if value.starts_with(QUOTES) {
+            "; remove the quotes"
+        } else if value.contains(is_invisible) {
+            "; the value has an invisible character, such as a no-break space"
+        } else if value.contains(" #") || value.contains("\t#") {
+            "; a comment needs a line of its own"
+        } else if self.unescaped.iter().any(|other| other == key) {
+            "; in Java properties, write \\ as \\\\"
+        } else {
+            ""
+        }
     }
 
     fn parse_literal(text: &str) -> Self {
-        let lines = text.lines().map(str::trim).filter(|line| !is_ignored(line));
-        let values = lines.map(split).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        Self { values, unescaped: Vec::new() }
+        let mut properties = Self::default();
+        for (line, number) in text.lines().map(str::trim).zip(1..).filter(|(line, _)| !is_ignored(line)) {
+            let (key, value) = split(line);
+            properties.insert(key, value.to_owned(), number);
+        }
+        properties
+    }
+
+    /// Also notes a key that an editor has changed, so that no client finds it.
+    fn insert(&mut self, key: &str, value: String, line: usize) {
+        let visible = key.chars().filter(|c| !is_invisible(*c) || c.is_whitespace());
+        let rest = visible.skip_while(|c| !c.is_ascii() || QUOTES.contains(c) || *c == '{');
+        let meant: String = rest.take_while(|c| c.is_ascii_alphanumeric() || "._-".contains(*c)).collect();
+        let meant = meant.to_ascii_lowercase();
+        if meant == key {
+            self.doubts.remove(key);
+        } else if !self.values.contains_key(&meant) {
+            let doubt = format!("line {line}: write {meant} in lower case, without quotes or invisible characters");
+            self.doubts.insert(meant, doubt);
+        }
+        self.values.insert(key.to_owned(), value);
     }
 
     /// Follows `java.util.Properties.load`.
     fn parse_java(text: &str) -> Result<Self, String> {
-        let mut properties = Self { values: BTreeMap::new(), unescaped: Vec::new() };
+        let mut properties = Self::default();
         let mut lines = text.lines().map(|line| line.trim_start_matches(BLANKS)).zip(1..);
         while let Some((mut part, number)) = lines.find(|(line, _)| !is_ignored(line)) {
             let mut line = String::from(part);
-            while part.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1 {
+            while is_continued(part) {
                 line.pop();
                 part = lines.next().map_or("", |(line, _)| line);
                 line.push_str(part);
@@ -114,7 +154,11 @@ impl Properties {
             if value.replace("\\\\", "").contains('\\') {
                 properties.unescaped.push(key.clone());
             }
-            properties.values.insert(key, unescape(value).ok_or_else(invalid)?);
+            properties.insert(&key, unescape(value).ok_or_else(invalid)?, number);
+            if is_continued(part.trim_end_matches(BLANKS)) {
+                let doubt = format!("line {number}: in {key}, a space follows the \\ that should continue a line");
+                properties.doubts.insert(key, doubt);
+            }
         }
         Ok(properties)
     }
@@ -130,10 +174,23 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
         text => text,
     };
     let text = text.map_err(|error| error.to_string())?;
-    if text.contains('\0') || text.starts_with("-----BEGIN") {
+    if text.contains('\0') || text.starts_with("-----BEGIN") || text.starts_with("{\\rtf") {
         return Err("not a properties file; expected lines like security.protocol=SSL".into());
     }
+    // Lines that were appended in another encoding become one line of East Asian characters.
+    let is_garbled = |line: &str| line.chars().count() > 3 && !line.contains(|c: char| c.is_ascii());
+    if Encoding::detect(bytes) != Encoding::Utf8 && text.lines().last().is_some_and(is_garbled) {
+        return Err("the last line isn't UTF-16 like the others; save the file as UTF-8".into());
+    }
     Ok(text)
+}
+
+fn is_continued(line: &str) -> bool {
+    line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
+}
+
+fn is_invisible(c: char) -> bool {
+    !c.is_ascii() && (c.is_whitespace() || matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}'))
 }
 
 fn is_ignored(line: &str) -> bool {
@@ -203,6 +260,31 @@ mod tests {
         assert_eq!(pairs(b"ssl.ca.location=C:\\users\\\nx=a\\\\n"), ["ssl.ca.location|C:\\users\\", "x|a\\\\n"]);
         let error = Properties::parse(b"\nssl.truststore.location=C:\\users").err().unwrap();
         assert!(error.starts_with("line 2: invalid \\u escape"), "{error}");
+    }
+
+    #[test]
+    fn reads_the_escapes_of_kcat() {
+        let (kcat, literal) = Properties::parse(b"ssl.ca.location=C\\:\\a\\=").unwrap();
+        assert_eq!(kcat.raw("ssl.ca.location"), Some("C:\\a="));
+        assert_eq!(literal.unwrap().raw("ssl.ca.location"), Some("C\\:\\a\\="));
+    }
+
+    #[test]
+    fn keys_that_an_editor_changed_are_not_overlooked() {
+        let get = |text: &[u8]| Properties::parse(text)?.0.get("ssl.ca.pem").map(|value| value.map(str::to_owned));
+        let lines = ["ssl.ca.pem\u{a0}=a", "ssl.\u{200b}ca.pem=a", "Ssl.ca.pem=a", "“ssl.ca.pem”=a", "ssl.ca.pem＝a"];
+        for line in lines.into_iter().chain(["{\"ssl.ca.pem\": \"a\"}", "ï»¿ssl.ca.pem=a"]) {
+            for file in variants(&format!("# comment\n{line}")) {
+                assert!(get(&file).unwrap_err().starts_with("line 2: write ssl.ca.pem "), "{line}");
+            }
+        }
+        assert!(get(b"\x93ssl.ca.pem\x94=a").is_err());
+        assert_eq!(get(b";ssl.ca.pem=a\nOther=b"), Ok(None));
+        assert_eq!(get(b"ssl.ca.pem=a\nSSL.CA.PEM=b"), Ok(Some("a".into())));
+        assert!(get(b"\xff\xfea\0=\0b\0\n\0ssl.ca.pem=ab\n").unwrap_err().contains("isn't UTF-16"));
+        assert!(get(b"{\\rtf1\\ansi ssl.ca.pem=a}").unwrap_err().contains("not a properties file"));
+        let broken = Properties::parse(b"bootstrap.servers=a,\\ \n b").unwrap().0;
+        assert!(broken.get("bootstrap.servers").unwrap_err().contains("a space follows the \\"));
     }
 
     #[test]

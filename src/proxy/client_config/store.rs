@@ -5,14 +5,17 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::encryption::{self, Budget};
 use super::{jks, pem, pkcs12};
-use crate::proxy::upstream::certificate::Certificate;
-use crate::proxy::upstream::der::{Der, SEQUENCE};
+use crate::trust::certificate::Certificate;
+use crate::trust::der::{Der, SEQUENCE};
+use crate::trust::pem::{BEGIN, Layout};
 
 /// The content of a file. It doesn't implement `Debug`, because it has keys.
 #[derive(Default)]
 pub(super) struct Store {
     pub(super) certificates: Vec<Entry>,
     pub(super) keys: Vec<Key>,
+    /// It is PEM text with a certificate that doesn't start in the right way.
+    pub(super) has_skipped: bool,
 }
 
 /// A certificate in a store.
@@ -65,7 +68,12 @@ impl<T> OrDamaged<T> for Option<T> {
 
 impl Store {
     /// Detects the format by content. Without a password, the integrity of a store isn't checked, as in Java.
-    pub(super) fn parse(bytes: &[u8], password: Option<&str>, budget: &mut Budget) -> Result<Self, StoreError> {
+    pub(super) fn parse(
+        bytes: &[u8],
+        password: Option<&str>,
+        layout: Layout,
+        budget: &mut Budget,
+    ) -> Result<Self, StoreError> {
         match bytes {
             [] => Err(StoreError::Unsupported("the file is empty")),
             [0xfe, 0xed, 0xfe, 0xed, ..] => jks::parse(bytes, password),
@@ -75,7 +83,7 @@ impl Store {
             // The second byte of text that starts with a zero is ASCII.
             [SEQUENCE, 0x80..=0x84, ..] => Self::parse_der(bytes, password, budget),
             _ => match Encoding::detect(bytes).decode_lossy(bytes) {
-                text if text.contains(pem::BEGIN) => pem::parse(&text),
+                text if text.contains(BEGIN) || text.contains("BEGIN CERTIFICATE") => pem::parse(&text, layout),
                 _ if bytes.starts_with(&[SEQUENCE]) => Self::parse_der(bytes, password, budget),
                 _ => Err(StoreError::Unsupported("not in JKS, PKCS12, PEM or DER format")),
             },

@@ -4,21 +4,23 @@ use std::fs;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use rustls::version::{TLS12, TLS13};
 
-use super::encryption::Budget;
 use super::store::Store;
 use super::*;
-use crate::proxy::upstream::der::{INTEGER, OCTET_STRING, OID, SEQUENCE, encode};
 use crate::proxy::upstream::identity::Identity;
 use crate::proxy::upstream::tests::{Party, STORES, assert_has, expired, outcome, stored_server};
+use crate::trust::der::{EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, encode};
+use crate::trust::pem::Layout;
 
 const CA: &str = "ssl.ca.location=ca.pem";
 
 /// Reads properties that are separated by `|`, as if they were next to the stores.
 fn read(lines: &str) -> Result<ClientConfig, String> {
     let text = format!("security.protocol=ssl\n{}", lines.replace('|', "\n"));
-    let result = ClientConfig::from_properties(&Properties::parse(text.as_bytes())?.0, Path::new(STORES));
+    let result = ClientConfig::from_properties(&Properties::parse(text.as_bytes())?.0, Path::new(STORES), Budget::FULL);
     let shown = format!("{result:?}");
     assert!(!shown.contains("-secret") && !shown.contains("MII"), "{shown}");
     result
@@ -46,13 +48,77 @@ fn reads_trust_stores() {
         "ssl.truststore.location=ca.pem|ssl.truststore.type=PEM",
         &format!("ssl.truststore.certificates={}", inline("ca.pem", " \\\n  ")),
         &format!("ssl.ca.pem={}", inline("ca.pem", "\\n")),
-        &format!("ssl.ca.location={STORES}"),
+        &format!("{CA}|ssl.ca.pem={}", inline("client.pem", "\\n")),
+        &format!("ssl.ca.location=client.pem|ssl.ca.pem={}", inline("ca.pem", "\\n")),
+        &format!("{CA}|ssl.trustmanager.algorithm=SunX509"),
     ] {
         let config = read(lines).unwrap();
         assert!(config.warnings.is_empty() && !config.has_client_certificate && !config.has_sasl);
         for version in [&TLS12, &TLS13] {
             assert_eq!(outcome(&config.connector, stored_server(version), "localhost"), "ok", "{lines}");
         }
+    }
+}
+
+/// Connects with a file or folder as `key`. Returns the outcome, followed by the warnings.
+fn trusting(key: &str, path: &Path) -> String {
+    let config = match read(&format!("{key}={}", path.display().to_string().replace('\\', "/"))) {
+        Ok(config) => config,
+        Err(error) => return error,
+    };
+    outcome(&config.connector, stored_server(&TLS13), "localhost") + &config.warnings.concat()
+}
+
+#[test]
+fn trusts_the_sections_of_pem_files_that_clients_trust() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("bundle.pem");
+    let (ca, other) = (inline("ca.pem", "\n"), inline("client.pem", "\n"));
+    let with_settings = |tag, purpose: u8| {
+        let purposes = encode(tag, &encode(OID, &[0x2b, 6, 1, 5, 5, 7, 3, purpose]));
+        let der = CertificateDer::from_pem_slice(ca.as_bytes()).unwrap();
+        pem("TRUSTED CERTIFICATE", &[&*der, &encode(SEQUENCE, &purposes)].concat())
+    };
+    for (text, librdkafka, java) in [
+        (format!("# Dr. Müller\n{other}\nsubject=CN = test-ca\n{ca}"), "ok", "ok"),
+        (format!("{other}{ca}"), "ok", "ok"),
+        (ca.replace('\n', " \t\n"), "ok", "ok"),
+        (format!("{ca}\n#{}", other.replace('\n', "\n#")), "ok", "ok"),
+        (format!("{other}\n# {ca}"), "unknown CA", "unknown CA"),
+        (format!("{other}\n  {}", ca.replace('\n', "\n  ")), "doesn't start with -----BEGIN", "ok"),
+        (format!("{other}\n{}", ca.replace("-----", "—–")), "doesn't start with", "doesn't start with"),
+        (format!("Our CA\n{}", ca.replace("-----", "—–")), "doesn't start with", "doesn't start with"),
+        (format!("{}\n{other}", &ca[..100]), "damaged", "damaged"),
+        (with_settings(SEQUENCE, 1), "ok", "ok"),
+        (with_settings(SEQUENCE, 2), "unknown CA", "unknown CA"),
+        (format!("{ca}\n{}", with_settings(EXPLICIT, 1)), "marked as not trusted", "marked as not trusted"),
+    ] {
+        let latin_1 = text.chars().map(|c| u8::try_from(c).ok()).collect();
+        for file in kafkascope_testing::variants(&text).into_iter().chain::<Option<_>>(latin_1) {
+            fs::write(&path, file).unwrap();
+            assert_has(&trusting("ssl.ca.location", &path), librdkafka);
+            assert_has(&trusting("ssl.truststore.location", &path), java);
+            assert!(librdkafka != "ok" || crate::registry::roots::read(&path).is_ok(), "{text}");
+        }
+    }
+}
+
+#[test]
+fn trusts_only_hashed_names_in_folders() {
+    // From `openssl x509 -hash`.
+    const HASH: &str = "728616e5";
+    for (names, expected) in [
+        (format!("{HASH}.0"), "ok"),
+        (format!("other:{HASH}.0 {HASH}.1"), "ok"),
+        (format!("{HASH}.1"), "openssl rehash"),
+        (format!("ca.pem ca.pem.disabled {HASH}.0.old 00000000.0"), "openssl rehash"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        for name in names.split(' ') {
+            let (source, name) = name.strip_prefix("other:").map_or(("ca.pem", name), |name| ("client.pem", name));
+            fs::write(folder.path().join(name), stored(source)).unwrap();
+        }
+        assert_has(&trusting("ssl.ca.location", folder.path()), expected);
     }
 }
 
@@ -89,6 +155,7 @@ fn verifies_as_much_as_the_file_says() {
         // The CA is only in the chain of that store's key.
         (format!("{other}|ssl.endpoint.identification.algorithm="), 1, "unknown CA, 'CN=test-ca'"),
         (format!("{other}|enable.ssl.certificate.verification=false"), 1, "ok"),
+        (format!("{CA}|ssl.provider=a|security.providers=b"), 2, "not for 127.0.0.1"),
         (format!("{CA}|ssl.enabled.protocols=TLSv1.3"), 0, "no TLS version in common"),
     ] {
         let config = read(&lines).unwrap();
@@ -110,6 +177,13 @@ fn errors_name_their_cause() {
         ("ssl.ca.location=missing.pem", "ssl.ca.location (missing.pem): "),
         ("ssl.ca.location=client.key", "no certificate found"),
         ("ssl.ca.location=README.md", "not in JKS, PKCS12, PEM or DER format"),
+        ("ssl.trustmanager.algorithm=SPIFFE", "ssl.trustmanager.algorithm isn't supported"),
+        ("ssl.ca.location=“ca.pem”", "remove the quotes"),
+        ("ssl.truststore.location=trust.jks\u{a0}", "invisible character"),
+        ("security.protocol=SSL # TLS", "a comment needs a line of its own"),
+        ("security.protocol=SASL_SSL|sasl.mechanism='GSSAPI'", "remove the quotes"),
+        ("ssl.enabled.protocols=TLSv1.2,TLSv1.3 # both", "without quotes or comments"),
+        (&format!("ssl.ca.location={STORES}"), "openssl rehash"),
         ("ssl.crl.location=a", "ssl.crl.location isn't supported"),
         ("ssl.endpoint.identification.algorithm=\"\"", "without quotes"),
         ("ssl.truststore.location=C:\\a", "write \\ as \\\\"),
@@ -156,7 +230,7 @@ fn reads_files() {
 
 #[test]
 fn limits_iterations() {
-    let value = |tag, parts: &[&[u8]]| encode(tag, &parts.concat()).unwrap();
+    let value = |tag, parts: &[&[u8]]| encode(tag, &parts.concat());
     let parameters = value(SEQUENCE, &[&value(OCTET_STRING, &[b"salt"]), &value(INTEGER, &[&[0x7f; 9]])]);
     let scheme = value(SEQUENCE, &[&value(OID, &[b"\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x03"]), &parameters]);
     let key = pem("ENCRYPTED PRIVATE KEY", &value(SEQUENCE, &[&scheme, &value(OCTET_STRING, &[&[0; 8]])]));
@@ -181,8 +255,8 @@ fn damaged_stores_never_panic() {
                 2 => bytes[at] = random.choice([0, 0x80, 0x84, 0xff]).unwrap(),
                 _ => bytes[at] ^= 1 << random.u8(..8),
             }
-            let budget = &mut Budget::new();
-            let Ok(store) = Store::parse(&bytes, None, budget) else { continue };
+            let budget = &mut { Budget::FULL };
+            let Ok(store) = Store::parse(&bytes, None, Layout::Free, budget) else { continue };
             let certificates: Vec<_> = store.certificates.iter().map(|entry| &entry.der).collect();
             for key in store.keys.iter().filter_map(|key| key.decrypt(password, budget).ok()) {
                 let _ = Identity::new(&key, &certificates);

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kafkascope_base::saved_text::Encoding;
 use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
 use rustls::SupportedProtocolVersion;
@@ -14,30 +15,51 @@ use super::encryption::Budget;
 use super::properties::Properties;
 use super::store::{Key, Store, StoreError};
 use super::{ClientConfig, MAX_FILE, pem};
-use crate::proxy::upstream::certificate::Certificate;
 use crate::proxy::upstream::identity::Identity;
-use crate::proxy::upstream::trust::{Roots, Trust};
 use crate::proxy::upstream::{Connector, TlsSettings};
-use crate::registry::roots;
+use crate::trust::pem::{BEGIN, Layout, SKIPPED};
+use crate::trust::{Roots, Trust, split_settings};
 
 /// Properties in order of precedence. Those that end with `.location` are paths, the others are PEM.
-const TRUST: [&str; 4] = ["ssl.truststore.certificates", "ssl.truststore.location", "ssl.ca.pem", "ssl.ca.location"];
+const TRUST: [&str; 4] = ["ssl.truststore.certificates", "ssl.truststore.location", CA_PEM, CA_LOCATION];
+const CA_PEM: &str = "ssl.ca.pem";
+const CA_LOCATION: &str = "ssl.ca.location";
 const KEYS: [&str; 4] = ["ssl.keystore.key", "ssl.keystore.location", "ssl.key.pem", "ssl.key.location"];
 const CHAINS: [&str; 3] = ["ssl.keystore.certificate.chain", "ssl.certificate.pem", "ssl.certificate.location"];
 /// Ignoring these could accept a broker that the client rejects.
 const UNSUPPORTED: [&str; 3] = ["ssl.crl.location", "ssl.engine.factory.class", "ssl.engine.location"];
+const TRUST_MANAGER: &str = "ssl.trustmanager.algorithm";
+/// The names of Java's own. Others, such as SPIFFE, have their own source of trust.
+const TRUST_MANAGERS: [&str; 7] = ["PKIX", "SunPKIX", "X509", "X.509", "SunX509", "IbmPKIX", "IbmX509"];
+/// These usually only replace the cryptography, but can also replace the source of trust.
+const PROVIDERS: [&str; 2] = ["security.providers", "ssl.provider"];
 
 const KEY_PASSWORD: &str = "ssl.key.password";
 const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
+const REHASH: &str = "in a folder, only the links that `openssl rehash` makes are read";
 const MAX_PASSWORD: usize = 1024;
 const MAX_KEYS: usize = 32;
-const MAX_FOLDER_ENTRIES: usize = 2000;
+const MAX_FOLDER_FILES: usize = 2000;
 
-pub(super) fn configure(config: &mut ClientConfig, properties: &Properties, folder: &Path) -> Result<(), String> {
+pub(super) fn configure(
+    config: &mut ClientConfig,
+    properties: &Properties,
+    folder: &Path,
+    budget: Budget,
+) -> Result<(), String> {
+    const REMEDY: &str = "to verify brokers with CA certificates alone, use a copy of the file without it";
     if let Some((key, _)) = properties.first_of(&UNSUPPORTED)? {
-        return Err(format!("{key} isn't supported; to connect anyway, use a copy of the file without it"));
+        return Err(format!("{key} isn't supported; {REMEDY}"));
     }
-    let mut loader = Loader { properties, folder, config, budget: Budget::new() };
+    let manager = properties.get(TRUST_MANAGER)?;
+    if manager.is_some_and(|name| !TRUST_MANAGERS.iter().any(|known| name.eq_ignore_ascii_case(known))) {
+        return Err(format!("{TRUST_MANAGER} isn't supported unless it is PKIX or SunX509; {REMEDY}"));
+    }
+    for key in PROVIDERS.into_iter().filter(|key| properties.raw(key).is_some_and(|value| !value.is_empty())) {
+        let source = properties.first_of(&TRUST)?.map_or("the system", |(key, _)| key);
+        config.warnings.push(format!("{key} is ignored; brokers are verified with the CAs of {source}"));
+    }
+    let mut loader = Loader { properties, folder, config, budget };
     let (trust, identities) = (Arc::new(loader.trust()?), loader.identities()?);
     config.has_client_certificate = !identities.is_empty();
     let settings = TlsSettings { trust, identities: identities.into(), versions: versions(properties)? };
@@ -47,6 +69,10 @@ pub(super) fn configure(config: &mut ClientConfig, properties: &Properties, fold
 
 fn versions(properties: &Properties) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
     let enabled = properties.get("ssl.enabled.protocols")?;
+    let is_name = |entry: &str| entry.trim().chars().all(|c| c.is_ascii_alphanumeric() || c == '.');
+    if enabled.is_some_and(|list| !list.split(',').all(is_name)) {
+        return Err("ssl.enabled.protocols must be a list like TLSv1.2,TLSv1.3, without quotes or comments".into());
+    }
     let is_enabled = |name: &str| enabled.is_none_or(|list| list.split(',').any(|entry| entry.trim() == name));
     let all = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)];
     let versions: Vec<_> = all.into_iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| version).collect();
@@ -91,49 +117,64 @@ impl<'a> Loader<'a> {
     }
 
     fn roots(&mut self) -> Result<Roots, String> {
-        let given = self.properties.first_of(&TRUST)?.filter(|given| *given != ("ssl.ca.location", "probe"));
-        let Some((key, value)) = given else {
-            let certificates = roots::system();
-            if certificates.is_empty() {
-                return Err("the system has no CA certificates; set ssl.truststore.location or ssl.ca.location".into());
-            }
-            return Ok(Roots::new(certificates, None));
+        const REMEDY: &str = "set ssl.truststore.location or ssl.ca.location";
+        let is_given = |given: &(&str, &str)| *given != (CA_LOCATION, "probe");
+        let Some((key, value)) = self.properties.first_of(&TRUST)?.filter(is_given) else {
+            let roots = Some(Roots::of_system(REMEDY)).filter(|roots| !roots.is_empty());
+            return roots.ok_or_else(|| format!("the system has no CA certificates; {REMEDY}"));
         };
-        let (name, certificates) = if key == "ssl.ca.location" && self.locate(value).is_dir() {
+        let mut certificates = self.authorities(key, value)?;
+        // librdkafka uses both.
+        if key == CA_PEM
+            && let Some((key, value)) = self.properties.first_of(&[CA_LOCATION])?.filter(is_given)
+        {
+            certificates.extend(self.authorities(key, value)?);
+        }
+        let is_folder = key == CA_LOCATION && self.locate(value).is_dir();
+        Ok(Roots::new(&certificates, &if is_folder { format!("{key} ({REHASH})") } else { key.to_owned() }))
+    }
+
+    fn authorities(&mut self, key: &str, value: &str) -> Result<Vec<CertificateDer<'static>>, String> {
+        let (name, certificates, hint) = if key == CA_LOCATION && self.locate(value).is_dir() {
             let path = self.locate(value);
             let name = describe(key, &path);
             let certificates = self.read_folder(&path).map_err(|cause| format!("{name}: {cause}"))?;
-            (name, certificates)
+            (name, certificates, format!("; {REHASH}"))
         } else {
             let (name, store) = self.open(key, value, "ssl.truststore.password")?;
-            (name, trusted(store))
+            let hint = if store.has_skipped { format!("; {SKIPPED}") } else { String::new() };
+            self.config.warnings.extend(store.has_skipped.then(|| format!("{name}: {SKIPPED}")));
+            (name, trusted(store), hint)
         };
-        if certificates.is_empty() {
-            return Err(format!("{name}: no certificate found"));
+        if certificates.iter().all(|der| split_settings(der).is_none()) {
+            return Err(format!("{name}: no certificate found{hint}"));
         }
-        Ok(Roots::new(certificates, Some(key)))
+        Ok(certificates)
     }
 
-    /// Skips files that have no certificates.
+    /// Like OpenSSL, only finds a certificate in HASH.0, HASH.1 and so on, where HASH is that of its subject.
     fn read_folder(&mut self, folder: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-        let (mut certificates, mut size) = (Vec::new(), 0);
-        for (index, entry) in fs::read_dir(folder).map_err(|error| error.to_string())?.flatten().enumerate() {
-            if index == MAX_FOLDER_ENTRIES || size > 4 * MAX_FILE {
-                return Err(format!(
-                    "the folder has more than {MAX_FOLDER_ENTRIES} files or {} MiB",
-                    (4 * MAX_FILE) >> 20
-                ));
+        let names = fs::read_dir(folder).map_err(|error| error.to_string())?.flatten().map(|entry| entry.file_name());
+        let hashes = names.filter_map(|name| Some(name.to_str()?.strip_suffix(".0")?.to_owned()));
+        let (mut certificates, mut files, mut size) = (Vec::new(), 0, 0);
+        for hash in hashes.filter(|hash| hash.len() == 8) {
+            let paths = (0..=MAX_FOLDER_FILES).map(|number| folder.join(format!("{hash}.{number}")));
+            for path in paths.take_while(|path| path.is_file()) {
+                files += 1;
+                if files > MAX_FOLDER_FILES || size > 4 * MAX_FILE {
+                    let size = (4 * MAX_FILE) >> 20;
+                    return Err(format!("the folder exceeds the limit of {MAX_FOLDER_FILES} files or {size} MiB"));
+                }
+                let Ok(bytes) = small_file::read(&path, MAX_FILE) else { break };
+                size += bytes.len() as u64;
+                let store = pem::parse(&Encoding::detect(&bytes).decode_lossy(&bytes), Layout::Lines);
+                let has_hash = |der: &CertificateDer<'_>| {
+                    split_settings(der).is_some_and(|(certificate, _)| certificate.subject_hash() == hash)
+                };
+                certificates.extend(store.map(trusted).unwrap_or_default().into_iter().filter(has_hash));
+                self.config.files.push(path);
             }
-            let path = entry.path();
-            let Some(Ok(bytes)) = path.is_file().then(|| small_file::read(&path, MAX_FILE)) else { continue };
-            size += bytes.len() as u64;
-            let found = pem::parse(&String::from_utf8_lossy(&bytes)).map(trusted).unwrap_or_default();
-            self.config.files.extend((!found.is_empty()).then_some(path));
-            certificates.extend(found);
         }
-        // Such folders have links to their own files.
-        certificates.sort_by(|a, b| a.as_ref().cmp(b.as_ref()));
-        certificates.dedup();
         Ok(certificates)
     }
 
@@ -196,19 +237,18 @@ impl<'a> Loader<'a> {
         let password = self.password(password_key)?;
         let (name, store) = if key.ends_with(".location") {
             // The path is part of messages.
-            if value.contains(pem::BEGIN) || value.contains("password=") || value.len() > 1024 {
+            if value.contains(BEGIN) || value.contains("password=") || value.len() > 1024 {
                 return Err(format!("{key} must be the path of a file"));
             }
             let path = self.locate(value);
             let name = describe(key, &path);
-            let bytes = small_file::read(&path, MAX_FILE).map_err(|error| {
-                let quotes = if value.starts_with(['"', '\'']) { "; remove the quotes" } else { "" };
-                format!("{name}: {error}{quotes}{}", self.properties.backslash_hint(key))
-            })?;
+            let bytes = small_file::read(&path, MAX_FILE)
+                .map_err(|error| format!("{name}: {error}{}", self.properties.hint(key)))?;
+            let layout = if key == CA_LOCATION { Layout::Lines } else { Layout::Free };
             self.config.files.push(path);
-            (name, Store::parse(&bytes, password, &mut self.budget))
-        } else if value.contains(pem::BEGIN) {
-            (key.to_owned(), pem::parse(value))
+            (name, Store::parse(&bytes, password, layout, &mut self.budget))
+        } else if value.contains(BEGIN) {
+            (key.to_owned(), pem::parse(value, Layout::Free))
         } else {
             return Err(format!("{key} must be in PEM format"));
         };
@@ -231,10 +271,7 @@ impl<'a> Loader<'a> {
                 format!("the {what} needs a password; set {password_key}")
             }
             StoreError::Password => {
-                format!(
-                    "wrong password for the {what}; check {password_key}{}",
-                    self.properties.backslash_hint(password_key)
-                )
+                format!("wrong password for the {what}; check {password_key}{}", self.properties.hint(password_key))
             }
             StoreError::Damaged => "damaged or incomplete data".into(),
             StoreError::Unsupported(cause) => cause.into(),
@@ -253,6 +290,5 @@ fn describe(key: &str, path: &Path) -> String {
 }
 
 fn trusted(store: Store) -> Vec<CertificateDer<'static>> {
-    let entries = store.certificates.into_iter().filter(|entry| entry.is_trusted);
-    entries.map(|entry| entry.der).filter(|der| Certificate::parse(der).is_some()).collect()
+    store.certificates.into_iter().filter(|entry| entry.is_trusted).map(|entry| entry.der).collect()
 }

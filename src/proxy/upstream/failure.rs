@@ -3,22 +3,19 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use rustls::{AlertDescription as Alert, CertificateError, Error};
+use rustls::{AlertDescription as Alert, Error};
 
 use super::identity::Choice;
-use super::trust::Rejection;
+use crate::trust::{self, SUPPORTED_KEYS};
 
 const CHECK_LISTENER: &str = "check the port and security.protocol";
 
 /// Describes an error before the first application data. With TLS 1.3, that includes a rejected client certificate.
 pub(super) fn of_handshake(error: &Error, choice: Option<&Choice>) -> String {
+    if let Some(cause) = trust::refusal(error) {
+        return cause;
+    }
     match (error, choice) {
-        (Error::InvalidCertificate(CertificateError::Other(other)), _) if other.0.is::<Rejection>() => {
-            other.to_string()
-        }
-        (Error::InvalidCertificate(_), _) => "its handshake signature is invalid, or its key is unsupported \
-            (supported: RSA with at least 2048 bits, ECDSA P-256 and P-384, Ed25519)"
-            .into(),
         // Servers differ in the alert that they send: Java 17 has `bad_certificate` even for a missing one.
         (Error::AlertReceived(alert), Some(choice)) => of_client_certificate(choice, &format!("TLS alert {alert:?}")),
         (Error::AlertReceived(Alert::ProtocolVersion), None) => {
@@ -27,8 +24,8 @@ pub(super) fn of_handshake(error: &Error, choice: Option<&Choice>) -> String {
                 .into()
         }
         (Error::AlertReceived(alert @ (Alert::HandshakeFailure | Alert::InsufficientSecurity)), None) => format!(
-            "it refuses the handshake (TLS alert {alert:?}); it needs an RSA, ECDSA or Ed25519 key, and a cipher suite \
-             with ECDHE and AES-GCM or ChaCha20"
+            "it refuses the handshake (TLS alert {alert:?}); the proxy needs a cipher suite with ECDHE and AES-GCM \
+             or ChaCha20, and a broker's key of {SUPPORTED_KEYS}"
         ),
         (Error::AlertReceived(Alert::UnrecognisedName), None) => "it doesn't serve this host name (SNI)".into(),
         (Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType), None) => {

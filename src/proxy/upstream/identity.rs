@@ -9,8 +9,8 @@ use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SigningKey};
 
-use super::certificate::Certificate;
-use super::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
+use crate::trust::certificate::Certificate;
+use crate::trust::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
 
 const MAX_CHAIN: usize = 10;
 
@@ -52,7 +52,7 @@ impl Identity {
             );
         }
         let pair = certificates.iter().find_map(|certificate| {
-            let key = loaded.clone().or_else(|| load(&with_public_key(scalar?, certificate)?))?;
+            let key = loaded.clone().or_else(|| load(&with_public_key(scalar?, certificate)))?;
             let matches = *key.public_key()? == *certificate.x509.public_key().raw;
             matches.then_some((key, certificate))
         });
@@ -60,7 +60,7 @@ impl Identity {
         let subject = leaf.subject();
         leaf.check_validity(UnixTime::now()).map_err(|cause| format!("the client certificate {subject} {cause}"))?;
         let mut chain = vec![leaf];
-        while let Some(last) = chain.last().filter(|last| chain.len() < MAX_CHAIN && !last.names_as_issuer(last))
+        while let Some(last) = chain.last().filter(|last| chain.len() < MAX_CHAIN && !last.is_self_issued())
             && let Some(issuer) = certificates.iter().find(|issuer| last.names_as_issuer(issuer))
         {
             chain.push(issuer);
@@ -116,8 +116,8 @@ fn elliptic_curve_scalar(key: &[u8]) -> Option<&[u8]> {
 }
 
 /// Java omits the public part of such keys. ring needs it, and checks that the parts belong together.
-fn with_public_key(scalar: &[u8], certificate: &Certificate<'_>) -> Option<Vec<u8>> {
-    let point = der::encode(BIT_STRING, &[&[0], &*certificate.x509.public_key().subject_public_key.data].concat())?;
-    let fields = [der::encode(INTEGER, &[1])?, der::encode(OCTET_STRING, scalar)?, der::encode(EXPLICIT + 1, &point)?];
+fn with_public_key(scalar: &[u8], certificate: &Certificate<'_>) -> Vec<u8> {
+    let point = der::encode(BIT_STRING, &[&[0], &*certificate.x509.public_key().subject_public_key.data].concat());
+    let fields = [der::encode(INTEGER, &[1]), der::encode(OCTET_STRING, scalar), der::encode(EXPLICIT + 1, &point)];
     der::encode(SEQUENCE, &fields.concat())
 }

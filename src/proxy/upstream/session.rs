@@ -13,11 +13,11 @@ use std::{fmt, mem};
 
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, ClientConnection, SupportedProtocolVersion};
+use rustls::{ClientConnection, SupportedProtocolVersion};
 
 use super::failure;
 use super::identity::{Chooser, Identity};
-use super::trust::{Trust, Verifier};
+use crate::trust::{self, Trust};
 
 /// Bytes for each system call.
 const CHUNK: usize = 64 << 10;
@@ -57,14 +57,8 @@ impl TlsSettings {
         name: ServerName<'static>,
         chooser: Arc<Chooser>,
     ) -> Result<ClientConnection, rustls::Error> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let algorithms = provider.signature_verification_algorithms;
-        let verifier = Verifier { trust: Arc::clone(&self.trust), host: host.to_owned(), algorithms };
-        let mut config = ClientConfig::builder_with_provider(provider)
-            .with_protocol_versions(&self.versions)?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier))
-            .with_client_cert_resolver(chooser);
+        let config = trust::client_config(Arc::clone(&self.trust), host, &self.versions)?;
+        let mut config = config.with_client_cert_resolver(chooser);
         config.resumption = Resumption::disabled();
         let mut connection = ClientConnection::new(Arc::new(config), name)?;
         // `send` limits what is buffered.

@@ -15,8 +15,8 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned, SupportedProtocolVersion};
 
 use super::identity::Identity;
-use super::trust::{Roots, Trust};
 use super::*;
+use crate::trust::{Roots, Trust};
 
 pub(crate) const STORES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/stores");
 
@@ -47,7 +47,7 @@ impl Party {
     }
 
     fn roots(&self) -> Roots {
-        Roots::new(self.chain[..1].to_vec(), Some("ssl.ca.location"))
+        Roots::new(&self.chain[..1], "ssl.ca.location")
     }
 }
 
@@ -179,7 +179,6 @@ fn verifies_chains_and_dates() {
     let short = Party::new("short", Some(&ca), |params| params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0)));
     let below_short = Party::new("below", Some(&short), authority);
     let ordinary = Party::new("ordinary", Some(&ca), named("other"));
-    // The first kind is verified by rustls.
     let kinds: [&dyn Fn(&mut CertificateParams); 3] = [&named("localhost"), &|_| {}, &authority];
     for kind in kinds {
         let broker = |issuer, change: fn(&mut CertificateParams)| {
@@ -231,17 +230,6 @@ fn verifies_names() {
     let by_address = |broker| run(Trust::ChainAndName(ca.roots()), &broker, "127.0.0.1");
     assert_has(&by_address(Party::new("x", Some(&ca), named("127.0.0.1"))), "ok");
     assert_has(&by_address(Party::new("127.0.0.1", Some(&ca), |_| {})), "only as its common name");
-    for (name, host, matches) in [
-        ("*.a.example", "B.A.example.", true),
-        ("*.a.example", "a.example", false),
-        ("*.a.example", "c.b.a.example", false),
-        ("*.example", "a.example", false),
-        ("*.0.0.1", "127.0.0.1", false),
-    ] {
-        let party = Party::new("x", None, named(name));
-        let certificate = certificate::Certificate::parse(&party.chain[0]).unwrap();
-        assert_eq!(certificate.check_name(host).is_ok(), matches, "{name} {host}");
-    }
 }
 
 #[test]

@@ -4,6 +4,7 @@ pub(crate) const INTEGER: u8 = 0x02;
 pub(crate) const BIT_STRING: u8 = 0x03;
 pub(crate) const OCTET_STRING: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
+pub(crate) const UTF8_STRING: u8 = 0x0c;
 pub(crate) const SEQUENCE: u8 = 0x30;
 pub(crate) const SET: u8 = 0x31;
 /// `[0]`, around another value.
@@ -37,6 +38,15 @@ impl<'a> Der<'a> {
         self.take(tag).map(Der)
     }
 
+    /// The tags and contents of all values.
+    pub(crate) fn values(mut self) -> Option<Vec<(u8, &'a [u8])>> {
+        let mut values = Vec::new();
+        while let Some(&tag) = self.0.first() {
+            values.push((tag, self.take(tag)?));
+        }
+        Some(values)
+    }
+
     /// An integer that isn't negative. Large ones saturate.
     pub(crate) fn number(&mut self) -> Option<u32> {
         let bytes = self.take(INTEGER).filter(|bytes| bytes.first().is_some_and(|first| *first < 0x80))?;
@@ -62,11 +72,13 @@ impl<'a> Der<'a> {
     }
 }
 
-/// Encodes a value of fewer than 256 bytes.
-pub(crate) fn encode(tag: u8, content: &[u8]) -> Option<Vec<u8>> {
-    let length = u8::try_from(content.len()).ok()?;
-    let header: &[u8] = if length < 0x80 { &[tag, length] } else { &[tag, 0x81, length] };
-    Some([header, content].concat())
+/// Encodes a value.
+pub(crate) fn encode(tag: u8, content: &[u8]) -> Vec<u8> {
+    if content.len() < 0x80 {
+        return [&[tag, content.len() as u8], content].concat();
+    }
+    let length: Vec<_> = content.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
+    [&[tag, 0x80 | length.len() as u8], length.as_slice(), content].concat()
 }
 
 /// Returns the content of the first value, and what follows the value.
