@@ -83,3 +83,6 @@ pub use api::{
 pub use compat::*;
 #[doc(inline)]
 pub use kafkascope_base::time::Time;
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub use proxy::fuzzing;

@@ -8,6 +8,7 @@ pub(crate) mod address;
 mod budget;
 pub(crate) mod client_config;
 mod connection;
+pub mod fuzzing;
 mod ports;
 mod requests;
 mod rewrite;

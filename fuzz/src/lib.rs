@@ -3,6 +3,7 @@
 pub mod capture;
 pub mod frame;
 pub mod paste;
+pub mod proxy;
 pub mod schema;
 pub mod stream;
 pub mod topics;

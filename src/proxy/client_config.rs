@@ -1,6 +1,7 @@
 //! The settings of a Java or librdkafka client, as far as they are about reaching brokers.
 
 mod encryption;
+pub(super) mod fuzzing;
 mod jks;
 mod pem;
 mod pkcs12;

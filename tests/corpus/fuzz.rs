@@ -9,7 +9,7 @@ type Target = fn(&[u8]);
 
 /// Returns a test for each target.
 pub(crate) fn tests() -> Vec<Trial> {
-    let targets: [(&str, Target); 8] = [
+    let targets: [(&str, Target); _] = [
         ("frame", targets::frame::run),
         ("capture", targets::capture::run),
         ("paste", targets::paste::run),
@@ -18,6 +18,10 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("topics", targets::topics::run),
         ("avro", targets::value::avro),
         ("protobuf", targets::value::protobuf),
+        ("store", targets::proxy::store),
+        ("properties", targets::proxy::properties),
+        ("chain", targets::proxy::chain),
+        ("rewrite", targets::proxy::response),
     ];
     let test = |(target, run)| {
         Trial::test(format!("fuzz/corpus/{target}"), move || {
