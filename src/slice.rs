@@ -7,6 +7,7 @@
 //!    Messages that do change are left out. Only when nothing is left to withhold is the file copied to the output.
 
 mod compress;
+mod echoes;
 mod names;
 mod redact;
 mod secrets;
@@ -19,6 +20,7 @@ use std::io::{self, BufWriter, Seek, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+pub(crate) use echoes::Echoes;
 use foldhash::{HashMap, HashSet, HashSetExt};
 use kafkascope_analysis::index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_base::text::sanitize;

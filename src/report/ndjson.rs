@@ -12,6 +12,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::render::json::{
     JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
+use kafkascope_protocol::render::tree_formatter::WITHHELD_NOTE;
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
 
@@ -62,6 +63,7 @@ impl<'p> NdjsonWriter<'p> {
     pub(crate) fn rest(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
         let mut writer = JsonWriter::with_scratch(self.decoding.with_topics(message.topics), out, &mut self.scratch);
         dissect(&message.layout, message.frame, &mut writer);
+        writer.note_withheld_bytes(WITHHELD_NOTE);
         let faults = writer.finish(&mut self.scratch);
         write_faults(out, &faults);
         close_bracket(out, b'}');
@@ -103,6 +105,7 @@ pub fn write_pasted<'p>(
     write_assumptions(out, message.assumed_version, message.inferred);
     let mut writer = JsonWriter::new(decoding, out);
     dissect(layout, bytes, &mut writer);
+    writer.note_withheld_bytes(WITHHELD_NOTE);
     let faults = writer.into_faults();
     write_faults(out, &faults);
     close_bracket(out, b'}');

@@ -76,6 +76,9 @@ impl Withheld {
         let counts: Vec<String> = counts.map(|(count, one, many)| counted(count, one, many)).collect();
         let mut text =
             format!("withheld: {}", if counts.is_empty() { "nothing".to_owned() } else { counts.join(", ") });
+        if self.undecoded > 0 {
+            text.push_str("; --redact none keeps undecoded parts, and all secrets");
+        }
         if self.unrecognized > 0 {
             text.extend(["; ", &counted(self.unrecognized, "message is", "messages are"), " no longer recognizable"]);
         }
@@ -197,7 +200,7 @@ impl<'p> Redactor<'p> {
 }
 
 /// Overwrites all secrets in some bytes, and returns their number.
-fn scrub(secrets: &Secrets, bytes: &mut [u8]) -> u64 {
+pub(super) fn scrub(secrets: &Secrets, bytes: &mut [u8]) -> u64 {
     let (mut from, mut count) = (0, 0);
     while let Some(found) = secrets.find(bytes, from) {
         from = found.end;

@@ -23,7 +23,7 @@ fn read_frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
     stream.read_exact(&mut body).ok().map(|()| body)
 }
 
-/// Starts a broker that knows SASL and Metadata v1, in which it has the name `kafka.invalid`.
+/// Starts a broker that knows SASL, CreateTopics and Metadata v1, in which it has the name `kafka.invalid`.
 fn broker() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -33,6 +33,8 @@ fn broker() -> SocketAddr {
                 let body: &[u8] = match request[1] {
                     17 => b"\0\0\0\0\0\x01\0\x05PLAIN",
                     36 => b"\0\0\xff\xff\0\0\0\0",
+                    // CreateTopics v1: INVALID_CONFIG with a text.
+                    19 => b"\0\0\0\x01\0\x01t\0\x28\0\x12wrong: open-sesame",
                     _ => b"\0\0\0\x01\0\0\0\x01\0\x0dkafka.invalid\0\0\x23\x84\xff\xff\0\0\0\x01\0\0\0\0",
                 };
                 let _ = stream.write_all(&frame(&[&request[4..8], body]));
@@ -143,6 +145,18 @@ fn saves_private_files_with_the_same_messages() {
         assert!(printed.lines().count() == 6 && printed.contains("kafka.invalid"), "{printed}");
         assert_eq!(stdout(&[&["export", saved.to_str().unwrap()], show_secrets].concat()), printed);
     }
+}
+
+#[test]
+fn masks_a_password_that_the_broker_repeats_on_any_connection() {
+    let folder = tempfile::tempdir().unwrap();
+    let proxy = Proxy::start(&broker().to_string(), folder.path(), &["--list", "-w", "a.pcapng"]);
+    proxy.client().log_in();
+    proxy.client().ask(19, 1, &[0; 9]);
+    proxy.interrupt(0);
+    let saved = folder.path().join("a.pcapng");
+    assert!(!has_password(&saved));
+    assert!(stdout(&["export", saved.to_str().unwrap()]).contains(r#""errorMessage":"wrong: ***********""#));
 }
 
 #[test]

@@ -214,3 +214,113 @@ fn withholds_configurations_in_envelopes_and_the_metadata_log() {
         }
     }
 }
+
+const PASSWORD: &str = "Hunter2-Passw0rd";
+
+/// Whether an output has the start of the password as text, hex or base64.
+fn has_password(output: &[u8]) -> bool {
+    let output = String::from_utf8_lossy(output);
+    let in_base64 = (0..3).any(|shift| output.contains(&STANDARD.encode(&PASSWORD[shift..shift + 9])));
+    in_base64 || output.contains(&PASSWORD[..7]) || output.replace(' ', "").contains(&hex(&PASSWORD.as_bytes()[..5]))
+}
+
+fn alter_password(version: i16) -> Vec<u8> {
+    let configs = serde_json::json!([{ "name": "ssl.key.password", "value": PASSWORD }]);
+    let body = serde_json::json!({ "body": { "resources": [{ "resourceType": 4, "configs": configs }] } });
+    kafkascope::encode_request("IncrementalAlterConfigs", version, &body).unwrap()
+}
+
+/// A client that mixes up API keys or versions. Some layouts have a string where the password is.
+#[test]
+fn withholds_passwords_under_any_api_key_and_version() {
+    let token = serde_json::json!({ "body": { "authBytes": STANDARD.encode(format!("\0alice\0{PASSWORD}")) } });
+    let login = |version| kafkascope::encode_request("SaslAuthenticate", version, &token).unwrap();
+    let mut checked = 0;
+    for mut frame in [alter_password(0), alter_password(1), login(1), login(2)] {
+        for (key, version) in (0..100_i16).flat_map(|key| (0..20_i16).map(move |version| (key, version))) {
+            frame[4..8].copy_from_slice(&[key.to_be_bytes(), version.to_be_bytes()].concat());
+            let Ok(message) = kafkascope::decode_request(&frame) else { continue };
+            let shown = message.clone().show_secrets().to_string();
+            // Nothing tells a valid request from another one.
+            let is_valid = message.faults().is_empty() && !shown.contains("trailing") && !shown.contains("undecoded");
+            assert!(is_valid || !has_password(message.to_string().as_bytes()), "{message}");
+            checked += usize::from(!is_valid && shown.contains(PASSWORD));
+        }
+    }
+    assert!(checked > 100, "{checked}");
+}
+
+#[test]
+fn withholds_unexplained_bytes_of_requests_and_says_how_to_see_them() {
+    let request =
+        |key_and_version: &[u8], body: &[&[u8]]| crate::frame(&[key_and_version, b"\0\0\0\x02\0\x01c", &body.concat()]);
+    let (password, tag) = (PASSWORD.as_bytes(), &[1, 99, PASSWORD.len() as u8]);
+    for (what, frame) in [
+        ("unknown API", request(b"\x03\xe7\0\0", &[password])),
+        ("unknown version", request(b"\0\x03\0\x63", &[password])),
+        ("damage", request(b"\0\x03\0\x01", &[b"\0\0\0\x01\x04\0", password])),
+        ("trailing bytes", request(b"\0\x03\0\x01", &[b"\0\0\0\0", password])),
+        ("tag in the header", request(b"\0\x10\0\x03", &[tag, password, b"\0"])),
+        ("tag in the body", request(b"\0\x10\0\x03", &[b"\0", tag, password])),
+    ] {
+        let folder = TempDir::new().unwrap();
+        let path = folder.path().join("faulty.pcapng");
+        let mut capture = Capture::new(&[]);
+        capture.push(Side::Request, &crate::frame(&[b"\0\x12\0\0\0\0\0\x01\0\x01c"]), &[]);
+        capture.push(Side::Response, &crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"]), &[]);
+        capture.push(Side::Request, &frame, &[]);
+        fs::write(&path, &capture.bytes).unwrap();
+        let run = |command: &str| {
+            let output = crate::kafkascope(&command.split(' ').collect::<Vec<_>>()).arg(&path).output().unwrap();
+            [output.stdout, output.stderr].concat()
+        };
+        for (command, option) in [
+            ("show", "--show-secrets"),
+            ("show --format html", "--show-secrets"),
+            ("export", "--show-secrets"),
+            ("slice", "--redact none"),
+        ] {
+            let output = run(command);
+            assert!(!has_password(&output), "{what}: {command}");
+            assert!(String::from_utf8_lossy(&output).contains(option), "{what}: {command}");
+            assert!(has_password(&run(&format!("{command} {option}"))), "{what}: {command} {option}");
+        }
+    }
+}
+
+#[test]
+fn shows_a_few_stray_bytes_and_the_fields_of_a_faulty_request() {
+    let frame = crate::frame(&[b"\0\x03\0\x01\0\0\0\x02\0\x01c\0\0\0\x01\0\x06orders\x01\x02\x03"]);
+    let tree = kafkascope::decode_request(&frame).unwrap().to_string();
+    assert!(tree.contains("orders") && tree.contains("trailing") && !tree.contains("withheld"), "{tree}");
+}
+
+#[test]
+fn withholds_values_that_a_response_marks_as_sensitive() {
+    let config = |name: &str, is_sensitive: bool| {
+        let synonyms = serde_json::json!([{ "name": "log.retention.ms", "value": format!("{name}-synonym") }]);
+        let value = format!("{name}-value");
+        serde_json::json!({ "name": name, "value": value, "isSensitive": is_sensitive, "synonyms": synonyms })
+    };
+    for (api, list, versions) in [("DescribeConfigs", "results", 0..=4), ("CreateTopics", "topics", 5..=7)] {
+        for version in versions {
+            let has_synonyms = api == "DescribeConfigs" && version > 0;
+            let mut configs = [config("before", false), config("licence", true), config("after", false)];
+            for config in configs.iter_mut().filter(|_| !has_synonyms) {
+                config.as_object_mut().unwrap().remove("synonyms");
+            }
+            let response = serde_json::json!({ "body": { list: [{ "configs": configs }] } });
+            let frame = kafkascope::encode_response(api, version, &response).unwrap();
+            let tree = kafkascope::decode_response(&frame, api, version).unwrap().to_string();
+            assert!(!tree.contains("licence-") && tree.contains("before-value"), "{tree}");
+            assert!(tree.contains("after-value") && tree.contains("after-synonym") == has_synonyms, "{tree}");
+        }
+    }
+}
+
+#[test]
+fn withholds_oauthbearer_extensions_unless_known_to_be_public() {
+    let token = format!("n,,\x01auth=Bearer abc\x01logicalCluster=lkc-4711\x01apiKey={PASSWORD}\x01\x01");
+    let output = explain(&["--as", "sasl-oauthbearer"], token.as_bytes());
+    assert!(output.contains("lkc-4711") && output.contains("apiKey") && !output.contains(PASSWORD), "{output}");
+}

@@ -15,7 +15,7 @@ use kafkascope_traffic::stream::{
 
 use super::packets::Packets;
 use super::queue::{Entry, Event};
-use crate::slice::{Level, Redactor};
+use crate::slice::{Echoes, Level, Redactor};
 
 /// Turns the events of a tap into pcapng.
 pub(crate) struct Masker {
@@ -27,6 +27,7 @@ pub(crate) struct Masker {
 /// Receives the messages.
 struct Writer {
     redactor: Redactor<'static>,
+    echoes: Echoes<'static>,
     connections: HashMap<u64, Streams>,
     output: Output,
 }
@@ -62,7 +63,7 @@ impl Masker {
         let mut bytes = Vec::new();
         let output = Output { packets: Packets::new(&mut bytes), bytes, pending: None, payload: Vec::new() };
         let redactor = Redactor::new(decoding, Level::Secrets);
-        let writer = Writer { redactor, connections: HashMap::default(), output };
+        let writer = Writer { redactor, echoes: Echoes::new(decoding), connections: HashMap::default(), output };
         Self { assembler: MessageAssembler::new(decoding.catalog, options, writer), last: (0, Time::default()) }
     }
 
@@ -163,7 +164,7 @@ impl Masker {
 
 impl MessageSink<'static> for Writer {
     fn message(&mut self, message: &Message<'_, 'static>) {
-        let Self { redactor, connections, output } = self;
+        let Self { redactor, echoes, connections, output } = self;
         let Some(streams) = connections.get_mut(&message.connection.0) else { return };
         // The stream that carried it, whatever the message was taken for.
         let is_reversed = message.client != streams.connection.initiator;
@@ -173,7 +174,8 @@ impl MessageSink<'static> for Writer {
             let end = streams.requests.gap_end;
             output.skip(streams, Side::Request, end, message.time);
         }
-        let frame = redactor.redact(message, &mut Vec::new());
+        let mut frame = redactor.redact(message, &mut Vec::new());
+        echoes.mask(message, &mut frame);
         // It would list more and more messages.
         redactor.withheld.truncated.clear();
         let mut rest = frame.as_slice();

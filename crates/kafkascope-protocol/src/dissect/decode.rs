@@ -85,7 +85,7 @@ pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], na
 }
 
 /// Passes over values.
-struct Skipping;
+pub(super) struct Skipping;
 
 impl Visitor<'_> for Skipping {
     fn checks_only(&self) -> bool {

@@ -3,8 +3,8 @@
 //! Unless [`DecodeOptions::show_secrets`] is set, a visitor that returns [`DecodeOptions`] receives [`Value::Withheld`]
 //! instead of secret values and [`Visitor::withheld`] instead of [`Visitor::part`], so outputs can't leak them.
 //!
-//! A value is secret if its field is (`schemas/secrets.tsv`). In a damaged message, secrets may be anywhere. Therefore,
-//! in a message that may hold secrets,
+//! A value is secret if its field is (`schemas/secrets.tsv`), or if the message marks it with `IsSensitive`. In a
+//! damaged message, secrets may be anywhere. Therefore, in a message that may hold secrets,
 //!
 //! - undecoded bytes are withheld;
 //! - if the bytes don't match the layout, lengths may be wrong and a name may include the password after it, so
@@ -16,16 +16,24 @@
 //! - its API is unknown: its header is damaged, or it's a response whose request was not seen;
 //! - it may be a SASL token ([`DecodeContext::may_hold_secrets`](super::DecodeContext::may_hold_secrets)).
 //!
+//! Any request may hold secrets, because its API key or version may be wrong, and new fields are unknown. So the bytes
+//! of a request that belong to no known field are withheld. If it doesn't match its own layout but that of a request
+//! with secrets, it is treated as a damaged one of these.
+//!
 //! Bytes after the end of a message are withheld if they are long enough to be another message. So are undecoded
 //! records of the metadata log.
 
 use std::borrow::Cow;
 use std::fmt;
 
+use super::decode::{Skipping, dissect};
+use super::primitive::primitive;
+use super::skip::Skipper;
 use super::state::SecretPolicy;
-use super::walk::{MessageLayout, Walker};
-use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Span, Value, Visitor};
-use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity};
+use super::walk::{Halt, MessageLayout, Walker};
+use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Interest, Member, Part, Span, Value, Visitor};
+use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct};
+use crate::wire::Bytes;
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
@@ -54,6 +62,58 @@ impl SecretPolicy {
 
 /// Size in bytes from which a number may reveal part of a secret.
 const MIN_SECRET_NUMBER: u32 = 8;
+
+/// Unexplained bytes of a request are shown up to this size. A stray int32 or tag buffer is a common fault of clients.
+const MAX_STRAY_BYTES: usize = 4;
+
+/// Whether a request doesn't match its layout, but that of a request with secrets.
+#[cold]
+fn is_mislabelled<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
+    let catalog = options.catalog;
+    let fits = |layout: &MessageLayout<'_>| dissect::<dyn Visitor>(layout, frame, &mut Skipping).is_exact();
+    if layout.truncated > 0 || fits(layout) {
+        return false;
+    }
+    let with_secrets = catalog.apis().into_iter().filter(|api| catalog.has_secrets(api.key, Side::Request));
+    let others = with_secrets.flat_map(|api| {
+        let versions = catalog.api_versions(api.key, Side::Request);
+        (versions.first..=versions.last).filter_map(|version| catalog.api_plan(api.key, Side::Request, version))
+    });
+    let with = |body| MessageLayout { header: catalog.header_for(body, Side::Request), body: Some(body), ..*layout };
+    others.map(with).filter(fits).any(|other| {
+        let mut search = SecretSearch { options, is_found: false };
+        dissect::<dyn Visitor<'p>>(&other, frame, &mut search);
+        search.is_found
+    })
+}
+
+/// Checks whether a message has a secret value. A few zeros match most layouts, but hold none.
+struct SecretSearch<'p> {
+    options: DecodeOptions<'p>,
+    is_found: bool,
+}
+
+impl<'p> Visitor<'p> for SecretSearch<'p> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn value(&mut self, _: Member<'p>, value: Value<'_>, _: Span) {
+        self.is_found |= matches!(value, Value::Withheld(_));
+    }
+
+    fn payload(&mut self, _: Member<'p>, plain: Value<'_>) {
+        self.is_found |= matches!(plain, Value::Withheld(_));
+    }
+}
+
+/// Reads ahead to the `IsSensitive` of a struct, which follows the value. If it can't be read, it may be set.
+fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> bool {
+    let fields = plan.untagged(structure);
+    let Some(flag) = fields.iter().position(|field| &*field.name == "IsSensitive") else { return false };
+    let input = fields.iter().take(flag).try_fold(input, |input, field| Some(primitive(field.ty, input).ok()?.0));
+    input.is_none_or(|input| input.as_slice().first() != Some(&0))
+}
 
 /// Checks whether data matches its layout.
 struct Probe<'p> {
@@ -165,6 +225,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             _ if self.secret_policy != SecretPolicy::HideSecrets => self.secret_policy == SecretPolicy::HideAll,
             None | Some(Secret::No) => false,
             Some(Secret::Always) => true,
+            Some(_) if self.state.is_marked_sensitive => true,
             Some(_) if self.state.in_loggers && is_log_level(value) => false,
             Some(Secret::Configuration) => self.state.sensitivity > Sensitivity::Public,
             Some(Secret::ByName) => self.state.sensitivity == Sensitivity::Sensitive,
@@ -183,6 +244,44 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if self.visitor.options().is_some_and(|options| !options.show_secrets) {
             self.secret_policy = self.secret_policy.max(SecretPolicy::HideSecrets);
         }
+    }
+
+    /// Withholds the values of a request if it is really one with secrets. `input` is its body.
+    #[inline]
+    pub(super) fn doubt_api(&mut self, layout: &MessageLayout<'p>, frame: &[u8], plan: &'p Plan, input: Bytes<'_>) {
+        let Some(options) = self.visitor.options().filter(|options| !options.show_secrets) else { return };
+        // Reading the lengths settles it for nearly all requests.
+        let rest = Skipper { plan, interest: Interest::None }.structure(input.as_slice(), plan.top());
+        let is_doubtful = self.secret_policy == SecretPolicy::ShowAll && !rest.is_some_and(<[u8]>::is_empty);
+        if is_doubtful && is_mislabelled(options, layout, frame) {
+            self.secret_policy = SecretPolicy::HideAll;
+        }
+    }
+
+    /// Runs `emit` for `length` bytes that belong to no known field. Those of a request may hold secrets.
+    #[cold]
+    pub(super) fn with_unexplained(&mut self, length: usize, emit: impl FnOnce(&mut Self)) {
+        let policy = self.secret_policy;
+        if self.is_request && length > MAX_STRAY_BYTES {
+            self.hide_secrets();
+        }
+        emit(self);
+        self.secret_policy = policy;
+    }
+
+    /// Decodes a struct whose `IsSensitive`, if it has one, applies to all configuration values in it.
+    #[cold]
+    pub(super) fn members_with_flag(
+        &mut self,
+        input: &mut Bytes<'_>,
+        plan: &'p Plan,
+        structure: &'p Struct,
+    ) -> Result<(), Halt> {
+        let outer = self.state.is_marked_sensitive;
+        self.state.is_marked_sensitive = outer || is_marked_sensitive(plan, structure, *input);
+        let result = self.members(input, plan, structure);
+        self.state.is_marked_sensitive = outer;
+        result
     }
 
     /// Reports undecoded bytes, or only their span if they may contain a secret.

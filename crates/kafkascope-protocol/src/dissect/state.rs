@@ -23,6 +23,8 @@ pub(super) struct DecodeState {
     pub(super) in_envelope: bool,
     /// Whether the current configuration holds a secret.
     pub(super) sensitivity: Sensitivity,
+    /// The message marks the current configuration as sensitive.
+    pub(super) is_marked_sensitive: bool,
     /// The current configurations are log levels, named by their loggers.
     pub(super) in_loggers: bool,
 }

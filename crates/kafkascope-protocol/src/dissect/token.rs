@@ -232,7 +232,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let Some(length) = pair.iter().position(|byte| *byte == b'=').filter(|length| *length > 0) else {
             return self.unexpected(reader, list.named("Name")?, "a name followed by =");
         };
-        let is_auth = pair.get(..length) == Some(b"auth");
+        let name = pair.get(..length).unwrap_or_default();
+        let is_auth = name == b"auth";
+        if let Some(options) = self.visitor.options() {
+            self.state.sensitivity = options.catalog.extension_sensitivity(name);
+        }
         self.emit_text(reader, list.named("Name")?, length)?;
         reader.accept(b"=");
         if is_auth {

@@ -170,10 +170,13 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             result = self.header(&mut input, layout.side, header);
         }
         if let (Ok(()), Some(body)) = (&result, layout.body) {
+            if self.is_request {
+                self.doubt_api(layout, frame, body, input);
+            }
             self.body(&mut input, body);
             self.emit_trailing(&mut input);
         }
-        self.emit_rest(&mut input, Part::Undecoded);
+        self.emit_unexplained(&mut input, Part::Undecoded);
         self.emit_trailing(&mut beyond);
         if layout.truncated > 0 && self.outcome.faults == 0 {
             let kind = FaultKind::Truncated { missing: layout.truncated };
@@ -202,7 +205,15 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         if input.len() >= SHORTEST_FRAME {
             self.hide_secrets();
         }
-        self.emit_rest(input, Part::Trailing);
+        self.emit_unexplained(input, Part::Trailing);
+    }
+
+    /// Reports the remaining input, which is no field of the message.
+    #[inline]
+    fn emit_unexplained<'b>(&mut self, input: &mut Bytes<'b>, part: fn(&'b [u8]) -> Part<'b>) {
+        if !input.is_empty() {
+            self.with_unexplained(input.len(), |walker| walker.emit_rest(input, part));
+        }
     }
 
     /// Reads the frame size and splits the input there; bytes after the frame go to `beyond`.
@@ -245,7 +256,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         let is_skipped = plan.kind != SchemaKind::Token
             && self.skip(input, plan, |skipper, input| skipper.structure(input, plan.top()));
         if !is_skipped && self.contents(input, plan).is_err() {
-            self.emit_rest(input, Part::Undecoded);
+            self.emit_unexplained(input, Part::Undecoded);
         }
         self.visitor.leave(Scope::Body(plan), input.offset());
     }
@@ -384,7 +395,11 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             Ok(())
         } else {
             self.push_path(member, start).and_then(|()| {
-                let result = self.members(input, plan, structure);
+                let result = if self.secret_policy == SecretPolicy::HideSecrets {
+                    self.members_with_flag(input, plan, structure)
+                } else {
+                    self.members(input, plan, structure)
+                };
                 self.path.pop();
                 result
             })
@@ -536,7 +551,8 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         *input = rest;
         let start = inside.offset();
         let Some(field) = field else {
-            self.emit_undecoded(Part::UnknownTag(tag, inside.as_slice()), self.span(start, *input));
+            let (part, span) = (Part::UnknownTag(tag, inside.as_slice()), self.span(start, *input));
+            self.with_unexplained(inside.len(), |walker| walker.emit_undecoded(part, span));
             return Ok(());
         };
         self.known_tagged_field(&mut inside, plan, field, size);
@@ -557,7 +573,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
                 FaultKind::TagSize { size, used },
             );
         }
-        self.emit_rest(inside, Part::Undecoded);
+        self.emit_unexplained(inside, Part::Undecoded);
     }
 
     /// Whether to stop decoding elements and fields.

@@ -415,6 +415,11 @@ impl Catalog {
         self.secrets.configuration(name)
     }
 
+    /// What the name of an OAUTHBEARER extension says about its value.
+    pub(crate) fn extension_sensitivity(&self, name: &[u8]) -> Sensitivity {
+        self.secrets.extension(name)
+    }
+
     /// Descriptions of fields and messages.
     pub fn glossary(&self) -> &Glossary {
         self.glossary.get_or_init(|| Glossary::parse(ABOUT))

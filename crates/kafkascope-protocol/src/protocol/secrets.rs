@@ -25,6 +25,8 @@ pub(super) struct Secrets {
     fields: HashMap<&'static str, Secret>,
     /// Substrings of the names of secret configurations, in lower case.
     names: Vec<Finder<'static>>,
+    /// OAUTHBEARER extensions whose values aren't secret.
+    extensions: Vec<&'static [u8]>,
 }
 
 static CONFIGURATIONS: LazyLock<HashMap<&[u8], Sensitivity>> = LazyLock::new(|| {
@@ -44,6 +46,7 @@ impl Secrets {
         for (subject, rule) in rows(include_str!("../../schemas/secrets.tsv")) {
             match rule {
                 "name" => secrets.names.push(Finder::new(subject)),
+                "extension" => secrets.extensions.push(subject.as_bytes()),
                 "configuration" => drop(secrets.fields.insert(subject, Secret::Configuration)),
                 "by-name" => drop(secrets.fields.insert(subject, Secret::ByName)),
                 _ => drop(secrets.fields.insert(subject, Secret::Always)),
@@ -54,6 +57,10 @@ impl Secrets {
 
     pub(super) fn field(&self, path: &str) -> Secret {
         self.fields.get(path).copied().unwrap_or_default()
+    }
+
+    pub(super) fn extension(&self, name: &[u8]) -> Sensitivity {
+        if self.extensions.contains(&name) { Sensitivity::Public } else { Sensitivity::Unknown }
     }
 
     pub(super) fn configuration(&self, name: &[u8]) -> Sensitivity {

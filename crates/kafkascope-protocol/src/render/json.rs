@@ -42,6 +42,7 @@ pub struct JsonWriter<'w, 'p> {
     /// The current batch.
     batch_info: Option<BatchInfo>,
     decoded: DecodedContents,
+    has_withheld_bytes: bool,
 }
 
 /// Maximum length of a line in bytes. Without it, millions of tiny elements would make lines of gigabytes.
@@ -73,6 +74,16 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
             payload: None,
             batch_info: None,
             decoded: DecodedContents::default(),
+            has_withheld_bytes: false,
+        }
+    }
+
+    /// Adds a member that says how to see undecoded bytes, if some were withheld. The message must have ended.
+    #[inline]
+    pub fn note_withheld_bytes(&mut self, note: &str) {
+        if self.has_withheld_bytes {
+            member(self.out, b"\"_withheld\":", note);
+            self.out.push(b',');
         }
     }
 
@@ -608,6 +619,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     }
 
     fn withheld(&mut self, part: Part<'static>, span: Span) {
+        self.has_withheld_bytes |= matches!(part, Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_));
         self.write_part(part, |out, _| withheld(out, span.len));
     }
 

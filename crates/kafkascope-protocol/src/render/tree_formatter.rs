@@ -257,6 +257,12 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             }
             format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes))
         };
+        // The hint comes first, because the ends of long notes are cut off.
+        let unexplained = |name: &str, note: &str| {
+            let hint = if leaf.is_withheld && !bytes.is_empty() { WITHHELD_NOTE } else { "" };
+            let separator = if hint.is_empty() || note.is_empty() { "" } else { "; " };
+            line(name, "bytes", &shown(bytes), &[hint, separator, note].concat())
+        };
         match part {
             Part::Size(size) => line("size", "int32", &size.to_string(), "length of the rest of the message"),
             Part::ArrayLength { count, compact } => {
@@ -317,17 +323,15 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 &shown(bytes),
                 "not in the schema, or not with this wire type",
             ),
-            Part::UnknownTag(tag, _) => {
-                line(&format!("tag_{tag}"), "bytes", &shown(bytes), "tagged field that isn't in the schema")
-            }
+            Part::UnknownTag(tag, _) => unexplained(&format!("tag_{tag}"), "tagged field that isn't in the schema"),
             Part::Prefix(name, value) => {
                 let ty = if bytes.len() == 2 { "int16" } else { "uvarint" };
                 line(name, ty, &value.to_string(), "determines the format of the payload")
             }
             Part::Marker(marker, number) => marker_line(self.tree, index, (marker, number), bytes),
             Part::Delimiter(_) => line("mark", "bytes", &display_text(bytes), "separator in a token"),
-            Part::Trailing(_) => line("trailing", "bytes", &shown(bytes), "bytes after the end of the message"),
-            Part::Undecoded(_) => line("undecoded", "bytes", &shown(bytes), ""),
+            Part::Trailing(_) => unexplained("trailing", "bytes after the end of the message"),
+            Part::Undecoded(_) => unexplained("undecoded", ""),
         }
     }
 
@@ -543,6 +547,9 @@ fn length_note(ty: Type, length: Option<usize>) -> String {
         _ => plain("int32"),
     }
 }
+
+/// Says why undecoded bytes are withheld, and how to see them.
+pub const WITHHELD_NOTE: &str = "use --show-secrets to see undecoded bytes, which may contain a secret";
 
 /// Returns the replacement for a secret.
 fn withheld(length: u32) -> String {

@@ -34,7 +34,8 @@ impl Privacy {
         let first_secret = nodes.iter().position(|node| node.is_withheld);
         // The client id is withheld if the message may be another one, with a secret anywhere.
         let in_header = |index: &usize| region_of(formatter.tree, *index) == Some(Region::Header);
-        let suspect = first_secret.filter(in_header).unwrap_or(nodes.len());
+        let is_withheld_value = |node: &Node<'_>| node.is_withheld && matches!(node.kind, NodeKind::Value(_));
+        let suspect = nodes.iter().position(is_withheld_value).filter(in_header).unwrap_or(nodes.len());
         let end = match contents {
             Contents::Shown => nodes.len(),
             Contents::Hidden => end_of_alignment(formatter).min(suspect + 1),
