@@ -172,7 +172,7 @@ impl Tables<'_, '_> {
                 name.map_or_else(others, |name| self.name(*name)),
                 group.protocol.name().map_or(Cell::Null, Cell::text),
                 Cell::count(group.members),
-                Cell::count(group.generations.map_or(0, |(first, last)| (last - first).unsigned_abs() + 1)),
+                Cell::count(group.generation_count()),
                 Cell::count(group.rebalances),
                 duration(group.longest_rebalance),
                 Cell::int(lag.records),
@@ -188,11 +188,7 @@ impl Tables<'_, '_> {
             vec![
                 self.time(rebalance.start),
                 self.name(rebalance.group),
-                groups
-                    .groups
-                    .get(&rebalance.group)
-                    .and_then(|group| group.protocol.name())
-                    .map_or(Cell::Null, Cell::text),
+                rebalance.protocol.name().map_or(Cell::Null, Cell::text),
                 Cell::Id(rebalance.generation),
                 Cell::Duration(rebalance.duration()),
                 rebalance.size.map_or(Cell::Null, Cell::count),

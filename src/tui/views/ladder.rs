@@ -286,8 +286,7 @@ impl Reader<'_, '_> {
 impl Generation {
     /// Cause and duration can only be told if the models have seen the `whole_group`.
     fn new(rebalance: &Rebalance, models: &Models, whole_group: bool) -> Self {
-        let protocol = models.groups.groups.get(&rebalance.group).map(|group| group.protocol);
-        let term = if protocol == Some(GroupProtocol::Classic) { "generation" } else { "epoch" };
+        let term = if rebalance.protocol == GroupProtocol::Classic { "generation" } else { "epoch" };
         let name = format!("{term} {}", rebalance.generation);
         if !whole_group {
             return Self { name, about: vec![format!("group {}", models.names.text(rebalance.group))] };

@@ -15,6 +15,7 @@ use crate::observation::{Client, Fact, Field, Observation, Row, Symbol};
 
 const UNKNOWN_MEMBER_ID: i64 = 25;
 const REBALANCE_IN_PROGRESS: i64 = 27;
+const FENCED_MEMBER_EPOCH: i64 = 110;
 
 /// How the members of a group coordinate, named like the setting `group.protocol` of consumers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,21 +40,21 @@ impl GroupProtocol {
         }
     }
 
-    /// Learns from a request that names the group.
-    fn learn(&mut self, key: Option<ApiKey>) {
-        let protocol = match key {
+    /// The protocol that an API belongs to.
+    fn of(key: Option<ApiKey>) -> Self {
+        match key {
             Some(ApiKey::JOIN_GROUP | ApiKey::SYNC_GROUP | ApiKey::HEARTBEAT | ApiKey::LEAVE_GROUP) => Self::Classic,
             Some(ApiKey::CONSUMER_GROUP_HEARTBEAT) => Self::Consumer,
             Some(ApiKey::SHARE_GROUP_HEARTBEAT | ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE) => Self::Share,
             Some(ApiKey::STREAMS_GROUP_HEARTBEAT) => Self::Streams,
             _ => Self::Unknown,
-        };
-        *self = protocol.max(*self);
+        }
     }
 }
 
 #[derive(Debug, Default)]
 pub struct Group {
+    /// The current one. A consumer group can also have classic members while it migrates.
     pub protocol: GroupProtocol,
     /// `consumer`, `connect` or other.
     pub protocol_type: Option<Symbol>,
@@ -61,10 +62,17 @@ pub struct Group {
     pub coordinator: Option<SocketAddr>,
     /// Number of member ids.
     pub members: u64,
-    /// The first and the last generation or epoch in requests.
-    pub generations: Option<(i64, i64)>,
-    /// The current one.
+    /// The first and the last generation or epoch in requests, since the group was last created.
+    generations: Option<(i64, i64)>,
+    /// Their number before that.
+    earlier_generations: u64,
+    /// The current one, and the time of the first response that showed it.
     pub generation: i64,
+    generation_time: Time,
+    /// How often it was deleted and created again.
+    restarts: u64,
+    /// The coordinator has accepted a member, so requests alone no longer say what the protocol is.
+    is_confirmed: bool,
     /// Generations that members joined.
     pub rebalances: u64,
     /// In nanoseconds.
@@ -76,6 +84,8 @@ pub struct Group {
     trigger: Option<Trigger>,
     /// Participants that have joined and not left.
     present: u64,
+    /// Those of them that use one of the newer protocols, since the group was last created.
+    present_newer: u64,
     /// The members of the last generation whose leader was captured.
     roster: Vec<Symbol>,
     roster_generation: i64,
@@ -83,10 +93,19 @@ pub struct Group {
     listed: Option<usize>,
 }
 
+impl Group {
+    /// Number of generations or epochs from the first to the last one in requests.
+    pub fn generation_count(&self) -> u64 {
+        let current = self.generations.map_or(0, |(first, last)| last.abs_diff(first).saturating_add(1));
+        self.earlier_generations.saturating_add(current)
+    }
+}
+
 /// A new generation of a classic group, or a new epoch in the other protocols.
 #[derive(Debug, Clone, Copy)]
 pub struct Rebalance {
     pub group: Symbol,
+    pub protocol: GroupProtocol,
     pub generation: i64,
     /// The first request to join, and the last response with an assignment.
     pub start: Time,
@@ -160,7 +179,7 @@ pub enum Change<'e, 'p> {
         member: &'e Fact<'p>,
         reason: Option<&'e Fact<'p>>,
     },
-    /// The coordinator no longer knows it.
+    /// The coordinator no longer knows it, or has fenced its epoch.
     Removed,
     /// It shows that it is alive, this many nanoseconds after the last time.
     Heard {
@@ -248,7 +267,10 @@ impl Groups {
 
     pub(super) fn request<'p>(&mut self, request: &Observation<'p>, listener: &mut dyn FnMut(&GroupEvent<'_, 'p>)) {
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
-            self.groups.row(name).1.protocol.learn(request.key);
+            let group = self.groups.row(name).1;
+            if !group.is_confirmed {
+                group.protocol = group.protocol.max(GroupProtocol::of(request.key));
+            }
         }
         let top = request.top();
         let Some(name) = top.name(Field::Group) else { return };
@@ -377,6 +399,15 @@ impl<'p> Scene<'_, 'p> {
         self.group.present -= u64::from(self.participant.presence == Presence::Member);
         self.group.present += u64::from(presence == Presence::Member);
         self.participant.presence = presence;
+        self.group.present_newer = self.newer_others();
+        let is_newer = presence == Presence::Member && is_heartbeat(self.request.key);
+        self.group.present_newer += u64::from(is_newer);
+        self.participant.newer_since = is_newer.then_some(self.group.restarts);
+    }
+
+    /// Number of other members that use one of the newer protocols.
+    fn newer_others(&self) -> u64 {
+        self.group.present_newer - u64::from(self.participant.newer_since == Some(self.group.restarts))
     }
 
     fn request(&mut self) {
@@ -431,7 +462,7 @@ impl<'p> Scene<'_, 'p> {
         match response.error() {
             Some(REBALANCE_IN_PROGRESS) if requested >= self.group.generation => self.trigger(Cause::Unknown, None),
             // Several requests can fail because of the same removal.
-            Some(UNKNOWN_MEMBER_ID) if self.participant.presence == Presence::Member => {
+            Some(UNKNOWN_MEMBER_ID | FENCED_MEMBER_EPOCH) if self.participant.presence == Presence::Member => {
                 self.set_presence(Presence::Away);
                 self.participant.heard = None;
                 self.emit(Change::Removed);
@@ -449,9 +480,19 @@ impl<'p> Scene<'_, 'p> {
         let is_join = request.key == Some(ApiKey::JOIN_GROUP);
         if requested > self.group.generation {
             // It began before the capture did.
-            (self.group.generation, self.group.trigger) = (requested, None);
+            (self.group.generation, self.group.generation_time, self.group.trigger) = (requested, response.time, None);
         }
         let generation = top.int(Field::Generation).unwrap_or(requested.max(self.participant.generation));
+        let member = top.name(Field::Member).or(request.top().name(Field::Member));
+        let is_joining = is_join || is_heartbeat(request.key) && requested == 0;
+        let is_restart = is_joining && self.is_restart(generation, member);
+        if is_restart {
+            self.restart();
+        }
+        // A consumer group becomes a classic one when its last member of the new protocol is gone.
+        if is_heartbeat(request.key) || is_join && self.newer_others() == 0 {
+            (self.group.protocol, self.group.is_confirmed) = (GroupProtocol::of(request.key), true);
+        }
         if is_join {
             self.group.protocol_type = request.top().name(Field::ProtocolType);
             self.group.assignor = top.name(Field::ProtocolName).or(self.group.assignor);
@@ -459,9 +500,7 @@ impl<'p> Scene<'_, 'p> {
         if let Some(interval) = top.int(Field::HeartbeatInterval) {
             self.participant.heartbeat_interval = Some(interval.saturating_mul(Time::MILLISECOND));
         }
-        // A group that was deleted starts again.
-        let is_new = generation > self.group.generation || is_join && generation == 1 && self.group.generation > 1;
-        if is_new {
+        if is_restart || generation > self.group.generation {
             self.rebalance(generation);
         }
         let has_advanced = std::mem::replace(&mut self.participant.generation, generation) != generation;
@@ -481,8 +520,8 @@ impl<'p> Scene<'_, 'p> {
             self.group.longest_rebalance = self.group.longest_rebalance.max(Some(duration));
             self.emit(Change::Prolonged(duration - before));
         }
-        if is_join || is_heartbeat(request.key) && requested == 0 {
-            self.join(top.name(Field::Member).or(request.top().name(Field::Member)), is_join);
+        if is_joining {
+            self.join(member, is_join);
         }
         if let Some(topics) = assigned {
             self.participant.has_partitions = Some(topics > 0);
@@ -490,12 +529,41 @@ impl<'p> Scene<'_, 'p> {
         }
     }
 
+    /// Whether the generation that a member gets for joining shows that the group was deleted and created again. That
+    /// also happens when an empty group changes its protocol.
+    fn is_restart(&self, generation: i64, member: Option<Symbol>) -> bool {
+        let (group, participant) = (&*self.group, &*self.participant);
+        // Otherwise the response may have been overtaken by a later one.
+        if !(1..=group.generation).contains(&generation) || self.request.time < group.generation_time {
+            return false;
+        }
+        let is_new_member = !participant.is_member() || participant.member != member;
+        let is_static = self.request.top().name(Field::Instance).is_some();
+        if generation == group.generation {
+            // Static members return to their generation, and the newer protocols may put off the next assignment.
+            is_new_member && !is_static && group.present == u64::from(participant.is_member())
+        } else if is_heartbeat(self.request.key) {
+            !(is_static && generation == participant.generation)
+        } else {
+            // Classic members of a consumer group get their own epoch, which may be behind that of the group.
+            generation == 1 || is_new_member && self.newer_others() == 0
+        }
+    }
+
+    fn restart(&mut self) {
+        let group = &mut *self.group;
+        (group.earlier_generations, group.generations) = (group.generation_count(), None);
+        (group.restarts, group.present_newer, group.assignor) = (group.restarts + 1, 0, None);
+        self.participant.generation = 0;
+    }
+
     fn rebalance(&mut self, generation: i64) {
         let trigger = self.group.trigger.take().filter(|trigger| trigger.generation == self.group.generation);
-        self.group.generation = generation;
+        (self.group.generation, self.group.generation_time) = (generation, self.message.time);
         self.group.rebalances += 1;
         self.group.last_rebalance = Some(Rebalance {
             group: self.name,
+            protocol: self.group.protocol,
             generation,
             start: self.message.time,
             end: self.message.time,

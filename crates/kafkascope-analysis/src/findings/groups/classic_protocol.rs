@@ -8,7 +8,7 @@ use crate::findings::evidence::Cited;
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::{Cases, Detector, Interest};
-use crate::model::{Change, GroupEvent};
+use crate::model::{Change, GroupEvent, GroupProtocol};
 use crate::observation::Symbol;
 use crate::observation::{Client, Field, Observation};
 
@@ -75,6 +75,9 @@ impl<'p> Detector<'p> for ClassicProtocol {
             let Some(group) = findings.models.groups.groups.get(name) else { continue };
             let [protocol, assignor] =
                 [group.protocol_type, group.assignor].map(|name| name.map_or(&b""[..], |name| findings.bytes(name)));
+            if group.protocol != GroupProtocol::Classic {
+                continue;
+            }
             // Streams has its own new protocol.
             if protocol != b"consumer" || assignor == b"stream" || !group.coordinator.is_some_and(offers) {
                 continue;
@@ -114,6 +117,10 @@ mod tests {
     use crate::findings::tests::{Link, Scenario, int, summaries, text};
 
     fn join(client: &str, max_version: i64) -> Vec<String> {
+        summaries(&joined(client, max_version).findings(), "classic-protocol")
+    }
+
+    fn joined(client: &str, max_version: i64) -> Scenario {
         let mut scenario = Scenario::new();
         let member = Member { link: Link("billing-1", 1, 1), id: "a" };
         let request = [("clientSoftwareName", text("apache-kafka-java")), ("clientSoftwareVersion", text(client))];
@@ -121,7 +128,21 @@ mod tests {
         scenario.exchange(member.link, ApiKey::API_VERSIONS, 3, &request, &response);
         member.join(&mut scenario, 1, "range");
         member.join(&mut scenario, 2, "range");
-        summaries(&scenario.findings(), "classic-protocol")
+        scenario
+    }
+
+    #[test]
+    fn goes_by_the_last_protocol() {
+        for (returns, count) in [(false, 0), (true, 1)] {
+            let (mut scenario, link) = (joined("4.0.0", 1), Link("billing-1", 1, 1));
+            Member { link, id: "a" }.leave(&mut scenario, "the consumer is being closed");
+            Member { link, id: "b" }.beat(&mut scenario, 0, Ok(1));
+            if returns {
+                Member { link, id: "b" }.beat(&mut scenario, -1, Ok(-1));
+                Member { link, id: "c" }.join(&mut scenario, 1, "range");
+            }
+            assert_eq!(summaries(&scenario.findings(), "classic-protocol").len(), count);
+        }
     }
 
     #[test]

@@ -21,6 +21,9 @@ const QUIET: i64 = 15 * 60 * 1_000_000_000;
 /// Rebalances for members outside the capture that count as expected.
 const MAX_UNSEEN: u64 = 10;
 
+/// Share consumers refuse to start with a `group.instance.id`.
+const SHARE_REMEDY: &str = "Find out why members come and go: restarts, failed health checks, autoscaling.";
+
 /// Counts the rebalances of each group.
 #[derive(Debug)]
 pub(super) struct Rebalances {
@@ -121,7 +124,11 @@ impl<'p> Detector<'p> for Rebalances {
                 continue;
             }
             let reason = series.reason.filter(|reason| !is_consequence(findings.bytes(*reason)));
+            let protocol = findings.models.groups.groups.get(group).map(|group| group.protocol);
             let mut draft = findings.draft(self.info, &series.cited);
+            if protocol == Some(GroupProtocol::Share) {
+                draft.remedy(SHARE_REMEDY);
+            }
             let group = draft.name("group", *group);
             draft.filter("api in {JoinGroup, ConsumerGroupHeartbeat, ShareGroupHeartbeat, StreamsGroupHeartbeat}");
             let times = units::times(series.cited.count, series.cited.duration());
@@ -207,6 +214,60 @@ mod tests {
         assert_eq!(summaries(&findings, "rebalance-loop"), [expected]);
         assert_eq!(findings.len(), 1);
         assert!(restart(&["a", "b"], "range", 0).is_empty());
+    }
+
+    /// One member has sessions one after the other: `(is_classic, generation)`. Returns the reported rebalances.
+    fn count_sessions(sessions: &[(bool, i64)]) -> String {
+        let mut scenario = Scenario::new();
+        for (&(is_classic, generation), (id, port)) in sessions.iter().zip("a b c d e f g h".split(' ').zip(1..)) {
+            let member = Member { link: Link("billing-1", port, 1), id };
+            if is_classic {
+                member.join(&mut scenario, generation, "range");
+                member.leave(&mut scenario, "the consumer is being closed");
+            } else {
+                member.beat(&mut scenario, 0, Ok(generation));
+                member.beat(&mut scenario, -1, Ok(-1));
+            }
+            scenario.wait(1000);
+        }
+        summaries(&scenario.findings(), "rebalance-loop").concat()
+    }
+
+    /// Kafka deletes an empty group when a member of the other protocol joins, and then counts from the start.
+    #[test]
+    fn counts_across_new_groups_of_the_same_name() {
+        for (before, after) in [(true, false), (false, true), (true, true), (false, false)] {
+            for generations in [[51, 53, 55, 57, 2, 4, 6, 8], [3, 5, 7, 9, 1, 3, 5, 7], [1; 8]] {
+                let sessions: Vec<_> = (0..).map(|at| if at < 4 { before } else { after }).zip(generations).collect();
+                let summary = count_sessions(&sessions);
+                assert!(summary.contains("rebalanced 8 times"), "{sessions:?}: {summary}");
+            }
+        }
+    }
+
+    /// While a group migrates, a classic member rejoins with its own epoch, which may be behind that of the group.
+    #[test]
+    fn a_member_that_lags_is_no_new_group() {
+        let (mut scenario, newer) = (Scenario::new(), Member { link: Link("billing-2", 2, 1), id: "newer" });
+        STABLE.join(&mut scenario, 5, "range");
+        newer.beat(&mut scenario, 0, Ok(6));
+        for _ in 0..10 {
+            STABLE.join(&mut scenario, 5, "range");
+            newer.beat(&mut scenario, 6, Ok(6));
+        }
+        assert!(summaries(&scenario.findings(), "rebalance-loop").is_empty());
+    }
+
+    #[test]
+    fn a_fenced_epoch_is_a_removal() {
+        const FENCED_MEMBER_EPOCH: i64 = 110;
+        let mut scenario = Scenario::new();
+        STABLE.beat(&mut scenario, 0, Ok(1));
+        scenario.wait(60_000);
+        STABLE.beat(&mut scenario, 1, Err(FENCED_MEMBER_EPOCH));
+        STABLE.beat(&mut scenario, 0, Ok(3));
+        let summary = summaries(&scenario.findings(), "heartbeat-gap").concat();
+        assert!(summary.starts_with("billing-1 was removed from group billing"), "{summary}");
     }
 
     #[test]

@@ -39,6 +39,16 @@ impl Member {
         scenario.exchange(self.link, ApiKey::LEAVE_GROUP, 5, &request, &[]);
     }
 
+    /// Sends a heartbeat of the `consumer` protocol with an epoch, and gets another one or an error.
+    pub(super) fn beat(self, scenario: &mut Scenario, epoch: i64, answer: Result<i64, i64>) {
+        let request = [&self.values()[..], &[("memberEpoch", int(epoch))]].concat();
+        let response = match answer {
+            Ok(epoch) => [("memberId", text(self.id)), ("memberEpoch", int(epoch))],
+            Err(error) => [("errorCode", int(error)), ("memberEpoch", int(0))],
+        };
+        scenario.exchange(self.link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
+    }
+
     pub(super) fn heartbeat(self, scenario: &mut Scenario, error: i64) {
         scenario.exchange(self.link, ApiKey::HEARTBEAT, 4, &self.values(), &[("errorCode", int(error))]);
     }

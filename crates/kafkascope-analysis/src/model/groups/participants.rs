@@ -34,6 +34,8 @@ pub struct Participant {
     /// Whether its last assignment had any.
     pub has_partitions: Option<bool>,
     pub(super) presence: Presence,
+    /// If it is a member with one of the newer protocols: the number of its group's restarts when it joined.
+    pub(super) newer_since: Option<u64>,
     /// When the coordinator last heard from it.
     pub(super) heard: Option<Time>,
     pub(super) is_joining: bool,
@@ -163,6 +165,7 @@ impl Participants {
             longest_silence: 0,
             has_partitions: None,
             presence: Presence::Unknown,
+            newer_since: None,
             heard: None,
             is_joining: false,
             is_settling: false,
