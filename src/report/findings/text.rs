@@ -232,10 +232,10 @@ pub(crate) fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Opti
     let mut names: Vec<&str> = settings(info.remedy).collect();
     names.sort_unstable();
     names.dedup();
-    for java in &names {
-        let others = Library::ALL.into_iter().filter(|library| setting(java, *library) != Some(*java));
-        let others =
-            others.map(|library| format!("{} in {}", setting(java, library).unwrap_or("none"), library.name()));
+    for key in &names {
+        let java = setting(key, Library::Java).unwrap_or(key);
+        let others = Library::ALL.into_iter().filter(|library| setting(key, *library) != Some(java));
+        let others = others.map(|library| format!("{} in {}", setting(key, library).unwrap_or("none"), library.name()));
         lines.extend(wrap(&format!("{java} is {}", others.collect::<Vec<_>>().join(", ")), width, 0));
     }
     lines.extend((!names.is_empty()).then(String::new));

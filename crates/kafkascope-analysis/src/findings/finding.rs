@@ -148,6 +148,14 @@ impl<'c> Findings<'c> {
         self.catalog.enumerations().by_name("ErrorCode").and_then(|errors| errors.code(code)?.retriable) == Some(true)
     }
 
+    /// Whether the library of the clients in `cited` has a setting or mechanism of `settings.tsv`, or isn't known. The
+    /// assignor of their group may tell it.
+    pub(crate) fn may_have(&self, cited: &Cited, group: Option<Symbol>, key: &str) -> bool {
+        let by_assignor = || Library::of_assignor(self.bytes(self.models.groups.groups.get(&group?)?.assignor?));
+        let library = self.survey.client_library(&cited.scope).or_else(by_assignor);
+        library.is_none_or(|library| advice::setting(key, library).is_some())
+    }
+
     /// Starts a finding about the messages in `cited`.
     pub(crate) fn draft(&mut self, info: &'static Info, cited: &Cited) -> Draft<'_, 'c> {
         let finding = Finding {

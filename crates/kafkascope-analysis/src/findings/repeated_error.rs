@@ -98,7 +98,10 @@ const REMEDIES: &[(&str, &str)] = &[
         "Check the producer's clock, or raise message.timestamp.before.max.ms and message.timestamp.after.max.ms.",
     ),
     ("INVALID_TOPIC_EXCEPTION", "Use a topic that isn't internal, named with letters, digits, '.', '_' and '-'."),
-    ("INVALID_TRANSACTION_TIMEOUT", "Keep {transaction.timeout.ms} within the broker's transaction.max.timeout.ms."),
+    (
+        "INVALID_TRANSACTION_TIMEOUT",
+        "Keep {transaction.timeout.ms:lower} within the broker's transaction.max.timeout.ms.",
+    ),
     ("NOT_ENOUGH_REPLICAS", "Bring the topic's replicas back in sync, or lower min.insync.replicas."),
     ("TRANSACTION_ABORTABLE", "Abort the transaction and send its records again."),
     ("UNSUPPORTED_VERSION", "Upgrade the broker, or turn off the client feature that it doesn't support."),

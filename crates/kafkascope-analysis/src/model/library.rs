@@ -37,6 +37,11 @@ impl Library {
         }
     }
 
+    /// By an assignor that only it has.
+    pub fn of_assignor(name: &[u8]) -> Option<Self> {
+        (name == b"RoundRobinAssigner").then_some(Self::KafkaJs)
+    }
+
     /// By the client id that it uses unless the application sets one.
     pub fn of_client_id(id: &[u8]) -> Option<Self> {
         match id {

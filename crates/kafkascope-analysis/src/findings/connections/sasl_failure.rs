@@ -26,7 +26,7 @@ static INFO: Info = Info {
     thresholds: &[],
 };
 
-const MECHANISM_REMEDY: &str = "Set {sasl.mechanism} to one that the response lists, or add this one to \
+const MECHANISM_REMEDY: &str = "Set {sasl.mechanism:change} to one that the response lists, or add this one to \
                                 sasl.enabled.mechanisms of the listener. No password was sent.";
 const NONCE_REMEDY: &str = "Upgrade librdkafka to 2.6.1 or later: older versions repeat their nonce, which Kafka 4 \
                             rejects. The password may be right.";

@@ -26,7 +26,8 @@ static INFO: Info = Info {
     why: "The broker closes the connection after ApiVersions. Clients without SASL only report that it disconnected.",
     remedy: "[not KafkaJS, Sarama, franz-go] Set {security.protocol} of the client to SASL_PLAINTEXT, or SASL_SSL with \
              TLS, and give it {sasl.mechanism} and a login. [KafkaJS, Sarama, franz-go] Turn on SASL in the client \
-             ({sasl.jaas.config}); Java calls this security.protocol. Or use the port of a listener without SASL.",
+             with {security.protocol:sasl} (security.protocol in Java), and give it a login in {sasl.jaas.config}. Or \
+             use the port of a listener without SASL.",
     source: "https://kafka.apache.org/documentation/#listener_configuration",
     thresholds: &[],
 };

@@ -8,7 +8,6 @@ use crate::findings::evidence::Cited;
 use crate::findings::finding::Findings;
 use crate::findings::info::{Area, Info, Severity};
 use crate::findings::{Cases, Detector, Interest};
-use crate::model::Library;
 use crate::observation::Symbol;
 use crate::observation::{Client, Field, Observation};
 
@@ -19,13 +18,19 @@ static INFO: Info = Info {
     title: "Batches that are too large for the topic",
     why: "The broker doesn't write the batch. Producers may divide a batch of several records and send it again, but a \
           single record that is too large is lost.",
-    remedy: "Raise max.message.bytes of the topic, or message.max.bytes of the brokers if it isn't set. Or lower \
-             {max.request.size} of the producer, so that it sends smaller batches and refuses large records itself. \
-             [KafkaJS] Or pass fewer messages to each send(). The limit applies after compression, so \
-             {compression.type} can help.",
+    remedy: "Raise max.message.bytes of the topic, or message.max.bytes of the brokers if it isn't set. Or set \
+             {batch.size} of the producer below that limit, so that it sends smaller batches. [without batch.size] Or \
+             pass fewer messages to each send(). The limit applies after compression, so {compression.type} can help.",
     source: "https://kafka.apache.org/documentation/#topicconfigs_max.message.bytes",
     thresholds: &[],
 };
+
+const RECORD_REMEDY: &str = "Raise max.message.bytes of the topic, or message.max.bytes of the brokers if it isn't \
+                             set. Or make the records smaller: the limit applies after compression, so \
+                             {compression.type} can help. With {max.request.size} below that limit, the producer \
+                             refuses such records itself.";
+const SEGMENT_REMEDY: &str = "Raise segment.bytes of the topic: a batch has to fit into one segment. Or, for batches \
+                              of several records, set {batch.size} of the producer below it.";
 
 #[derive(Debug, Default)]
 pub(super) struct MessageTooLarge {
@@ -39,6 +44,8 @@ struct Case {
     smallest: Option<(i64, i64)>,
     /// A single record was refused, which can't be divided.
     is_record: bool,
+    /// A batch was within `max.message.bytes`, but larger than a segment.
+    exceeds_segment: bool,
     /// The topic has accepted records after the last error.
     has_recovered: bool,
 }
@@ -66,6 +73,7 @@ impl<'p> Detector<'p> for MessageTooLarge {
             let case = self.cases.row((response.sender(), topic)).1;
             case.cited.add(response, Some(error));
             case.has_recovered = false;
+            case.exceeds_segment |= error.int() == RECORD_LIST_TOO_LARGE;
             let mut batches = request.into_iter().flat_map(|request| request.rows_with(Field::RecordBytes));
             let batch = batches.find(|(batch, _)| {
                 batch.name(Field::Topic) == Some(topic) && batch.int(Field::Partition) == row.int(Field::Partition)
@@ -81,9 +89,14 @@ impl<'p> Detector<'p> for MessageTooLarge {
 
     fn report(&self, findings: &mut Findings<'_>) {
         for ((client, topic), case) in findings.cases(&self.cases) {
+            // Other libraries fail all records of the batch.
+            let divides = findings.may_have(&case.cited, None, "divides-batches");
             let mut draft = findings.draft(&INFO, &case.cited);
-            // The others fail all records of the batch.
-            let divides = matches!(draft.client_library(), None | Some(Library::Java | Library::KafkaPython));
+            if case.exceeds_segment {
+                draft.remedy(SEGMENT_REMEDY);
+            } else if case.is_record {
+                draft.remedy(RECORD_REMEDY);
+            }
             let is_divided = divides && (case.has_recovered || draft.client_library().is_some());
             if is_divided && case.smallest.is_some_and(|(_, records)| records > 1) && !case.is_record {
                 draft.severity(Severity::Warning);
@@ -113,7 +126,7 @@ mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::findings::Finding;
-    use crate::findings::codes::MESSAGE_TOO_LARGE;
+    use crate::findings::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
     use crate::findings::info::Severity;
     use crate::findings::tests::{Link, Scenario, int, summaries, text};
 
@@ -157,6 +170,21 @@ mod tests {
             ["kafka-python-producer-1", "rdkafka", "shop"].map(severity),
             [Severity::Warning, Severity::Error, Severity::Error]
         );
+    }
+
+    /// In Java's `RecordAccumulator`, only `batch.size` limits a batch. `UnifiedLog` compares with `segment.bytes`.
+    #[test]
+    fn names_the_setting_that_limits_what_was_refused() {
+        for (client, records, error, expected, wrong) in [
+            ("shop", 2, MESSAGE_TOO_LARGE, "set batch.size", "max.request.size"),
+            ("shop", 1, MESSAGE_TOO_LARGE, "make the records smaller", "batch.size"),
+            ("shop", 2, RECORD_LIST_TOO_LARGE, "segment.bytes", "max.message.bytes"),
+            ("kafka-python-producer-1", 2, MESSAGE_TOO_LARGE, "set batch_size", "max_request_size"),
+            ("kafkajs", 2, MESSAGE_TOO_LARGE, "fewer messages", "batch.size"),
+        ] {
+            let remedy = send_as(client, records, error).remove(0).remedy;
+            assert!(remedy.contains(expected) && !remedy.contains(wrong), "{remedy}");
+        }
     }
 
     #[test]

@@ -18,9 +18,8 @@ static INFO: Info = Info {
     title: "A consumer asks for offsets that don't exist",
     why: "The records were deleted before the consumer read them, or the topic was created again. auto.offset.reset \
           decides where the consumer goes on: earliest and latest skip or repeat records, none makes it fail.",
-    remedy: "Raise retention.ms and retention.bytes of the topic, or make the consumer faster. Set \
-             {auto.offset.reset} to what suits the application: the earliest offset repeats records, the latest skips \
-             them. Raise offsets.retention.minutes if consumers stop for longer than that.",
+    remedy: "Raise retention.ms and retention.bytes of the topic, or make the consumer faster. Set {auto.offset.reset} \
+             to what suits the application: the earliest offset repeats records, the latest skips them.",
     source: "https://kafka.apache.org/documentation/#consumerconfigs_auto.offset.reset",
     thresholds: &[],
 };

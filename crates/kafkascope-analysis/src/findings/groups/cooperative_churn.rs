@@ -10,9 +10,10 @@ static INFO: Info = Info {
     title: "A cooperative group rebalances again and again",
     why: "With a cooperative assignor, partitions move in two steps, so each change of the members takes two \
           rebalances. Nobody consumes a partition that is moving.",
-    remedy: "Find out why members come and go. For consumers that restart quickly, set {group.instance.id}. [Java, \
-             librdkafka] With group.protocol=consumer (Kafka 4.0) the broker assigns partitions without such rounds; \
-             session.timeout.ms, heartbeat.interval.ms and partition.assignment.strategy must then be removed.",
+    remedy: "Find out why members come and go. For consumers that restart quickly, set {group.instance.id}. With \
+             {group.protocol}=consumer (Kafka 4.0; not for Kafka Streams or Connect) the broker assigns partitions \
+             without such rounds; session.timeout.ms, heartbeat.interval.ms and partition.assignment.strategy must \
+             then be removed.",
     source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-429%3A+Kafka+Consumer+Incremental+\
              Rebalance+Protocol",
     thresholds: &[&COUNT],

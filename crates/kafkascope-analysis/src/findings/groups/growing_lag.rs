@@ -24,8 +24,8 @@ static INFO: Info = Info {
     why: "The consumer reads fewer records than are produced, so they reach it later and later. Those that it hasn't \
           read when their retention ends are lost.",
     remedy: "Add consumers to the group, up to the number of partitions. Process records faster or in batches, and \
-             check that {fetch.max.bytes} and {max.partition.fetch.bytes} aren't too low. [Java, kafka-python] The \
-             same goes for {max.poll.records}.",
+             check that {fetch.max.bytes} and {max.partition.fetch.bytes} aren't too low. The same goes for \
+             {max.poll.records}.",
     source: "https://kafka.apache.org/documentation/#basic_ops_consumer_lag",
     thresholds: &[&RECORDS, &SECONDS],
 };

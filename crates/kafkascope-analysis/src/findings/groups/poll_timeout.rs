@@ -23,16 +23,16 @@ static INFO: Info = Info {
     title: "Consumers leave their group because processing takes too long",
     why: "A consumer that doesn't call poll() for max.poll.interval.ms leaves its group. The group rebalances, and the \
           records that the consumer was processing are processed again, because it can't commit their offsets anymore.",
-    remedy: "[Java, kafka-python] Lower {max.poll.records}, or raise {max.poll.interval.ms} above the longest time \
-             between two calls of poll(). [not Java, kafka-python] Poll more often, or raise {max.poll.interval.ms} \
-             above the longest time between two polls. If single records take long, process them on another thread \
-             and pause their partitions.",
+    remedy: "Lower {max.poll.records}, or raise {max.poll.interval.ms} above the longest time between two calls of \
+             poll(). [without max.poll.records] Poll more often, or raise {max.poll.interval.ms} above the longest \
+             time between two polls. If single records take long, process them on another thread and pause their \
+             partitions.",
     source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-62%3A+Allow+consumer+to+send+heartbeats+from+a+\
              background+thread",
     thresholds: &[],
 };
 
-/// What the Java client and kafka-python say when they leave (KIP-800).
+/// What the Java client says when it leaves (KIP-800).
 const REASON: &[u8] = b"poll timeout has expired";
 
 #[derive(Debug, Default)]
@@ -104,7 +104,10 @@ impl<'p> Detector<'p> for PollTimeout {
             let is_timeout = match reason {
                 Some(reason) => findings.bytes(*reason).windows(REASON.len()).any(|part| part == REASON),
                 // librdkafka fetches in the background, so only the time when it leaves speaks for it.
-                None => departures.returns > u64::from(!is_silent),
+                None => {
+                    departures.returns > u64::from(!is_silent)
+                        && findings.may_have(&departures.cited, Some(*group), "max.poll.interval.ms")
+                }
             };
             if !is_timeout {
                 continue;
@@ -181,6 +184,28 @@ mod tests {
         scenario.exchange(LINK, ApiKey::LEAVE_GROUP, 1, &request, &[("errorCode", int(0))]);
         Member { link: returns_on, id: "b" }.join(&mut scenario, 2, "range");
         summaries(&scenario.findings(), "poll-timeout")
+    }
+
+    /// KafkaJS, Sarama and franz-go only leave when the application tells them to.
+    #[test]
+    fn needs_a_library_with_such_a_timeout() {
+        for (client, assignor, count) in [
+            ("rdkafka", "range", 1),
+            ("kafka-python-3.0.0", "range", 1),
+            ("kafkajs", "custom", 0),
+            ("billing-1", "RoundRobinAssigner", 0),
+            ("sarama", "range", 0),
+            ("kgo", "range", 0),
+        ] {
+            let (mut scenario, link) = (Scenario::new(), Link(client, 1, 1));
+            for (id, generation) in [("a", 1), ("b", 3), ("c", 5)] {
+                Member { link, id }.join(&mut scenario, generation, assignor);
+                scenario.wait(300_000);
+                let request = [("groupId", text("billing")), ("memberId", text(id))];
+                scenario.exchange(link, ApiKey::LEAVE_GROUP, 1, &request, &[]);
+            }
+            assert_eq!(summaries(&scenario.findings(), "poll-timeout").len(), count, "{client}");
+        }
     }
 
     #[test]

@@ -22,9 +22,9 @@ static INFO: Info = Info {
     title: "A group starts at the end of a topic",
     why: "A group without committed offsets only gets the records that are produced after it has started. That is the \
           default of most clients. Offsets also expire when a group is empty for offsets.retention.minutes.",
-    remedy: "[not KafkaJS] If it should read them, set {auto.offset.reset} to the earliest offset. [KafkaJS] If it should \
-             read them, subscribe with fromBeginning. Once the group has committed offsets, use kafka-consumer-groups.sh \
-             --reset-offsets.",
+    remedy: "[not KafkaJS] If it should read them, set {auto.offset.reset:start} to the earliest offset. [KafkaJS] If \
+             it should read them, subscribe with fromBeginning. Once the group has committed offsets, use \
+             kafka-consumer-groups.sh --reset-offsets.",
     source: "https://kafka.apache.org/documentation/#consumerconfigs_auto.offset.reset",
     thresholds: &[],
 };

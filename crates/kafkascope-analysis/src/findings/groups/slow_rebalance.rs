@@ -18,10 +18,11 @@ static INFO: Info = Info {
     title: "A group waits for a member that is busy",
     why: "A rebalance ends when all members have joined, which they do in poll(). Until then, those that have joined \
           consume nothing.",
-    remedy: "[Java, kafka-python] Lower {max.poll.records} of the slow consumer, so that it calls poll() more often. \
-             [not Java, kafka-python] Let the slow consumer process less between two polls. A lower \
-             {max.poll.interval.ms} limits how long the others wait. A member that was killed is waited for until \
-             {session.timeout.ms}, so close consumers when they stop.",
+    remedy: "Lower {max.poll.records} of the slow consumer, so that it calls poll() more often. [without \
+             max.poll.records] Let the slow consumer process less at a time, and return quickly from its handlers when \
+             partitions are revoked. A lower {max.poll.interval.ms:rebalance} in all members limits how long the \
+             others wait. A member that was killed is waited for until {session.timeout.ms}, so close consumers when \
+             they stop.",
     source: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-62%3A+Allow+consumer+to+send+heartbeats+from+a+\
              background+thread",
     thresholds: &[&SECONDS],

@@ -19,8 +19,9 @@ static INFO: Info = Info {
           request goes nowhere, and the client waits for its timeout before it connects again.",
     remedy: "Set {connections.max.idle.ms} of the client below the idle timeout of the firewall, NAT gateway or load \
              balancer. [librdkafka] Or set socket.keepalive.enable=true, with net.ipv4.tcp_keepalive_time below it. \
-             [KafkaJS, Sarama] Raise the idle timeout of the firewall, NAT gateway or load balancer, or send \
-             keep-alives more often.",
+             [without connections.max.idle.ms] Raise the idle timeout of the firewall, NAT gateway or load balancer. \
+             [Sarama] Or set Net.KeepAlive below it. [KafkaJS] Or send keep-alives more often than every 60 s, with \
+             your own socketFactory.",
     source: "https://www.rfc-editor.org/rfc/rfc5382#section-5",
     thresholds: &[&SECONDS],
 };

@@ -32,7 +32,7 @@ static SECONDS: Threshold =
     Threshold { name: "stall.seconds", default: 2, about: "time without an acknowledgment, or for one message" };
 
 const SLOW_REMEDY: &str = "Check the bandwidth of the path, and the socket buffers if its round trip is long. Smaller \
-                           messages ({fetch.max.bytes}) time out less. The receiver may also be slow to read.";
+                           messages ({fetch.max.bytes:lower}) time out less. The receiver may also be slow to read.";
 
 #[derive(Debug, Default)]
 pub(super) struct Stalls {

@@ -22,7 +22,7 @@ static INFO: Info = Info {
     why: "Consumers with isolation.level=read_committed get no records after the first one of an open transaction, not \
           even those of other producers.",
     remedy: "Commit or abort transactions after each batch of work, also when it fails. A lower \
-             {transaction.timeout.ms} limits how long a producer that has crashed blocks consumers.",
+             {transaction.timeout.ms:lower} limits how long a producer that has crashed blocks consumers.",
     source: "https://kafka.apache.org/documentation/#producerconfigs_transaction.timeout.ms",
     thresholds: &[&SECONDS],
 };

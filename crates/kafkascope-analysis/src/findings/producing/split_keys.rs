@@ -18,7 +18,8 @@ static INFO: Info = Info {
     why: "Libraries hash keys differently by default: Java with murmur2, librdkafka with CRC32, Sarama with FNV-1a. \
           Records with one key then lose their order, and compaction and joins no longer bring them together.",
     remedy: "Give all producers of the topic the same partitioner, usually that of Java: partitioner=murmur2_random in \
-             librdkafka, Partitioners.DefaultPartitioner in KafkaJS 2. Check also whether partitions were just added.",
+             librdkafka, Partitioners.DefaultPartitioner in KafkaJS 2, NewMurmur2Partitioner in Sarama. Check also \
+             whether partitions were just added.",
     source: "https://kafka.apache.org/documentation/#producerconfigs_partitioner.class",
     thresholds: &[&COUNT],
 };

@@ -18,8 +18,9 @@ static INFO: Info = Info {
     title: "A lot of uncompressed text",
     why: "JSON, XML and other text usually shrinks to a fifth or less. Without compression, it takes more network \
           traffic and disk space on every replica, and again for every consumer.",
-    remedy: "[not KafkaJS] Set {compression.type} to zstd or lz4 on the producer. [KafkaJS] Set compression to GZIP \
-             in send(): other codecs need a package, in consumers too. Larger batches ({linger.ms}) compress better.",
+    remedy: "[not KafkaJS] Set {compression.type:codec} to zstd or lz4 on the producer. [KafkaJS] Set compression to \
+             GZIP in send(): other codecs need a package, in consumers too. Larger batches ({linger.ms}) compress \
+             better.",
     source: "https://kafka.apache.org/documentation/#producerconfigs_compression.type",
     thresholds: &[&KILOBYTES],
 };
