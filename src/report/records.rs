@@ -245,9 +245,9 @@ impl RecordLines<'_, '_> {
             }
             let room =
                 |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
-            let key = shown(&record.key, record.key_decoded.value.as_ref());
+            let key = readable(&record.key, &record.key_decoded);
             let _ = write!(line, "{:<KEY$}  ", start(&key, (room(&line) / 3).max(MIN_CONTENTS)));
-            let value = shown(&record.value, record.value_decoded.value.as_ref());
+            let value = readable(&record.value, &record.value_decoded);
             line.push_str(&start(&value, room(&line).max(MIN_CONTENTS)));
         }
         line + notes
@@ -283,6 +283,11 @@ impl RecordLines<'_, '_> {
         let notes: Vec<String> = notes.into_iter().flatten().collect();
         if notes.is_empty() { String::new() } else { format!("  ({})", notes.join(", ")) }
     }
+}
+
+/// Like [`shown`], in the readable form if there is one.
+fn readable(contents: &Contents, decoded: &Decoded) -> String {
+    decoded.readable.clone().unwrap_or_else(|| shown(contents, decoded.value.as_ref()))
 }
 
 /// A key or value in one line.

@@ -48,6 +48,7 @@ mod summary;
 mod tables;
 mod topics;
 mod tui;
+mod value_contents;
 mod values;
 
 use assert_cmd::Command;

@@ -7,6 +7,7 @@ use kafkascope_protocol::dissect::{
     Part, PlainRecord, SchemaValue, Scope, Span, TopicId, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
+use kafkascope_protocol::render::datum::may_be_envelope;
 use kafkascope_protocol::render::json::{self, JsonWriter};
 use kafkascope_protocol::values::Tally;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
@@ -69,6 +70,8 @@ pub struct Record {
 pub struct Decoded {
     /// As far as it could be decoded.
     pub value: Option<DecodedValue>,
+    /// The readable form, if it differs. Like the value, it may be partial.
+    pub readable: Option<String>,
     /// Only the start of the bytes was decoded.
     pub is_partial: bool,
     /// The id of the schema, or its type if the record has none. An id that is a guess ends with `?`.
@@ -234,15 +237,25 @@ impl<'p> Reader<'_, '_, 'p> {
         Some(if part == RecordPart::Key { key_decoded } else { value_decoded })
     }
 
-    /// Notes the schema id that a key or value without a format seems to start with.
+    /// Notes the schema id that a key or value without a format seems to start with, or the schema in it.
     #[inline]
-    fn guess_schema(&mut self, part: impl FnOnce(&Self) -> Option<RecordPart>, bytes: Option<&[u8]>) {
+    fn guess_schema(&mut self, part: impl Fn(&Self) -> Option<RecordPart>, bytes: Option<&[u8]>) {
         if let Some(bytes @ [0, ..]) = bytes
             && let Some(decoders) = self.options.decoders.filter(|decoders| !decoders.has_registry())
             && let Some((id, decoded)) = likely_id(bytes).zip(self.decoded(part(self)))
         {
             decoded.schema = Some(format!("{id}?"));
             self.tallies.push(decoders.likely_ids());
+        } else if let Some(bytes) = bytes.filter(|bytes| self.decoding == Decoding::Wanted && may_be_envelope(bytes)) {
+            self.read_envelope(part(self), bytes);
+        }
+    }
+
+    /// Kafka Connect's JSON has its schema in it, so it needs no format.
+    #[cold]
+    fn read_envelope(&mut self, part: Option<RecordPart>, bytes: &[u8]) {
+        if let Some(decoded) = self.decoded(part) {
+            decoded.readable = Format::Json.readable(bytes);
         }
     }
 
@@ -252,6 +265,7 @@ impl<'p> Reader<'_, '_, 'p> {
         let remark = value.remark().filter(|_| problem.is_none());
         *decoded = Decoded {
             value: json.map(DecodedValue::Json),
+            readable: value.readable(),
             is_partial: problem.is_some(),
             schema: value.schema_name(),
             note: problem.as_ref().map(ToString::to_string).or_else(|| remark.map(|remark| remark.to_string())),
@@ -282,7 +296,7 @@ impl<'p> Reader<'_, '_, 'p> {
         (self.internal, self.record.is_internal) = (None, true);
         if let Some(decoded) = self.decoded(Some(part)) {
             let note = is_partial.then(|| format!("not a valid {}", plan.name));
-            *decoded = Decoded { value, is_partial, schema: Some(plan.name.to_string()), note };
+            *decoded = Decoded { value, readable: None, is_partial, schema: Some(plan.name.to_string()), note };
         }
     }
 
@@ -475,7 +489,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         self.field(member, Value::Bytes(Some(bytes)));
         let decode = || {
             let dissect::Decoded { value, note } = format.decode(bytes);
-            Decoded { value, note, ..Decoded::default() }
+            Decoded { value, note, readable: format.readable(bytes), ..Decoded::default() }
         };
         if let Some(decoded) = self.decoded(self.record_part(member)) {
             *decoded = decode();

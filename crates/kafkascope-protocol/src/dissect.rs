@@ -49,6 +49,7 @@ pub use marks::Marks;
 pub use overview::{RecordsOverview, producer_ids};
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
 pub use primitive::value_of;
+pub(crate) use protobuf::MessageTypes;
 pub use protobuf::WireType;
 pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};

@@ -202,6 +202,10 @@ fn decoded(decoded: &Decoded) -> CellRef<'_> {
     }
 }
 
+fn readable(decoded: &Decoded) -> CellRef<'_> {
+    CellRef::text(decoded.readable.as_ref().filter(|_| !decoded.is_partial))
+}
+
 static MESSAGES: &[Column] = &[
     SOURCE,
     MESSAGE,
@@ -338,6 +342,8 @@ static RECORDS: &[Column] = &[
     of_record("value_schema", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.schema.as_ref())),
     of_record("key_note", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.note.as_ref())),
     of_record("value_note", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.note.as_ref())),
+    of_record("key_readable", ColumnType::Text, |row| readable(&row.record.key_decoded)),
+    of_record("value_readable", ColumnType::Text, |row| readable(&row.record.value_decoded)),
 ];
 
 impl Table {

@@ -112,28 +112,28 @@ impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
     /// Evaluates the conditions on the current path.
     fn note(&mut self, accepts: impl Fn(&Condition) -> bool) {
         for target in self.targets {
-            if target.part == self.part && self.rests(target).contains(&Some(&[])) {
+            if target.part == self.part && self.rests(target, &self.path).contains(&Some(&[])) {
                 self.evaluation.note(target.condition, true, &accepts);
             }
         }
     }
 
-    /// What follows the current path in that of a target, if it is read without and with the names of branches.
-    fn rests<'t>(&self, target: &'t Target) -> [Option<&'t [u8]>; 2] {
+    /// What follows a path in that of a target, if it is read without and with the names of branches.
+    fn rests<'t>(&self, target: &'t Target, path: &[u8]) -> [Option<&'t [u8]>; 2] {
         let after = |rest: &'t [u8], names: &[u8]| {
             rest.split_at_checked(names.len()).filter(|(own, _)| own.eq_ignore_ascii_case(names)).map(|(_, rest)| rest)
         };
         let with_branches = || {
             let (mut rest, mut done) = (target.path.as_bytes(), 0);
             for (length, name) in &self.branches {
-                (rest, done) = (after(rest, self.path.get(done..*length)?)?, *length);
+                (rest, done) = (after(rest, path.get(done..*length)?)?, *length);
                 // Case matters, because another branch may have a field with this name.
                 rest =
                     rest.strip_prefix(name.as_bytes()).filter(|rest| matches!(rest, [] | [b'.', ..])).unwrap_or(rest);
             }
-            after(rest, self.path.get(done..)?)
+            after(rest, path.get(done..)?)
         };
-        [after(target.path.as_bytes(), &self.path), if self.branches.is_empty() { None } else { with_branches() }]
+        [after(target.path.as_bytes(), path), if self.branches.is_empty() { None } else { with_branches() }]
     }
 
     /// Evaluates conditions on a scalar. Only those that `applies` to can be met.
@@ -177,8 +177,9 @@ impl Sink for DatumMatcher<'_, '_, '_> {
     }
 
     fn wants_zero_values(&self) -> bool {
+        let object = self.open.last().and_then(|(length, _)| self.path.get(..*length)).unwrap_or_default();
         let is_below = |rest: &Option<&[u8]>| matches!(rest, Some([b'.', ..]));
-        self.targets.iter().any(|target| target.part == self.part && self.rests(target).iter().any(is_below))
+        self.targets.iter().any(|target| target.part == self.part && self.rests(target, object).iter().any(is_below))
     }
 
     /// A path alone asks whether a field is set, so `not value.retries` is met by zero.

@@ -1,6 +1,6 @@
 //! How to decode the keys and values of each topic. Kafka itself treats them as opaque bytes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -208,7 +208,8 @@ impl Decoders {
                 problems.entry(key).or_default().add(name, count);
             }
         };
-        let misfit = ("decoded only in part", "the data doesn't fit, or exceeds a limit");
+        let misfit = ("decoded only in part", "the data doesn't fit");
+        let refusal = ("decoded only in part", "the data exceeds a limit of kafkascope");
         add(("may have wrong fields", "the framing selects another Protobuf message, or none"), None, &self.remarks);
         if let Some(Failure { reason, tally, .. }) = self.apicurio() {
             add(("not decoded", &**reason), None, tally);
@@ -218,7 +219,8 @@ impl Decoders {
             let name = id.map(|id| id.to_string());
             match result {
                 Ok(schema) if name.is_some() && counted_schemas.insert(std::ptr::from_ref(schema)) => {
-                    add(misfit, name, &schema.misfits);
+                    add(misfit, name.clone(), &schema.misfits);
+                    add(refusal, name, &schema.refusals);
                 }
                 Ok(_) => {}
                 Err(Failure { kind, reason, tally }) => {
@@ -226,9 +228,12 @@ impl Decoders {
                 }
             }
         }
+        let mut choices = BTreeSet::new();
         for rule in &self.rules {
             if let Decoder::Schema(schema, name) = &rule.decoder {
                 add(misfit, Some(name.to_string()), &schema.misfits);
+                add(refusal, Some(name.to_string()), &schema.refusals);
+                choices.extend(schema.choice().map(|choice| format!("{name}: {choice}")));
             }
         }
         let others = problems.len().saturating_sub(MAX_MESSAGES) as u64;
@@ -239,7 +244,7 @@ impl Decoders {
             let verb = if count == 1 { "seems" } else { "seem" };
             format!("{} {verb} to start with a schema id; decode with --registry FILE|URL", keys_or_values(count))
         });
-        texts.chain(others).chain(hint).collect()
+        choices.into_iter().chain(texts).chain(others).chain(hint).collect()
     }
 
     /// Returns the formats and the schemas of a topic's keys and values. The last matching rule wins.
@@ -274,17 +279,22 @@ impl Decoders {
     pub(super) fn look_up(&self, query: &Query) -> Option<Result<&RecordSchema, &Failure>> {
         Some(self.lookups.as_ref()?.get(query, self.patience))
     }
+
+    /// Asks the registry for a schema with the Protobuf message that has a full name.
+    pub(super) fn schema_of_message(&self, name: &[u8]) -> Option<&RecordSchema> {
+        self.lookups.as_ref()?.message(name, self.patience)
+    }
 }
 
 impl Decoder {
     fn parse(format: &str, folder: &Path) -> Result<Self, DecoderError> {
         let (file, schema) = match format.split_once(':').filter(|(_, file)| !file.is_empty()) {
-            Some(("avro", file)) => (file, RecordSchema::avro_file(&folder.join(file))),
-            Some(("protobuf", place)) => {
+            Some((language @ ("avro" | "protobuf"), place)) => {
                 let is_name = |name: &str| !name.contains(['/', '\\']) && !folder.join(place).exists();
                 let split = place.rsplit_once('#').filter(|(_, name)| is_name(name));
-                let (file, message) = split.map_or((place, None), |(file, name)| (file, Some(name)));
-                (place, RecordSchema::protobuf_file(&folder.join(file), message.filter(|name| !name.is_empty())))
+                let (file, name) = split.map_or((place, None), |(file, name)| (file, Some(name)));
+                let read = if language == "avro" { RecordSchema::avro_file } else { RecordSchema::protobuf_file };
+                (place, read(&folder.join(file), name.filter(|name| !name.is_empty())))
             }
             _ => return Format::from_name(format).map(Self::Format).ok_or_else(|| DecoderError::Format(format.into())),
         };

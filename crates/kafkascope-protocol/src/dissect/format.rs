@@ -86,7 +86,7 @@ impl Format {
             Self::Hex => value(DecodedValue::Text(hex(bytes)), None),
             Self::Json => match json_text::check(bytes) {
                 Ok(text) => value(DecodedValue::Json(json_text::minify(text)), None),
-                Err(error) => Decoded { value: None, note: Some(format!("not JSON: {}", error.text)) },
+                Err(error) => Decoded { value: None, note: Some(error.note()) },
             },
             Self::Short => self.number(bytes, |bytes| i16::from_be_bytes(bytes).to_string()),
             Self::Int => self.number(bytes, |bytes| i32::from_be_bytes(bytes).to_string()),
@@ -236,10 +236,10 @@ mod tests {
         assert!(note(b"").starts_with("not JSON: EOF"));
         assert!(note(b"{\"a\":1} x").starts_with("not JSON: trailing characters"));
         assert_eq!(note(b"\xff"), "not JSON: not UTF-8 at byte 0");
-        assert!(note(br#"{"a":1,"b":{"c":1,"c":2}}"#).starts_with("not JSON: duplicate key \"c\""));
-        assert!(note(br#"{"a":1,"\u0061":2}"#).starts_with("not JSON: duplicate key \"a\""));
-        assert!(note("[".repeat(65).as_bytes()).starts_with("not JSON: nested more than 64"));
-        assert!(note(&vec![b'['; 1_000_000]).starts_with("not JSON: nested more than 64"));
-        assert!(note(&vec![b' '; MAX_JSON + 1]).starts_with("not JSON: 1048577 bytes"));
+        assert!(note(br#"{"a":1,"b":{"c":1,"c":2}}"#).starts_with("beyond a limit of kafkascope: duplicate key \"c\""));
+        assert!(note(br#"{"a":1,"\u0061":2}"#).starts_with("beyond a limit of kafkascope: duplicate key \"a\""));
+        assert!(note("[".repeat(65).as_bytes()).starts_with("beyond a limit of kafkascope: nested more than 64"));
+        assert!(note(&vec![b'['; 1_000_000]).starts_with("beyond a limit of kafkascope: nested more than 64"));
+        assert!(note(&vec![b' '; MAX_JSON + 1]).starts_with("beyond a limit of kafkascope: 1048577 bytes"));
     }
 }

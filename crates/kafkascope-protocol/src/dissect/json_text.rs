@@ -22,10 +22,18 @@ pub(super) struct JsonError {
     pub(super) offset: usize,
 }
 
+impl JsonError {
+    /// The reason for a note. Bytes that only exceed a limit may well be JSON.
+    pub(super) fn note(&self) -> String {
+        let start = if self.kind.is_limit() { "beyond a limit of kafkascope" } else { "not JSON" };
+        format!("{start}: {}", self.text)
+    }
+}
+
 /// Checks that bytes are one JSON value with unique keys.
 pub(super) fn check(bytes: &[u8]) -> Result<&str, JsonError> {
     if bytes.len() > MAX_JSON {
-        let text = format!("{} bytes exceed the limit of {MAX_JSON}", bytes.len());
+        let text = format!("{} bytes of JSON are more than {MAX_JSON}", bytes.len());
         return Err(JsonError { text, kind: ValueFault::Limit(MAX_JSON as u32, "bytes of JSON"), offset: 0 });
     }
     let text = std::str::from_utf8(bytes).map_err(|error| {
@@ -42,6 +50,8 @@ pub(super) fn check(bytes: &[u8]) -> Result<&str, JsonError> {
             Category::Eof => (ValueFault::JsonEnd, bytes.len()),
             Category::Data if message.starts_with(DUPLICATE) => (ValueFault::DuplicateKey, offset),
             Category::Data => (ValueFault::Limit(MAX_JSON_DEPTH, "levels of nesting"), offset),
+            // The grammar allows what parsers can't represent: 1e999, or half of a surrogate pair.
+            Category::Syntax if serde_json::from_str::<de::IgnoredAny>(text).is_ok() => (ValueFault::JsonRange, offset),
             Category::Syntax | Category::Io => (ValueFault::JsonSyntax, offset),
         };
         JsonError { text: message, kind, offset }

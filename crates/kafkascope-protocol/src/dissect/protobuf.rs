@@ -3,7 +3,7 @@
 
 use super::primitive::primitive;
 use super::walk::{Halt, SeenTags, Walker};
-use super::{FaultKind, Member, Part, Scope, Value, ValueFault, Visitor};
+use super::{Decoders, FaultKind, Member, Part, Scope, Value, ValueFault, Visitor};
 use crate::protocol::{Element, Encoding, Field, Form, Plan, Primitive, Struct, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
@@ -127,8 +127,25 @@ fn invalid(input: Bytes<'_>) -> nom::Err<WireError> {
     nom::Err::Error(WireError { offset: input.offset(), kind: WireErrorKind::Other })
 }
 
-/// The type of the message in an `Any`. Its URL may come after it.
-fn type_in_any<'p>(mut input: Bytes<'_>, plan: &'p Plan) -> Option<&'p Struct> {
+/// Where the types of messages come from.
+#[derive(Clone, Copy)]
+pub(crate) struct MessageTypes<'p> {
+    pub(crate) plan: &'p Plan,
+    /// Their registry may have the type in an `Any`.
+    pub(crate) decoders: Option<&'p Decoders>,
+}
+
+impl<'p> MessageTypes<'p> {
+    /// The type that the URL of an `Any` names: in the same schema, or else in the registry.
+    pub(crate) fn in_any(self, url: &[u8]) -> Option<(Self, &'p Struct)> {
+        let name = url.rsplit(|byte| *byte == b'/').next()?;
+        let find = |plan: &'p Plan| Some((Self { plan, ..self }, plan.struct_named(name)?));
+        find(self.plan).or_else(|| find(&self.decoders?.schema_of_message(name)?.plan))
+    }
+}
+
+/// The URL of an `Any`. It may come after the message.
+fn url_in_any(mut input: Bytes<'_>) -> Option<&[u8]> {
     let mut url = None;
     while let Some((key, value)) = Key::peek(input) {
         if key == (Key { number: 1, wire: WireType::LengthDelimited }) {
@@ -136,7 +153,7 @@ fn type_in_any<'p>(mut input: Bytes<'_>, plan: &'p Plan) -> Option<&'p Struct> {
         }
         (input, ()) = skip(value, key).ok()?;
     }
-    plan.struct_named(url?.rsplit(|byte| *byte == b'/').next()?)
+    url
 }
 
 /// Whether array elements may have this wire type: that of the element or, for packed numbers, length-delimited.
@@ -176,19 +193,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         plan: &'p Plan,
         structure: &'p Struct,
     ) -> Result<(), Halt> {
-        self.fields(input, plan, structure, None)
+        self.protobuf_fields(input, MessageTypes { plan, decoders: None }, structure, None)
     }
 
     /// Decodes fields up to the end of the input, or of the `group` with this field number.
-    fn fields(
+    pub(super) fn protobuf_fields(
         &mut self,
         input: &mut Bytes<'_>,
-        plan: &'p Plan,
+        types: MessageTypes<'p>,
         structure: &'p Struct,
         group: Option<u32>,
     ) -> Result<(), Halt> {
         let mut seen = SeenTags::default();
-        let packed = if structure.form == Form::Any { type_in_any(*input, plan) } else { None };
+        let url = if structure.form == Form::Any { url_in_any(*input) } else { None };
+        let packed = url.and_then(|url| types.in_any(url));
         while !input.is_empty() {
             let before = *input;
             let key = self.read_key(input, group)?;
@@ -196,19 +214,24 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 self.visitor.part(key.part(), self.span(before.offset(), *input));
                 return Ok(());
             }
-            let field = plan.tagged_field(structure, key.number);
+            let field = types.plan.tagged_field(structure, key.number);
             match field.map(|field| (field, field.ty)) {
-                Some((field, Type::Array(id))) if is_element_type(plan.element(id), key.wire) => {
+                Some((field, Type::Array(id))) if is_element_type(types.plan.element(id), key.wire) => {
                     *input = before;
-                    self.repeated(input, plan, field, plan.element(id), key)?;
+                    self.repeated(input, types, field, types.plan.element(id), key)?;
                 }
                 Some((field, ty)) if !matches!(ty, Type::Array(_)) && WireType::of_type(ty) == key.wire => {
                     self.visitor.part(key.part(), self.span(before.offset(), *input));
-                    if let Some(packed) = packed.filter(|_| key.number == 2 && key.wire == WireType::LengthDelimited) {
-                        self.message_field(input, plan, packed, Member::Field(field))?;
+                    if let Some((own, packed)) =
+                        packed.filter(|_| key.number == 2 && key.wire == WireType::LengthDelimited)
+                    {
+                        self.visitor.switch_plan(own.plan);
+                        let result = self.message_field(input, own, packed, Member::Field(field));
+                        self.visitor.switch_plan(types.plan);
+                        result?;
                     // In keys and values, later fields replace or extend earlier ones, as the specification says.
-                    } else if plan.is_value() || seen.insert(key.number) {
-                        self.field(input, plan, Member::Field(field), key)?;
+                    } else if types.plan.is_value() || seen.insert(key.number) {
+                        self.field(input, types, Member::Field(field), key)?;
                     } else {
                         let kind = FaultKind::DuplicateField { number: key.number };
                         self.member_fault(Member::Field(field), self.span(before.offset(), *input), kind);
@@ -254,7 +277,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn repeated(
         &mut self,
         input: &mut Bytes<'_>,
-        plan: &'p Plan,
+        types: MessageTypes<'p>,
         field: &'p Field,
         element: &'p Element,
         key: Key,
@@ -264,14 +287,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.enter(scope, start);
         let mut result = self.push_path(member, start);
         if result.is_ok() {
-            result = self.elements(input, plan, element, key);
+            result = self.elements(input, types, element, key);
             self.path.pop();
         }
         self.visitor.leave(scope, input.offset());
         result
     }
 
-    fn elements(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, element: &'p Element, key: Key) -> Result<(), Halt> {
+    fn elements(
+        &mut self,
+        input: &mut Bytes<'_>,
+        types: MessageTypes<'p>,
+        element: &'p Element,
+        key: Key,
+    ) -> Result<(), Halt> {
         let mut index = 0;
         while Key::peek(*input).is_some_and(|(next, _)| next == key) {
             let start = input.offset();
@@ -279,7 +308,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             self.visitor.part(key.part(), self.span(start, *input));
             let member = Member::Element(element, index);
             if WireType::of_type(element.ty) == key.wire {
-                self.field(input, plan, member, key)?;
+                self.field(input, types, member, key)?;
                 index += 1;
             } else {
                 index = self.packed(input, element, index)?;
@@ -307,14 +336,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     }
 
     /// Decodes the value after a key.
-    fn field(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, member: Member<'p>, key: Key) -> Result<(), Halt> {
+    fn field(
+        &mut self,
+        input: &mut Bytes<'_>,
+        types: MessageTypes<'p>,
+        member: Member<'p>,
+        key: Key,
+    ) -> Result<(), Halt> {
         match member.ty() {
-            Type::Struct(id) => self.message_field(input, plan, plan.structure(id), member),
+            Type::Struct(id) => self.message_field(input, types, types.plan.structure(id), member),
             Type::Value(Encoding::Group, _, index) => {
-                let scope = Scope::Struct(member, plan.group(index));
+                let scope = Scope::Struct(member, types.plan.group(index));
                 self.push_path(member, input.offset())?;
                 self.visitor.enter(scope, input.offset());
-                let result = self.fields(input, plan, plan.group(index), Some(key.number));
+                let result = self.protobuf_fields(input, types, types.plan.group(index), Some(key.number));
                 self.visitor.leave(scope, input.offset());
                 self.path.pop();
                 result
@@ -338,7 +373,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn message_field(
         &mut self,
         input: &mut Bytes<'_>,
-        plan: &'p Plan,
+        types: MessageTypes<'p>,
         structure: &'p Struct,
         member: Member<'p>,
     ) -> Result<(), Halt> {
@@ -350,7 +385,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let complete = std::mem::replace(&mut self.complete, true);
         if self.push_path(member, start).is_ok() {
             // Faults have already been reported.
-            let _ = self.protobuf(&mut inside, plan, structure);
+            let _ = self.protobuf_fields(&mut inside, types, structure, None);
             self.path.pop();
         }
         self.emit_rest(&mut inside, Part::Undecoded);

@@ -11,6 +11,7 @@ use self::reading::Shape;
 pub(super) use self::reading::Wrapped;
 use super::context::DecodeContext;
 use super::inflate::{Codec, InflateError};
+use super::protobuf::MessageTypes;
 use super::walk::{Halt, ValueBudget, Walker};
 use super::{Fault, FaultKind, Format, Inflated, Member, Part, Scope, Span, Value, ValueFault, Visitor, json_text};
 use crate::protocol::Struct;
@@ -91,11 +92,16 @@ impl ValueProblem<'_> {
 impl<'p> ValueProblem<'p> {
     /// Counts problems of this kind.
     pub fn tally(&self) -> &'p Tally {
-        match *self {
+        match self {
             Self::Schema(_, failure) => &failure.tally,
-            Self::Data { schema, .. } => &schema.misfits,
+            Self::Data { schema, fault, .. } => schema.tally(exceeds_limit(fault)),
         }
     }
+}
+
+/// Whether a fault in a key or value is a limit of kafkascope.
+pub(super) fn exceeds_limit(fault: &Fault) -> bool {
+    fault.kind.is_limit() || matches!(fault.kind, FaultKind::Value(kind) if kind.is_limit())
 }
 
 impl fmt::Display for ValueProblem<'_> {
@@ -209,7 +215,8 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
     /// Decodes the data only to see whether it fits.
     pub fn problem(&self) -> Option<ValueProblem<'p>> {
         let mut first = FirstFault(None);
-        self.walk(&mut first);
+        // Deserializers leave an `Any` packed, and its type in the registry may be of another version.
+        Self { reading: Reading { decoders: None, ..self.reading }, ..*self }.walk(&mut first);
         self.problem_with(first.0)
     }
 
@@ -281,7 +288,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
 
     /// What follows the framing.
     #[inline]
-    fn data(&self) -> Bytes<'b> {
+    pub(crate) fn data(&self) -> Bytes<'b> {
         self.inflated
             .map_or(Bytes::new(self.bytes).split(self.reading.framing.size()).1, |(_, data, _)| Bytes::new(data))
     }
@@ -370,11 +377,15 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut at = self.span(input.offset(), *input);
         if let Some((marker, size)) = marker {
             at = self.marker(input, marker, size as usize);
+        } else if reading.selected.is_none() {
+            schema.note_default_root();
         }
         let result = match (root, schema.ty) {
             (None, _) => Err(self.value_fault("message", "index", at, ValueFault::NoMessage)),
             (Some(root), SchemaType::Avro) => self.avro_fields(input, &schema.plan, root),
-            (Some(root), SchemaType::Protobuf) => self.protobuf(input, &schema.plan, root),
+            (Some(root), SchemaType::Protobuf) => {
+                self.protobuf_fields(input, MessageTypes { plan: &schema.plan, decoders: reading.decoders }, root, None)
+            }
             (Some(root), SchemaType::Json) => self.json(input, schema, root),
         };
         if result.is_ok() && !input.is_empty() {

@@ -87,10 +87,13 @@ impl<'p> TopicSchemas<'p> {
         header: Option<SchemaHeader<'_>>,
         bytes: &[u8],
     ) -> Option<Reading<'p>> {
-        if matches!(format, None | Some(Format::Json)) && self.part(part).layouts.may_fit(bytes) {
-            return self.with_layouts(part, format, header, bytes);
-        }
-        self.without_layout(part, format, header, bytes)
+        let mut reading = if matches!(format, None | Some(Format::Json)) && self.part(part).layouts.may_fit(bytes) {
+            self.with_layouts(part, format, header, bytes)?
+        } else {
+            self.without_layout(part, format, header, bytes)?
+        };
+        reading.decoders = self.decoders;
+        Some(reading)
     }
 
     #[inline]
@@ -195,7 +198,8 @@ fn framed_json(bytes: &[u8]) -> Option<Reading<'static>> {
     if matches!(framing, Framing::Bare | Framing::SingleObject(_)) || bytes.len() == size_of::<i64>() {
         return None;
     }
-    (framing.is_distinctive() || SchemaValue::alone(reading, bytes).problem().is_none()).then_some(reading)
+    let is_json = || SchemaValue::alone(reading, bytes).problem().is_none_or(|problem| !problem.breaks_consumers());
+    (framing.is_distinctive() || is_json()).then_some(reading)
 }
 
 /// The headers of a record that name the schemas of its key and value. Like Java's clients, takes the last ones.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::schema_value::exceeds_limit;
 use super::walk::format_path;
 use super::{
     DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope, Span, Value,
@@ -30,6 +31,8 @@ pub struct Tree<'p> {
     formats: Vec<(u32, Format)>,
     /// Keys and values that have or name a schema, sorted by index.
     readings: Vec<SchemaNode<'p>>,
+    /// The nodes from which on a key or value has the types of another plan, sorted by index.
+    switches: Vec<(usize, &'p Plan)>,
     /// Nodes of records and of uncompressed legacy messages, in order.
     records: Vec<u32>,
     /// Cancels decoding when set.
@@ -181,9 +184,12 @@ impl<'p> Tree<'p> {
     pub fn count_problems(&self, frame: &[u8]) {
         let Some(decoders) = self.options.and_then(|options| options.decoders) else { return };
         for SchemaNode { index, reading, .. } in &self.readings {
-            let is_fault = |node: &Node<'_>| matches!(node.kind, NodeKind::Fault(_));
+            let fault =
+                |node: &Node<'_>| if let NodeKind::Fault(fault) = node.kind { self.fault_at(fault) } else { None };
             match reading.schema {
-                Ok(schema) if self.subtree(*index as usize).iter().any(is_fault) => schema.misfits.add(),
+                Ok(schema) if let Some(first) = self.subtree(*index as usize).iter().find_map(fault) => {
+                    schema.tally(exceeds_limit(first)).add();
+                }
                 Ok(_) => {}
                 Err(failure) => failure.tally.add(),
             }
@@ -215,7 +221,9 @@ impl<'p> Tree<'p> {
         let layout = value.layout.and_then(|position| self.readings.get(position as usize));
         let is_around = |node: &&SchemaNode<'p>| index < node.index as usize + self.subtree(node.index as usize).len();
         let around = [value].into_iter().chain(layout).find(is_around)?;
-        around.reading.schema.ok().map(|schema| &schema.plan)
+        let switch = self.switches.split_at(self.switches.partition_point(|(first, _)| *first <= index)).0.last();
+        let switched = switch.filter(|(first, _)| *first > value.index as usize && around.index == value.index);
+        switched.map(|(_, plan)| *plan).or(around.reading.schema.ok().map(|schema| &schema.plan))
     }
 
     /// The node of a record, by the offset of its batch in the frame and its position in that batch.
@@ -270,8 +278,10 @@ impl<'p> Tree<'p> {
     }
 }
 
-/// Default limit: some hundred megabytes of nodes.
-const MAX_NODES: usize = 1 << 22;
+impl Tree<'_> {
+    /// Default limit: some hundred megabytes of nodes.
+    pub(crate) const MAX_NODES: usize = 1 << 22;
+}
 
 /// Iterator over the indices of a node's children.
 #[derive(Debug)]
@@ -305,9 +315,10 @@ impl Default for Tree<'_> {
             buffers: Vec::new(),
             buffer: 0,
             outer_buffers: Vec::new(),
-            max_nodes: MAX_NODES,
+            max_nodes: Self::MAX_NODES,
             formats: Vec::new(),
             readings: Vec::new(),
+            switches: Vec::new(),
             records: Vec::new(),
             cancel: None,
         }
@@ -377,6 +388,10 @@ impl<'p> Visitor<'p> for Tree<'p> {
         }
         value.walk(self);
         self.leave(scope, span.end());
+    }
+
+    fn switch_plan(&mut self, plan: &'p Plan) {
+        self.switches.push((self.nodes.len(), plan));
     }
 
     fn options(&self) -> Option<DecodeOptions<'p>> {

@@ -148,6 +148,12 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         let bytes = self.tree.bytes(self.frame, leaf.span);
         let ty = member.ty();
         let value = self.tree.value(self.frame, leaf);
+        if let Some(Value::Bytes(Some(content))) = value
+            && let Some(json) = value_lines::readable_json(self.tree, self.frame, index, content)
+        {
+            let value = format!("{} {}", byte_count(content.len() as u64), shortened(json));
+            return line(&member_name(member), ty.as_str(), &value, "json of Kafka Connect, in its readable form");
+        }
         if let (Some(format), Some(Value::Bytes(Some(content)))) = (self.tree.format_of(index), value) {
             let (value, note) = display_decoded(content, format);
             return NodeLine { name: member_name(member), ty: ty.as_str().to_owned(), value, note };
@@ -509,12 +515,16 @@ fn display_decoded(content: &[u8], format: Format) -> (String, String) {
         (_, Some(DecodedValue::Text(text) | DecodedValue::Json(text))) => text,
         (_, None) => return (display_content(content), sanitize(&decoded.note.unwrap_or_default())),
     };
-    let shown = match shown.char_indices().nth(MAX_DECODED) {
-        Some((end, _)) => format!("{}…", shown.get(..end).unwrap_or_default()),
-        None => shown,
-    };
+    let shown = shortened(shown);
     let note = decoded.note.map_or_else(|| format.name().to_owned(), |note| format!("{}, {note}", format.name()));
     (format!("{} {shown}", byte_count(content.len() as u64)), note)
+}
+
+fn shortened(text: String) -> String {
+    match text.char_indices().nth(MAX_DECODED) {
+        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
+        None => text,
+    }
 }
 
 /// Maximum number of characters of a decoded key or value.

@@ -3,9 +3,9 @@
 use kafkascope_base::text::{display_text, sanitize};
 use kafkascope_base::units::byte_count;
 
-use super::datum::logical_text;
+use super::datum::{logical_text, semantic_text};
 use super::tree_formatter::NodeLine;
-use crate::dissect::{Decoders, Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
+use crate::dissect::{Decoders, Format, Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
 use crate::protocol::{Field, Logical, Type};
 use crate::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};
 use crate::values::logical::{self, Text};
@@ -30,6 +30,20 @@ pub(super) fn decoded_line(name: String, value: &SchemaValue<'_, '_>) -> NodeLin
         None => format!("{format}{framing}"),
     };
     NodeLine { name, ty, value: byte_count(value.bytes.len() as u64), note }
+}
+
+/// The readable form of JSON that Kafka Connect wrote, for a node with these bytes.
+pub(super) fn readable_json(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[u8]) -> Option<String> {
+    /// The markers of a framing come between a value and its content.
+    const MAX_MARKERS: usize = 8;
+    let is_record_part = tree.nodes().get(index)?.kind.member()?.field()?.is_record_part();
+    match (tree.format_of(index), is_record_part) {
+        (None | Some(Format::Json), true) => Format::Json.readable(bytes),
+        (Some(Format::Json), false) if tree.value_plan(index).is_some() => {
+            (0..index).rev().take(MAX_MARKERS).find_map(|outer| tree.schema_value(frame, outer))?.readable()
+        }
+        _ => None,
+    }
 }
 
 /// What bytes that weren't decoded have to do with a schema.
@@ -59,6 +73,10 @@ pub(super) fn label(tree: &Tree<'_>, index: usize, ty: Type, value: Value<'_>) -
         _ => return None,
     };
     let mut text = Text::new();
+    if let Some(semantic) = tree.value_plan(index).and_then(|plan| plan.semantic(ty)) {
+        semantic_text(&mut text, semantic, value)?;
+        return Some(String::from_utf8_lossy(&text).into_owned());
+    }
     match (logical, value) {
         (Logical::None, Value::Int(number)) => tree.value_plan(index)?.symbols(ty)?.get(number).map(str::to_owned),
         (Logical::Duration, Value::Bytes(Some(bytes))) => {

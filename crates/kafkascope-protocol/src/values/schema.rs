@@ -119,13 +119,8 @@ impl RecordSchema {
     }
 
     /// Reads an `.avsc` file, or the type in it with a `name`. Types that it doesn't define come from its folder.
-    pub fn avro_type(path: &Path, name: Option<&str>) -> Result<Self, String> {
+    pub fn avro_file(path: &Path, name: Option<&str>) -> Result<Self, String> {
         avro::compile_file(path, name).map(Self::of_avro)
-    }
-
-    /// Reads an `.avsc` file.
-    pub fn avro_file(path: &Path) -> Result<Self, String> {
-        Self::avro_type(path, None)
     }
 
     /// Reads a `.proto` file or a file of descriptors.

@@ -40,6 +40,8 @@ pub enum ValueFault {
     JsonEnd,
     /// An object in JSON has a key twice.
     DuplicateKey,
+    /// JSON has a number or a character that common parsers can't represent.
+    JsonRange,
     /// There are more of these than kafkascope decodes.
     Limit(u32, &'static str),
 }
@@ -47,7 +49,7 @@ pub enum ValueFault {
 impl ValueFault {
     /// Whether applications may well read the data, although kafkascope doesn't.
     pub fn is_limit(self) -> bool {
-        matches!(self, Self::Limit(..) | Self::DuplicateKey)
+        matches!(self, Self::Limit(..) | Self::DuplicateKey | Self::JsonRange)
     }
 
     /// What the schema requires, and what the bytes contain instead.
@@ -80,8 +82,11 @@ impl ValueFault {
             Self::Extra(extra) => texts("the end", &count(extra.into(), "more byte")),
             Self::JsonSyntax => texts("JSON", "other text"),
             Self::JsonEnd => texts("more JSON", "the end"),
-            Self::DuplicateKey => texts("unique keys", "a duplicate"),
-            Self::Limit(limit, what) => texts(&format!("at most {limit} {what}"), "more"),
+            Self::DuplicateKey => texts("unique keys (a limit of kafkascope)", "a duplicate"),
+            Self::JsonRange => {
+                texts("numbers that fit a double, and whole surrogate pairs (a limit of kafkascope)", "others")
+            }
+            Self::Limit(limit, what) => texts(&format!("at most {limit} {what} (a limit of kafkascope)"), "more"),
         }
     }
 
@@ -98,6 +103,7 @@ impl ValueFault {
             Self::Zlib | Self::JsonSyntax | Self::JsonEnd => "the data is truncated, modified or in another format",
             Self::OtherFormat(_) => "the producer has packed the data in a way that isn't decoded",
             Self::DuplicateKey => "parsers differ in which value they keep",
+            Self::JsonRange => "parsers differ in whether they accept this",
             Self::Limit(..) => "decoding stopped to save time and memory",
             _ => "the data was written with another schema, or modified",
         }

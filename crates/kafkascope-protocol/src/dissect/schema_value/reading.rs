@@ -2,7 +2,7 @@
 
 use super::SchemaValue;
 use super::layout::RecordLayout;
-use crate::dissect::{Fault, FaultKind, Part, Span, Visitor};
+use crate::dissect::{Decoders, Fault, FaultKind, Part, Span, Visitor};
 use crate::protocol::Struct;
 use crate::values::framing::{Framing, Marker, SchemaHeader, delimited, message_indexes, message_name, other_format};
 use crate::values::registry::SchemaType;
@@ -19,6 +19,8 @@ pub struct Reading<'p> {
     /// The type that a header or the framing selects, if it selects one.
     pub(super) selected: Option<Selection<'p>>,
     pub(super) shape: Shape<'p>,
+    /// Their registry may have the type in an `Any`.
+    pub(crate) decoders: Option<&'p Decoders>,
 }
 
 /// What the bytes are, apart from a framing.
@@ -68,7 +70,7 @@ impl<'p> Reading<'p> {
             }
             _ => None,
         };
-        Self { framing, schema, selected, shape: Shape::Data }
+        Self { framing, schema, selected, shape: Shape::Data, decoders: None }
     }
 
     /// Finds the framing for the user's schema. Data without one can start like a prefix, so both readings are tried.
@@ -106,7 +108,7 @@ impl<'p> Reading<'p> {
     /// A layout, with the reading of the first data in it that has a schema.
     pub(in crate::dissect) fn wrapped(first: Option<Self>, wrapped: Wrapped<'p>) -> Self {
         let (framing, selected) = first.map_or((Framing::Bare, None), |first| (first.framing, first.selected));
-        Self { framing, schema: Ok(&wrapped.layout.schema), selected, shape: Shape::Wrapped(wrapped) }
+        Self { framing, schema: Ok(&wrapped.layout.schema), selected, shape: Shape::Wrapped(wrapped), decoders: None }
     }
 
     /// Another reading if the data doesn't fit, but is packed in a way that no prefix announces.
@@ -172,7 +174,7 @@ impl<'p> Reading<'p> {
             }
             _ => None,
         };
-        with_schema.or_else(|| {
+        with_schema.map(|inner| Self { decoders: self.decoders, ..inner }).or_else(|| {
             let json = Self::new(Framing::Bare, Ok(RecordSchema::shared_json()), None);
             let is_json = matches!(bytes, [b'{' | b'[', ..]) && SchemaValue::alone(json, bytes).problem().is_none();
             is_json.then_some(json)

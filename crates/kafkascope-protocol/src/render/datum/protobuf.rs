@@ -6,12 +6,13 @@ use std::collections::HashMap;
 
 use super::{Container, Forms, LENGTH_LIMIT, Name, Scalar, Sink, convert, scalar, with_limit};
 use crate::dissect::{
-    Decoders, Member, NodeKind, Part, SchemaValue, Scope, Tree, Value, ValueFault, ValueProblem, Visitor, value_of,
+    Decoders, Member, MessageTypes, NodeKind, Part, SchemaValue, Scope, Tree, Value, ValueFault, ValueProblem, Visitor,
+    value_of,
 };
 use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Semantic, Struct, Type};
 use crate::values::logical::{self, Text};
 
-const NODE_LIMIT: ValueFault = ValueFault::Limit(1 << 22, "keys, lengths and values");
+const NODE_LIMIT: ValueFault = ValueFault::Limit(Tree::MAX_NODES as u32, "keys, lengths and values");
 
 pub(super) fn emit<'p, S: Sink + ?Sized>(
     value: &SchemaValue<'_, 'p>,
@@ -25,7 +26,7 @@ pub(super) fn emit<'p, S: Sink + ?Sized>(
     tree.leave(Scope::Message, value.span.len);
     let mut fault = tree.faults().first().map(|fault| with_limit(fault.clone(), NODE_LIMIT));
     if let Some(root) = value.root() {
-        let (decoders, is_whole) = (None, fault.is_none());
+        let (decoders, is_whole) = (value.reading.decoders, fault.is_none());
         let messages = Messages { tree: &tree, frame: value.bytes, plan, decoders, is_whole };
         let is_inflated = |index: &usize| matches!(messages.kind(*index), Some(NodeKind::Scope(Scope::Inflated(_))));
         messages.message(root, &[tree.children(0).find(is_inflated).unwrap_or(0)], sink);
@@ -250,12 +251,8 @@ impl<'t, 'p> Messages<'t, 'p> {
         sink.open(Container::Object);
         sink.name(Name::Key(b"@type"));
         sink.scalar(Scalar::Text(url));
-        let named = self
-            .plan
-            .struct_named(url.rsplit(|byte| *byte == b'/').next()?)
-            .map(|of| (self.plan, of))
-            .filter(|_| self.decoders.is_none());
-        let inner = Self { plan: named.map_or(self.plan, |(plan, _)| plan), ..*self };
+        let named = MessageTypes { plan: self.plan, decoders: self.decoders }.in_any(url);
+        let inner = Self { plan: named.map_or(self.plan, |(types, _)| types.plan), ..*self };
         match node.map_or(named.map(|(_, of)| of), |node| self.structure(node)) {
             Some(of) if matches!(of.form, Form::Plain | Form::MapEntry | Form::Decimal) => {
                 let (fields, unknown) = self.occurrences(of, node.as_slice());

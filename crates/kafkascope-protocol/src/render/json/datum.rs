@@ -2,7 +2,7 @@
 
 use super::map_keys::MapKeys;
 use super::text::{base64, close_bracket, float, integer, lossy_string};
-use crate::dissect::{Format, SchemaValue, ValueProblem, minify};
+use crate::dissect::{Format, SchemaValue, Span, ValueProblem, minify};
 use crate::render::datum::{self, Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
 use crate::values::registry::SchemaType;
 
@@ -27,23 +27,24 @@ pub fn schema_text<'p>(value: &SchemaValue<'_, 'p>) -> (Option<String>, Option<V
     (String::from_utf8(json).ok().filter(|json| !json.is_empty()), problem)
 }
 
-/// The readable form of a key or value, as far as it can be decoded. `None` if it is the same as the JSON form.
-#[inline]
-#[allow(dead_code, reason = "no output has it yet")]
-fn readable_text(value: &SchemaValue<'_, '_>) -> Option<String> {
-    let schema = value.reading.schema.ok()?;
-    if schema.may_have_readable_form() {
-        return readable(|sink| drop(datum::emit(value, sink)));
+impl SchemaValue<'_, '_> {
+    /// The readable form, as far as it can be decoded. `None` if it is the same as the JSON form.
+    #[inline]
+    pub fn readable(&self) -> Option<String> {
+        let schema = self.reading.schema.ok()?;
+        let is_envelope = || schema.ty == SchemaType::Json && datum::may_be_envelope(self.data().as_slice());
+        (schema.may_have_readable_form() || self.has_layout() || is_envelope()).then_some(())?;
+        readable(|sink| drop(datum::emit(self, sink)))
     }
-    (schema.ty == SchemaType::Json).then(|| readable_envelope(value.bytes))?
 }
 
-/// The readable form of bytes without a schema, if they are Kafka Connect's JSON with dates, times or decimals.
-#[inline]
-fn readable_envelope(bytes: &[u8]) -> Option<String> {
-    datum::may_be_envelope(bytes).then_some(())?;
-    readable(|sink| sink.differs = datum::emit_envelope(bytes, sink))
-        .filter(|_| Format::Json.decode(bytes).value.is_some())
+impl Format {
+    /// The readable form of bytes in this format: that of Kafka Connect's JSON with dates, times or decimals.
+    #[inline]
+    pub fn readable(self, bytes: &[u8]) -> Option<String> {
+        (self == Self::Json && datum::may_be_envelope(bytes)).then_some(())?;
+        SchemaValue::json(bytes, Span { buffer: 0, start: 0, len: bytes.len() as u32 }).readable()
+    }
 }
 
 #[inline(never)]

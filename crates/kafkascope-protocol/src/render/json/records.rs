@@ -15,12 +15,15 @@ pub(super) struct DecodedContents {
     pub(super) depth: usize,
     /// Members of `_decoded`.
     values: Vec<u8>,
+    /// Members of `_readable`.
+    readable: Vec<u8>,
     /// Members of `_decodeNotes`.
     notes: Vec<u8>,
 }
 
 impl DecodedContents {
     fn add(&mut self, field: &Field, bytes: &[u8], format: Format) {
+        self.add_readable(field.json_key.as_bytes(), format.readable(bytes));
         let Self { values, notes, .. } = self;
         let decoded = format.decode(bytes);
         if let Some(value) = decoded.value {
@@ -38,8 +41,19 @@ impl DecodedContents {
         }
     }
 
+    #[inline]
+    fn add_readable(&mut self, json_key: &[u8], readable: Option<String>) {
+        if let Some(json) = readable {
+            self.readable.extend([json_key, json.as_bytes(), b","].concat());
+        }
+    }
+
     pub(super) fn write(&mut self, out: &mut Vec<u8>) {
-        for (key, members) in [("\"_decoded\":{", &mut self.values), ("\"_decodeNotes\":{", &mut self.notes)] {
+        for (key, members) in [
+            ("\"_decoded\":{", &mut self.values),
+            ("\"_readable\":{", &mut self.readable),
+            ("\"_decodeNotes\":{", &mut self.notes),
+        ] {
             if !members.is_empty() {
                 out.extend_from_slice(key.as_bytes());
                 out.append(members);
@@ -158,7 +172,8 @@ impl JsonWriter<'_, '_> {
 
     /// Decodes a key or value with its schema.
     pub(super) fn decode_with_schema(&mut self, json_key: &[u8], value: &SchemaValue<'_, '_>) {
-        let DecodedContents { depth, values, notes } = &mut self.decoded;
+        self.decoded.add_readable(json_key, value.readable());
+        let DecodedContents { depth, values, notes, .. } = &mut self.decoded;
         *depth = self.buffers.outer.len();
         let start = values.len();
         values.extend_from_slice(json_key);
