@@ -77,6 +77,8 @@ impl ClientConfig {
         }
         if has_tls {
             tls::configure(&mut config, properties, folder, budget)?;
+        } else if properties.keys().next().is_none() {
+            config.warnings.push("the file of --client-config has no properties, so TLS isn't used".into());
         } else if protocol.is_none() && properties.keys().any(suggests_security) {
             config.warnings.push("security.protocol isn't set, so the SSL and SASL settings aren't used".into());
         }

@@ -225,6 +225,7 @@ fn reads_files() {
     let config = read(b"producer.security.protocol=SSL").unwrap();
     assert!(!config.connector.has_tls());
     assert_has(&config.warnings[0], "security.protocol isn't set");
+    assert_has(&read(b"").unwrap().warnings[0], "has no properties");
     assert_has(&read(&stored("trust.jks")).unwrap_err(), "client.properties: not a properties file");
 }
 
