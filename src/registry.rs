@@ -107,6 +107,16 @@ impl RemoteRegistry {
         Ok(row)
     }
 
+    /// The answer for a version of a subject.
+    fn of_subject(&self, found: Result<Row, Failure>, subject: &str) -> Result<Row, LookupError> {
+        let mut row = found.map_err(|failure| self.explain(failure))?;
+        // Not all servers repeat the context.
+        if row.subject.as_deref().is_none_or(|subject| Subject::parse(subject).context.is_empty()) {
+            row.subject = Some(subject.to_owned());
+        }
+        Ok(row)
+    }
+
     fn row(&self, path: &str) -> Result<Row, Failure> {
         let row = Row::from_json(&self.client.get(path)?);
         let row = row.ok_or_else(|| Failure::Unavailable(self.client.not_a_registry("the answer has no schema")))?;
@@ -162,12 +172,14 @@ impl Registry for RemoteRegistry {
                 },
                 version => self.row(&format!("{path}/versions/{version}?deleted=true")),
             };
-            let mut row = found.map_err(|failure| self.explain(failure))?;
-            // Not all servers repeat the context.
-            if row.subject.as_deref().is_none_or(|subject| Subject::parse(subject).context.is_empty()) {
-                row.subject = Some(reference.subject.clone());
-            }
-            Ok(row)
+            self.of_subject(found, &reference.subject)
+        })
+    }
+
+    fn latest(&self, subject: &str) -> Result<Registered, LookupError> {
+        self.guarded(|| {
+            let path = subject_path(subject).map_err(LookupError::Unusable)?;
+            self.of_subject(self.row(&format!("{path}/versions/latest")), subject)
         })
     }
 

@@ -83,6 +83,15 @@ fn subjects_stay_within_their_segment() {
 }
 
 #[test]
+fn a_deleted_subject_has_no_latest_schema() {
+    let server =
+        Server::start(|target| if target == "/subjects/deleted/versions/latest" { error(40401, "") } else { schema() });
+    let registry = connect(&server.url);
+    assert!(registry.latest("kept").is_ok() && registry.reference(&reference("deleted", -1)).is_ok());
+    assert_eq!(registry.latest("deleted"), Err(LookupError::Missing));
+}
+
+#[test]
 fn retries_a_few_times() {
     let mut answers = vec![schema(), String::new(), error(50001, ""), response("429 Slow\r\nretry-after: 0", "")];
     let server = Server::start(move |_| answers.pop().unwrap());
