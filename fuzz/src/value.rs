@@ -30,6 +30,11 @@ fn run(ty: SchemaType, data: &[u8]) {
     let decoding = DecodeOptions { decoders: Some(&decoders), ..DecodeOptions::new(super::catalog()) };
     check_decoded(decoding, &Way::Records, &batch);
     check_layouts(decoding, data, &value);
+    if ty == SchemaType::Protobuf {
+        let mut schemaless = Decoders::default();
+        assert_eq!(schemaless.add("protobuf"), Ok(()));
+        check_decoded(DecodeOptions { decoders: Some(&schemaless), ..decoding }, &Way::Records, &batch);
+    }
     for problem in decoders.problems() {
         check_text(&problem);
     }

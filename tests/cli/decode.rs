@@ -325,7 +325,7 @@ fn invalid_rules() {
         let error = stderr_of_usage_error(&[command, "--decode", "orders=avro", "-"]);
         let expected = "kafkascope: --decode orders=avro: unknown format \"avro\"; expected one of string, json, hex, \
                         short, int, long, float, double, uuid, \
-                        avro:FILE, protobuf:FILE#MESSAGE\n";
+                        protobuf, avro:FILE, protobuf:FILE#MESSAGE\n";
         assert_eq!(error, expected, "{command}");
     }
 }

@@ -51,6 +51,7 @@ pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_ve
 pub use primitive::value_of;
 pub(crate) use protobuf::MessageTypes;
 pub use protobuf::WireType;
+pub(crate) use protobuf::raw_fields;
 pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::{ClientId, Withheld, is_client_id};

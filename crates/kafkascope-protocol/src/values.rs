@@ -12,6 +12,7 @@ pub mod proto;
 mod proto_plan;
 pub mod registry;
 mod schema;
+pub(crate) mod schemaless;
 mod tally;
 
 pub use lookups::{Failure, FailureKind, Lookups, Patience, Query};

@@ -13,8 +13,8 @@ use crate::registry::Location;
 pub(crate) struct ValueOptions {
     /// Decode keys and values of TOPIC: json, avro:FILE, ...
     ///
-    /// FORMAT is `string`, `json`, `hex`, `short`, `int`, `long`, `float`, `double`, `uuid`, `avro:FILE.avsc` or
-    /// `protobuf:FILE.proto#pkg.Message`. A descriptor set can replace the .proto file.
+    /// FORMAT is `string`, `json`, `hex`, `short`, `int`, `long`, `float`, `double`, `uuid`, `protobuf` (without a
+    /// schema), `avro:FILE.avsc` or `protobuf:FILE.proto#pkg.Message`. A descriptor set can replace the .proto file.
     ///
     /// `orders=json` applies to keys and values, `orders:value=json` only to values, `orders:headers.tries=int` to a
     /// header, and `payments-*=string` to all topics that start with `payments-`. Can be repeated; the last rule that matches applies. The settings file can

@@ -103,6 +103,8 @@ pub(crate) struct BadValue {
 #[derive(Debug, Clone)]
 pub(crate) enum Detail {
     Misfit(Box<Misfit>),
+    /// It isn't a number or UUID of this format. With its size.
+    NotScalar(Format, u32),
     Empty,
     NoId,
     Apicurio,
@@ -132,7 +134,7 @@ impl Defect {
 impl Detail {
     pub(crate) fn defect(&self) -> Defect {
         match self {
-            Self::Misfit(_) => Defect::Misfit,
+            Self::Misfit(_) | Self::NotScalar(..) => Defect::Misfit,
             Self::Empty | Self::NoId | Self::Apicurio | Self::UnknownGuid => Defect::Unframed,
             Self::UnknownSchema(_) => Defect::UnknownSchema,
         }
@@ -401,7 +403,15 @@ impl<'m> Visitor<'m> for Reader<'m> {
 
     fn content(&mut self, member: Member<'m>, bytes: &[u8], format: Format, span: Span) {
         if format == Format::Json {
-            self.examine(member, &SchemaValue::json(bytes, span));
+            return self.examine(member, &SchemaValue::json(bytes, span));
+        }
+        let (Some(part), Some(batch), true) = (self.record_part(member), &mut self.batch, format.is_scalar()) else {
+            return;
+        };
+        if format.decode(bytes).value.is_some() {
+            batch.counts(part).decoded += 1;
+        } else {
+            self.add(part, Defect::Misfit, span, || Detail::NotScalar(format, bytes.len() as u32));
         }
     }
 

@@ -9,7 +9,7 @@ use kafkascope_base::units::counted;
 use super::format::{FORMATS, Format};
 use crate::values::framing::RecordPart;
 use crate::values::registry::Registry;
-use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema, Tally};
+use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema, Tally, schemaless};
 
 /// User-defined formats and schemas by topic, and a registry for the other topics. Clones share what they look up.
 #[derive(Debug, Clone, Default)]
@@ -85,7 +85,7 @@ pub enum DecoderError {
     Part(String),
     /// Unknown format.
     #[error(
-        "unknown format {0:?}; expected one of {known}, avro:FILE, protobuf:FILE#MESSAGE",
+        "unknown format {0:?}; expected one of {known}, protobuf, avro:FILE, protobuf:FILE#MESSAGE",
         known = FORMATS.map(|(name, _)| name).join(", ")
     )]
     Format(String),
@@ -105,7 +105,7 @@ impl Decoders {
     /// Like [`add`](Self::add). Paths in the rule are relative to `folder`.
     pub fn add_in(&mut self, rule: &str, folder: &Path) -> Result<(), DecoderError> {
         let has_no_topic =
-            ["avro:", "protobuf:"].iter().any(|start| rule.starts_with(start)) || Format::from_name(rule).is_some();
+            matches!(rule.split(':').next(), Some("avro" | "protobuf")) || Format::from_name(rule).is_some();
         let split = rule.split_once('=').or(has_no_topic.then_some(("*:value", rule)));
         let (subject, format) = split.ok_or(DecoderError::Syntax)?;
         let (topic, part) = subject.split_once(':').map_or((subject, None), |(topic, part)| (topic, Some(part)));
@@ -172,8 +172,9 @@ impl Decoders {
     /// Whether keys or values of a topic may have a schema or format that they can fail to fit.
     pub fn can_verify(&self, topic: &[u8]) -> bool {
         let (formats, schemas) = self.for_topic(topic);
-        let has_json = [formats.key, formats.value].contains(&Some(Format::Json));
-        self.has_registry() || has_json || schemas.iter().any(Option::is_some)
+        let is_strict = |format: Format| format == Format::Json || format.is_scalar();
+        let has_format = [formats.key, formats.value].into_iter().flatten().any(is_strict);
+        self.has_registry() || has_format || schemas.iter().any(Option::is_some)
     }
 
     /// Whether a schema is that of a rule, and not of the registry.
@@ -296,6 +297,7 @@ impl Decoder {
                 let read = if language == "avro" { RecordSchema::avro_file } else { RecordSchema::protobuf_file };
                 (place, read(&folder.join(file), name.filter(|name| !name.is_empty())))
             }
+            None if format == "protobuf" => (format, schemaless::schema()),
             _ => return Format::from_name(format).map(Self::Format).ok_or_else(|| DecoderError::Format(format.into())),
         };
         Ok(Self::Schema(Arc::new(schema.map_err(DecoderError::Schema)?), file.into()))
@@ -396,7 +398,7 @@ mod tests {
         assert_eq!(
             error("orders=avro").to_string(),
             "unknown format \"avro\"; expected one of string, json, hex, short, int, long, float, double, uuid, \
-             avro:FILE, protobuf:FILE#MESSAGE"
+             protobuf, avro:FILE, protobuf:FILE#MESSAGE"
         );
     }
 }

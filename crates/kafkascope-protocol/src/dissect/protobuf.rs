@@ -95,6 +95,20 @@ impl Key {
     }
 }
 
+/// Splits a message into the numbers, wire types and values of its fields. `None` if it isn't one, or has groups.
+pub(crate) fn raw_fields(bytes: &[u8]) -> Option<Vec<(u32, WireType, &[u8])>> {
+    let (mut input, mut fields) = (Bytes::new(bytes), Vec::new());
+    while !input.is_empty() {
+        let (key, mut value) = Key::peek(input).filter(|(key, _)| key.wire != WireType::StartGroup)?;
+        (input, ()) = skip(value, key).ok()?;
+        if key.wire == WireType::LengthDelimited {
+            (value, _) = wire::length_varint(value).ok()?;
+        }
+        fields.push((key.number, key.wire, value.split(value.len() - input.len()).0.as_slice()));
+    }
+    Some(fields)
+}
+
 /// Skips the value of a field.
 fn skip(input: Bytes<'_>, key: Key) -> Parsed<'_, ()> {
     match key.wire {

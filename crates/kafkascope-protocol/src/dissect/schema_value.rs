@@ -17,6 +17,7 @@ use super::{Fault, FaultKind, Format, Inflated, Member, Part, Scope, Span, Value
 use crate::protocol::Struct;
 use crate::values::framing::{Framing, Marker};
 use crate::values::registry::{SchemaId, SchemaType};
+use crate::values::schemaless::is_schemaless;
 use crate::values::{Failure, FailureKind, RecordSchema, Tally};
 use crate::wire::{self, Bytes};
 
@@ -198,6 +199,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
             _ if selected.is_some() && matches!(framing, Framing::Id(_) | Framing::Guid(_)) => {
                 Some(Remark::NoIndexes(forced))
             }
+            _ if is_schemaless(forced) => None,
             (Some(root), _) if std::ptr::eq(root, forced) => None,
             // A position that the user's file lacks says nothing: it may have fewer messages than the producer's.
             (Some(_), _) | (None, Some((Marker::MessageName, _))) => {

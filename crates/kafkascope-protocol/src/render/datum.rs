@@ -9,6 +9,7 @@
 mod json;
 mod layout;
 mod protobuf;
+pub(super) mod schemaless;
 
 pub use self::json::{emit_envelope, may_be_envelope};
 pub(super) use self::protobuf::special_text;
@@ -19,6 +20,7 @@ use crate::protocol::{Encoding, Field, Form, Logical, Plan, Semantic, Type};
 use crate::values::connect::Outline;
 use crate::values::logical::{self, Text};
 use crate::values::registry::SchemaType;
+use crate::values::schemaless::is_schemaless;
 
 /// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.
 pub(super) const MAX_LENGTH: u32 = 64 << 20;
@@ -125,6 +127,9 @@ pub fn emit<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> 
 fn emit_data<'p, S: Sink + ?Sized>(value: &SchemaValue<'_, 'p>, sink: &mut S) -> Option<ValueProblem<'p>> {
     let Ok(schema) = value.reading.schema else { return value.problem_with(None) };
     if schema.ty == SchemaType::Protobuf {
+        if schema.root().is_some_and(is_schemaless) {
+            return schemaless::emit(value, sink);
+        }
         return protobuf::emit(value, &schema.plan, sink);
     }
     let is_record = schema.root().is_some_and(|root| root.form == Form::Plain);

@@ -323,12 +323,9 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 line("key", "uvarint", &(u64::from(number) << 3 | u64::from(wire.code())).to_string(), &note)
             }
             Part::FieldSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the field"),
-            Part::UnknownTag(number, _) if self.tree.value_plan(index).is_some() => line(
-                &format!("field_{number}"),
-                "bytes",
-                &shown(bytes),
-                "not in the schema, or not with this wire type",
-            ),
+            Part::UnknownTag(number, _) if let Some(plan) = self.tree.value_plan(index) => {
+                value_lines::unknown_field_line(self.tree, (index, plan), number, bytes)
+            }
             Part::UnknownTag(tag, _) => unexplained(&format!("tag_{tag}"), "tagged field that isn't in the schema"),
             Part::Prefix(name, value) => {
                 let ty = if bytes.len() == 2 { "int16" } else { "uvarint" };
@@ -482,7 +479,7 @@ fn wire_bytes(bytes: &[u8]) -> String {
 }
 
 /// Formats a record's key or value as text if possible.
-fn display_content(content: &[u8]) -> String {
+pub(super) fn display_content(content: &[u8]) -> String {
     const WIDTH: usize = 60;
     let size = byte_count(content.len() as u64);
     match std::str::from_utf8(content) {

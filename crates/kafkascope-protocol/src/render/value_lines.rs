@@ -1,15 +1,17 @@
 //! The lines of a tree for keys and values that have a schema, or seem to name one.
 
-use kafkascope_base::text::{display_text, sanitize};
+use kafkascope_base::text::{display_bytes, display_text, sanitize};
 use kafkascope_base::units::byte_count;
 
+use super::datum::schemaless;
 use super::datum::{logical_text, semantic_text};
-use super::tree_formatter::NodeLine;
-use crate::dissect::{Decoders, Format, Member, NodeKind, SchemaValue, Tree, Value, ValueProblem};
-use crate::protocol::{Field, Logical, Type};
+use super::tree_formatter::{NodeLine, display_content};
+use crate::dissect::{Decoders, Format, Member, NodeKind, Part, SchemaValue, Tree, Value, ValueProblem};
+use crate::protocol::{Field, Logical, Plan, Type};
 use crate::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};
 use crate::values::logical::{self, Text};
 use crate::values::registry::SchemaId;
+use crate::values::schemaless::is_schemaless_plan;
 use crate::wire;
 
 /// The line of a key or value whose fields follow.
@@ -44,6 +46,28 @@ pub(super) fn readable_json(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: 
         }
         _ => None,
     }
+}
+
+/// The line of a Protobuf field that isn't in the schema. Without a schema, all that its wire type allows is shown.
+pub(super) fn unknown_field_line(
+    tree: &Tree<'_>,
+    (index, plan): (usize, &Plan),
+    number: u32,
+    bytes: &[u8],
+) -> NodeLine {
+    let name = format!("field_{number}");
+    if !is_schemaless_plan(plan) {
+        let value = format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes)).trim_end().to_owned();
+        let note = "not in the schema, or not with this wire type".to_owned();
+        return NodeLine { name, ty: "bytes".to_owned(), value, note };
+    }
+    let readings = match index.checked_sub(1).and_then(|key| tree.nodes().get(key)).map(|key| key.kind) {
+        Some(NodeKind::Part(Part::FieldKey { wire, .. })) => schemaless::readings(wire, bytes),
+        _ => None,
+    };
+    let (ty, value, note) =
+        readings.unwrap_or_else(|| ("bytes", display_content(bytes), "text, bytes, numbers or a message".to_owned()));
+    NodeLine { name, ty: ty.to_owned(), value, note }
 }
 
 /// What bytes that weren't decoded have to do with a schema.

@@ -6,6 +6,7 @@ mod limits;
 mod lookups;
 mod mapping;
 mod random;
+mod schemaless;
 
 use std::sync::LazyLock;
 

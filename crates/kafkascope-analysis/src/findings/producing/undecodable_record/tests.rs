@@ -345,3 +345,12 @@ fn a_rule_for_json_spares_plain_keys_and_own_limits() {
     let (findings, _) = examine(fetched(&batch(0, &[GOOD]).encode()), Some("orders=json"));
     assert!(findings[0].severity == Severity::Warning && findings[0].summary.contains("the rule may be wrong"));
 }
+
+#[test]
+fn numbers_of_the_wrong_size_are_reported() {
+    let records = batch(0, &[&7i64.to_be_bytes(), &7i32.to_be_bytes()]).encode();
+    let (findings, _) = examine(fetched(&records), Some("orders:value=long"));
+    let expected = "1 value in orders doesn't fit its format: partition 3, offset 1, from an unknown producer (4 bytes: \
+                    not a valid long)";
+    assert_eq!(summaries(&findings, "undecodable-record"), [expected]);
+}

@@ -1,6 +1,6 @@
 //! The summary and the advice for keys or values with the same defect.
 
-use kafkascope_base::units::counted;
+use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::values::framing::RecordPart;
 
 use super::{INFO, Part, Record};
@@ -52,10 +52,11 @@ pub(super) fn write(
     let subject = format!("{} in {}", counted(count, one, many), draft.name("topic", topic));
     let verb = |one, many| if count == 1 { one } else { many };
     let predicate = match (&first.bad.detail, defect) {
-        (Detail::Misfit(misfit), _) => {
-            let claim = match misfit.schema {
-                Some(_) => verb("doesn't fit its schema", "don't fit their schema"),
-                None => verb("isn't valid JSON", "aren't valid JSON"),
+        (detail, Defect::Misfit) => {
+            let claim = match detail {
+                Detail::Misfit(misfit) if misfit.schema.is_none() => verb("isn't valid JSON", "aren't valid JSON"),
+                Detail::NotScalar(..) => verb("doesn't fit its format", "don't fit their format"),
+                _ => verb("doesn't fit its schema", "don't fit their schema"),
             };
             if severity == Severity::Error {
                 claim.to_owned()
@@ -135,6 +136,7 @@ fn detail(detail: &Detail) -> String {
             let comma = if misfit.field.is_empty() { "" } else { ", " };
             format!("{schema}{inflated}byte {}{comma}{}: expected {}", misfit.byte, misfit.field, misfit.expected)
         }
+        Detail::NotScalar(format, size) => format!("{}: not a valid {}", byte_count(*size), format.name()),
         Detail::Empty => "empty, but not null".to_owned(),
         Detail::NoId => "byte 0: expected a schema id".to_owned(),
         Detail::Apicurio => "framing of Apicurio 2".to_owned(),

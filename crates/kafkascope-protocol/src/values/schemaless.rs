@@ -1,0 +1,24 @@
+//! Protobuf without a schema: a message that declares no fields, so that the wire format alone is decoded.
+
+use super::RecordSchema;
+use super::proto::Definitions;
+use crate::protocol::{Plan, Struct};
+
+/// Full name of that message.
+const NAME: &str = "kafkascope.Schemaless";
+
+pub(crate) fn schema() -> Result<RecordSchema, String> {
+    let text = "syntax = \"proto3\"; package kafkascope; message Schemaless {}";
+    RecordSchema::protobuf(&Definitions::from_text("protobuf", text, &mut |_| Ok(None))?, Some(NAME))
+}
+
+/// Whether a message is that of [`schema`].
+#[inline]
+pub(crate) fn is_schemaless(message: &Struct) -> bool {
+    &*message.name == NAME
+}
+
+/// Whether a plan is that of [`schema`].
+pub(crate) fn is_schemaless_plan(plan: &Plan) -> bool {
+    plan.struct_named(NAME.as_bytes()).is_some()
+}
