@@ -10,9 +10,10 @@ use kafkascope_protocol::values::registry::{LookupError, Reference, Registered, 
 use super::check_text;
 use super::frame::{Way, check_decoded};
 
-/// The input is a schema, a zero byte and Avro data.
+/// The input is a schema, a zero byte and Avro data. It is also tried as a JSON Schema and JSON.
 pub fn avro(data: &[u8]) {
     run(SchemaType::Avro, data);
+    run(SchemaType::Json, data);
 }
 
 /// The input is a `.proto` file, a zero byte, message indexes and a message.

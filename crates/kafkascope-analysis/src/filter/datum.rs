@@ -178,8 +178,10 @@ impl Sink for DatumMatcher<'_, '_, '_> {
 
     fn wants_zero_values(&self) -> bool {
         let object = self.open.last().and_then(|(length, _)| self.path.get(..*length)).unwrap_or_default();
-        let is_below = |rest: &Option<&[u8]>| matches!(rest, Some([b'.', ..]));
-        self.targets.iter().any(|target| target.part == self.part && self.rests(target, object).iter().any(is_below))
+        let is_below = |rest: Option<&[u8]>| matches!(rest, Some([b'.', ..]));
+        self.targets
+            .iter()
+            .any(|target| target.part == self.part && self.rests(target, object).into_iter().any(is_below))
     }
 
     /// A path alone asks whether a field is set, so `not value.retries` is met by zero.

@@ -3,8 +3,8 @@
 //! Trees show the wire. Here, unions and framings are gone, maps have their keys as names, Protobuf fields that occur
 //! twice are merged, and logical types are text. JSON output and filters both take keys and values in this form.
 //!
-//! The readable form differs from this JSON form in two ways: values with a [`Semantic`] are text too, and the branch of
-//! a union is named if it looks like another.
+//! The readable form differs from this JSON form in two ways: values with a [`Semantic`] are text too, and the branch
+//! of a union is named if it looks like another.
 
 mod json;
 mod layout;

@@ -177,7 +177,7 @@ impl<'l> Compiler<'l> {
         Ok(Shape::Union(types, names))
     }
 
-    /// Names the branches whose JSON is of the same kind as that of another. Namespaces are only kept if they are needed.
+    /// Names the branches whose JSON is of the same kind as that of another. Namespaces are kept only if needed.
     fn names_of_lookalikes(&self, types: &[Type], names: &[String]) -> Vec<Option<String>> {
         let kinds: Vec<[JsonKind; 2]> = types
             .iter()

@@ -1,4 +1,4 @@
-//! The types of Kafka Connect and Debezium: numbers, bytes and structs whose schema has a name that says what they mean.
+//! The types of Kafka Connect and Debezium: numbers, bytes and structs whose schema name says what they mean.
 
 use std::collections::HashMap;
 

@@ -124,8 +124,8 @@ impl Logical {
     }
 }
 
-/// What a value stands for by a convention outside of its format, such as Kafka Connect's. The JSON form has the value as
-/// it was written, and the readable form its text.
+/// What a value stands for by a convention outside of its format, such as Kafka Connect's. The JSON form has the value
+/// as it was written, and the readable form its text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Semantic {

@@ -32,8 +32,8 @@ pub fn may_be_envelope(bytes: &[u8]) -> bool {
     members.starts_with(b"\"schema\"") || members.starts_with(b"\"payload\"")
 }
 
-/// Passes an object with a `schema` and a `payload` to a sink, if that schema has types with a readable form. Otherwise,
-/// returns false and passes nothing.
+/// Passes an object with a `schema` and a `payload` to a sink, if that schema has types with a readable form.
+/// Otherwise, returns false and passes nothing.
 pub fn emit_envelope<S: Sink + ?Sized>(bytes: &[u8], sink: &mut S) -> bool {
     let Some((schema, outline, payload)) = envelope(bytes) else { return false };
     sink.open(Container::Object);

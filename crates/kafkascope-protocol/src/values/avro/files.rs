@@ -49,8 +49,8 @@ fn compile(path: &Path, text: &str, name: Option<&str>) -> Result<Avro, String> 
     // Lists of definitions are more often a way to keep several types in one file than a union.
     let is_definition = |ty: &Value| ty.get("name").is_some();
     let is_named = |ty: &Value| is_definition(ty) || ty.as_str().is_some_and(|name| name.contains('.'));
-    let list = root.as_array().filter(|types| types.iter().all(is_named));
-    let last = list.and_then(|types| types.iter().rev().find_map(|ty| ty.as_object().and_then(|ty| name_of(ty, ""))));
+    let types = root.as_array().filter(|types| types.iter().all(is_named));
+    let last = types.and_then(|types| types.iter().rev().find_map(|ty| ty.as_object().and_then(|ty| name_of(ty, ""))));
     avro.last_of_list = last;
     Ok(avro)
 }

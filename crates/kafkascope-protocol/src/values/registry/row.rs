@@ -61,7 +61,8 @@ impl Row {
     }
 }
 
-/// The schema in a file that holds a registry's answer, or that answer's `schema` as a JSON string. `None` for other JSON.
+/// The schema in a file that holds a registry's answer, or that answer's `schema` as a JSON string.
+/// `None` for other JSON.
 pub(in crate::values) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
     let is_answer = |json: &Value| json.get("type").is_none() && json.get("schema").is_some();
     let answer = match json {

@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::Decoders;
 use kafkascope_testing::thoroughness;
 use serde_json::{Map, Value, json};
 
-use super::{avro, framed, protobuf, varint, zigzag};
+use super::{avro, framed, protobuf, varint, with_rule, zigzag};
 
 #[test]
 fn avro_values() {
@@ -41,6 +41,24 @@ fn protobuf_values() {
         let decoders = protobuf(&schema);
         assert_eq!(framed(&decoders, &bytes).whole(), value, "{schema}");
         damage(rng, &decoders, &bytes, |size| 50 + 4 * size);
+    }
+}
+
+#[test]
+fn damaged_values_have_valid_readable_forms() {
+    let envelope = include_str!("../../../../../tests/data/values/connect.jsonl").lines().next().unwrap();
+    let decimal = json!({"type": "record", "name": "io.debezium.data.VariableScaleDecimal", "fields": [
+        {"name": "scale", "type": "int"}, {"name": "value", "type": "bytes"}]});
+    let day = json!({"type": "int", "connect.name": "io.debezium.time.Date"});
+    let branches = json!([decimal, {"type": "map", "values": [day, "long", "R"]}, "R", "string"]);
+    let schema = json!({"type": "record", "name": "R", "fields": [
+        {"name": "all", "type": {"type": "array", "items": branches}}]});
+    let data = b"\x08\0\x04\x02\x07\x02\x04\x02a\0\x02\x02b\x04\0\0\x04\0\x06\x02x\0";
+    for (decoders, bytes) in [(with_rule("json", ""), envelope.as_bytes()), (avro(&schema.to_string()), data)] {
+        framed(&decoders, bytes).whole();
+        for seed in 0..20 * thoroughness() {
+            damage(&mut Rng::with_seed(seed.into()), &decoders, bytes, |size| 4200 + 50 * size);
+        }
     }
 }
 
