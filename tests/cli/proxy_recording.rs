@@ -23,7 +23,7 @@ fn read_frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
     stream.read_exact(&mut body).ok().map(|()| body)
 }
 
-/// Starts a broker that knows SASL, CreateTopics and Metadata v1, in which it has the name `kafka.invalid`.
+/// Starts a broker that knows SASL, `CreateTopics` and Metadata v1, in which it has the name `kafka.invalid`.
 fn broker() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
