@@ -275,7 +275,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
                 Piece::Leave(scope) => visitor.leave(scope, end),
                 Piece::Data(field, bytes) => match self.reading.inner(wrapped, bytes) {
                     Some(inner) => {
-                        visitor.schema_value(Member::Field(field), &SchemaValue::new(inner, bytes, span, None))
+                        visitor.schema_value(Member::Field(field), &SchemaValue::new(inner, bytes, span, None));
                     }
                     None => visitor.value(Member::Field(field), Value::Bytes(Some(bytes)), span),
                 },
