@@ -261,6 +261,11 @@ impl Draft<'_, '_> {
         self.remedy = remedy;
     }
 
+    /// Fits the remedy to a client other than the one in the evidence.
+    pub(crate) fn advise(&mut self, client: Client) {
+        self.client_library = self.findings.survey.library_of(client);
+    }
+
     /// Puts a sentence with the figures of this case before the remedy.
     pub(crate) fn first_step(&mut self, sentence: &str) {
         self.finding.remedy = format!("{sentence} ");

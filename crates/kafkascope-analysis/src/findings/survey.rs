@@ -69,6 +69,11 @@ impl<'m> Survey<'m> {
         self.libraries.get(&(scope.host.one(), scope.client_id.one()))?.one()
     }
 
+    pub(super) fn library_of(&self, client: Client) -> Option<Library> {
+        let Client::Id(id) = client else { return None };
+        self.libraries.get(&(None, Some(id)))?.one()
+    }
+
     /// What the capture can't show, as objects of a sentence.
     pub(super) fn blind_spots(&self) -> Vec<String> {
         let Models { connections, groups, .. } = self.models;

@@ -80,6 +80,9 @@ impl<'p> Detector<'p> for SlowRebalance {
                 continue;
             }
             let mut draft = findings.draft(&INFO, &group.cited);
+            if let Some(culprit) = group.culprit {
+                draft.advise(culprit);
+            }
             let name = draft.name("group", *name);
             draft.filter("api=JoinGroup latency>1s");
             let longest = units::duration(group.longest);
@@ -106,8 +109,12 @@ mod tests {
 
     /// A new member joins, and has to wait for another one.
     fn wait(seconds: u64, other: Option<Member>) -> Vec<String> {
+        summaries(&waiting(BUSY, seconds, other).findings(), "slow-rebalance")
+    }
+
+    fn waiting(busy: Member, seconds: u64, other: Option<Member>) -> Scenario {
         let mut scenario = Scenario::new();
-        BUSY.join(&mut scenario, 1, "range");
+        busy.join(&mut scenario, 1, "range");
         let link = Link("billing-2", 2, 1);
         let id = scenario.request(link, ApiKey::JOIN_GROUP, 9, &[("groupId", text("billing"))]);
         scenario.wait(seconds * 1000);
@@ -116,7 +123,15 @@ mod tests {
             scenario.exchange(other.link, ApiKey::JOIN_GROUP, 9, &request, &[("generationId", int(2))]);
         }
         scenario.response(link, ApiKey::JOIN_GROUP, 9, id, &[("generationId", int(2)), ("memberId", text("b"))]);
-        summaries(&scenario.findings(), "slow-rebalance")
+        scenario
+    }
+
+    #[test]
+    fn advises_the_slow_member_in_the_terms_of_its_library() {
+        let busy = Member { link: Link("sarama", 3, 1), id: "a" };
+        let findings = waiting(busy, 48, Some(busy)).findings();
+        let remedy = &findings.iter().find(|finding| finding.info.name == "slow-rebalance").unwrap().remedy;
+        assert!(remedy.contains("Consumer.Group.Rebalance.Timeout"), "{remedy}");
     }
 
     #[test]
