@@ -1,12 +1,13 @@
 //! Masks the secrets that brokers repeat, in a recording that is written while messages arrive.
 //!
 //! A slice searches everything for secrets. A recording can't afford to decompress all records, and would be useless if
-//! a password that is part of a topic's name changed that name in some messages. So only texts of responses are masked.
+//! a password that is part of a name or member id changed it in some messages. So only the error texts and unexplained
+//! parts of responses are masked.
 
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{DecodeOptions, Member, Part, Span, Value, Visitor, dissect};
-use kafkascope_protocol::protocol::{Field, FieldRole, Plan, Side};
+use kafkascope_protocol::protocol::{Field, Plan, Side};
 use kafkascope_traffic::conversation::Message;
 
 use super::redact::{Level, Redactor, scrub};
@@ -53,7 +54,7 @@ impl<'p> Echoes<'p> {
     }
 }
 
-/// Masks secrets in everything but names and numbers.
+/// Masks secrets in error texts and in bytes that belong to no known field.
 struct Texts<'t, 'p> {
     options: DecodeOptions<'p>,
     secrets: &'t Secrets,
@@ -76,13 +77,9 @@ impl<'p> Visitor<'p> for Texts<'_, 'p> {
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        let is_name = |field: &Field| {
-            field.entity.is_some()
-                || field.topic.is_some()
-                || !matches!(field.role, FieldRole::None | FieldRole::Payload)
-        };
-        if let Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) = value
-            && !member.field().is_some_and(is_name)
+        let is_error_text = |field: &Field| field.name.contains("Error") || &*field.name == "StatusDetail";
+        if let Value::String(Some(bytes)) = value
+            && member.field().is_some_and(is_error_text)
         {
             self.scrub(span, bytes.len());
         }

@@ -23,7 +23,7 @@ fn read_frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
     stream.read_exact(&mut body).ok().map(|()| body)
 }
 
-/// Starts a broker that knows SASL, `CreateTopics` and Metadata v1, in which it has the name `kafka.invalid`.
+/// Starts a broker that knows SASL, `CreateTopics`, `JoinGroup` and Metadata v1, where its name is `kafka.invalid`.
 fn broker() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -33,6 +33,8 @@ fn broker() -> SocketAddr {
                 let body: &[u8] = match request[1] {
                     17 => b"\0\0\0\0\0\x01\0\x05PLAIN",
                     36 => b"\0\0\xff\xff\0\0\0\0",
+                    // JoinGroup v0: a member id that starts with a client id, which is the password too.
+                    11 => b"\0\0\0\0\0\x01\0\x05range\0\x01l\0\x0dopen-sesame-1\0\0\0\0",
                     // CreateTopics v1: INVALID_CONFIG with a text.
                     19 => b"\0\0\0\x01\0\x01t\0\x28\0\x12wrong: open-sesame",
                     _ => b"\0\0\0\x01\0\0\0\x01\0\x0dkafka.invalid\0\0\x23\x84\xff\xff\0\0\0\x01\0\0\0\0",
@@ -157,6 +159,17 @@ fn masks_a_password_that_the_broker_repeats_on_any_connection() {
     let saved = folder.path().join("a.pcapng");
     assert!(!has_password(&saved));
     assert!(stdout(&["export", saved.to_str().unwrap()]).contains(r#""errorMessage":"wrong: ***********""#));
+}
+
+#[test]
+fn keeps_a_member_id_that_contains_the_password() {
+    let folder = tempfile::tempdir().unwrap();
+    let proxy = Proxy::start(&broker().to_string(), folder.path(), &["--list", "-w", "a.pcapng"]);
+    proxy.client().log_in();
+    proxy.client().ask(11, 0, &[0; 14]);
+    proxy.interrupt(0);
+    let saved = stdout(&["export", folder.path().join("a.pcapng").to_str().unwrap()]);
+    assert!(saved.contains(r#""memberId":"open-sesame-1""#), "{saved}");
 }
 
 #[test]

@@ -5,7 +5,8 @@ use std::fs;
 use assert_cmd::Command;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope::protocol::Side;
+use kafkascope::dissect::{self, DecodeOptions, Member, Part, Span, Visitor};
+use kafkascope::protocol::{ApiKey, Catalog, Side};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -230,24 +231,112 @@ fn alter_password(version: i16) -> Vec<u8> {
     kafkascope::encode_request("IncrementalAlterConfigs", version, &body).unwrap()
 }
 
-/// A client that mixes up API keys or versions. Some layouts have a string where the password is.
-#[test]
-fn withholds_passwords_under_any_api_key_and_version() {
-    let token = serde_json::json!({ "body": { "authBytes": STANDARD.encode(format!("\0alice\0{PASSWORD}")) } });
-    let login = |version| kafkascope::encode_request("SaslAuthenticate", version, &token).unwrap();
-    let mut checked = 0;
-    for mut frame in [alter_password(0), alter_password(1), login(1), login(2)] {
-        for (key, version) in (0..100_i16).flat_map(|key| (0..20_i16).map(move |version| (key, version))) {
-            frame[4..8].copy_from_slice(&[key.to_be_bytes(), version.to_be_bytes()].concat());
-            let Ok(message) = kafkascope::decode_request(&frame) else { continue };
-            let shown = message.clone().show_secrets().to_string();
-            // Nothing tells a valid request from another one.
-            let is_valid = message.faults().is_empty() && !shown.contains("trailing") && !shown.contains("undecoded");
-            assert!(is_valid || !has_password(message.to_string().as_bytes()), "{message}");
-            checked += usize::from(!is_valid && shown.contains(PASSWORD));
+fn login(version: i16, token: &str) -> Vec<u8> {
+    let token = serde_json::json!({ "body": { "authBytes": STANDARD.encode(token) } });
+    kafkascope::encode_request("SaslAuthenticate", version, &token).unwrap()
+}
+
+/// Overwrites the withheld bytes in a copy of a frame.
+struct Mask<'p>(DecodeOptions<'p>, Vec<u8>);
+
+impl<'p> Visitor<'p> for Mask<'p> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.0)
+    }
+
+    fn value(&mut self, _: Member<'p>, value: dissect::Value<'_>, span: Span) {
+        if let dissect::Value::Withheld(length) = value {
+            self.1[(span.end() - length) as usize..span.end() as usize].fill(b'*');
         }
     }
-    assert!(checked > 100, "{checked}");
+
+    fn withheld(&mut self, _: Part<'static>, span: Span) {
+        self.1[span.start as usize..span.end() as usize].fill(b'*');
+    }
+}
+
+fn has_part_of_password(bytes: &[u8]) -> bool {
+    PASSWORD.as_bytes().windows(4).any(|part| bytes.windows(4).any(|window| window == part))
+}
+
+/// A client that mixes up API keys or versions. Some layouts have a string or numbers where the password is.
+#[test]
+fn withholds_passwords_under_any_api_key_and_version() {
+    let catalog = Catalog::builtin();
+    let (plain, bearer) = (format!("\0alice\0{PASSWORD}"), format!("n,,\x01auth=Bearer {PASSWORD}\x01\x01"));
+    let (mut checked, mut leaks) = (0, Vec::new());
+    let frames = [alter_password(0), alter_password(1), login(1, &plain), login(2, &plain), login(2, &bearer)];
+    for (index, mut frame) in frames.into_iter().enumerate() {
+        for (key, version) in (0..100_i16).flat_map(|key| (0..20_i16).map(move |version| (key, version))) {
+            frame[4..8].copy_from_slice(&[key.to_be_bytes(), version.to_be_bytes()].concat());
+            let layout = dissect::fit_request(&catalog, ApiKey(key), version, &frame, true, 0).layout;
+            // Nothing tells a valid request from another one.
+            if dissect::dissect(&layout, &frame, &mut dissect::NullVisitor).is_exact() {
+                continue;
+            }
+            let mut mask = Mask(DecodeOptions::new(&catalog), frame.clone());
+            dissect::dissect(&layout, &frame, &mut mask);
+            leaks.extend(has_part_of_password(&mask.1).then_some((index, key, version)));
+            checked += usize::from(layout.body.is_some());
+        }
+    }
+    assert!(leaks.is_empty() && checked > 1000, "{checked}: {leaks:?}");
+}
+
+#[test]
+fn slices_have_no_part_of_a_mislabelled_password() {
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join("mislabelled.pcapng");
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &crate::frame(&[b"\0\x12\0\0\0\0\0\x01\0\x01c"]), &[]);
+    capture.push(Side::Response, &crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"]), &[]);
+    // As LeaderAndIsr v0 and Fetch v4, which have runs of int32 fields.
+    for (mut frame, key, version) in [(alter_password(0), 4, 0), (login(1, &format!("\0alice\0{PASSWORD}")), 1, 4)] {
+        frame[4..12].copy_from_slice(&[0, key, 0, version, 0, 0, 1, key]);
+        capture.push(Side::Request, &frame, &[]);
+    }
+    fs::write(&path, &capture.bytes).unwrap();
+    for level in ["none", "secrets", "records", "all"] {
+        let output = crate::kafkascope(&["slice", "--redact", level]).arg(&path).assert().success();
+        assert_eq!(has_part_of_password(&output.get_output().stdout), level == "none", "{level}");
+    }
+}
+
+#[test]
+fn withholds_strings_with_control_characters_in_faulty_requests() {
+    let token = [b"\0\x18\0alice\0", PASSWORD.as_bytes()].concat();
+    // SaslAuthenticate v2 as Produce, with a stray byte or without its last one.
+    for (version, end) in [(3, &[0, 0][..]), (9, &[0, 0]), (9, &[])] {
+        let frame = crate::frame(&[&[0, 0, 0, version], b"\0\0\0\x02\0\x01c", &token, end]);
+        let message = kafkascope::decode_request(&frame).unwrap();
+        assert!(!has_password(message.to_string().as_bytes()), "{message}");
+        assert!(message.show_secrets().to_string().contains(PASSWORD));
+    }
+    // A valid FindCoordinator request.
+    let frame = crate::frame(&[b"\0\x0a\0\0\0\0\0\x02\0\x01c\0\x07orders\t"]);
+    assert!(kafkascope::decode_request(&frame).unwrap().to_string().contains("orders"));
+}
+
+#[test]
+fn does_not_take_any_string_for_a_sasl_token() {
+    // ApiVersions v3 without ClientSoftwareVersion.
+    let frame = crate::frame(&[b"\0\x12\0\x03\0\0\0\x02\0\x01c\0\x09myclient\0"]);
+    let tree = kafkascope::decode_request(&frame).unwrap().to_string();
+    assert!(tree.contains("myclient") && !tree.contains("withheld"), "{tree}");
+}
+
+#[test]
+fn shows_what_the_snap_length_left_of_a_valid_request() {
+    let catalog = Catalog::builtin();
+    // FindCoordinator v0, whose key ends in the missing bytes or after them, and SaslAuthenticate v0.
+    for (key, length, is_shown) in [(10, &[0, 16][..], true), (10, &[0, 17], false), (36, &[0, 0, 0, 16], false)] {
+        let frame = crate::frame(&[&[0, key, 0, 0], b"\0\0\0\x02\0\x01c", length, PASSWORD.as_bytes()]);
+        let frame = &frame[..frame.len() - 6];
+        let layout = dissect::fit_request(&catalog, ApiKey(key.into()), 0, frame, true, 6).layout;
+        let mut mask = Mask(DecodeOptions::new(&catalog), frame.to_vec());
+        dissect::dissect(&layout, frame, &mut mask);
+        assert_eq!(has_part_of_password(&mask.1), is_shown, "{key}, {length:?}");
+    }
 }
 
 #[test]

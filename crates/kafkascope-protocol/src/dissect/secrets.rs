@@ -17,8 +17,8 @@
 //! - it may be a SASL token ([`DecodeContext::may_hold_secrets`](super::DecodeContext::may_hold_secrets)).
 //!
 //! Any request may hold secrets, because its API key or version may be wrong, and new fields are unknown. So the bytes
-//! of a request that belong to no known field are withheld. If it doesn't match its own layout but that of a request
-//! with secrets, it is treated as a damaged one of these.
+//! of a request that belong to no known field are withheld, unless the capture merely cut them off. If it doesn't match
+//! its own layout, so are strings with control characters, and its whole body if that matches a request with secrets.
 //!
 //! Bytes after the end of a message are withheld if they are long enough to be another message. So are undecoded
 //! records of the metadata log.
@@ -27,13 +27,13 @@ use std::borrow::Cow;
 use std::fmt;
 
 use super::decode::{Skipping, dissect};
-use super::primitive::primitive;
-use super::skip::Skipper;
+use super::primitive::{primitive, value_of};
+use super::skip::after_outline;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
-use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Interest, Member, Part, Span, Value, Visitor};
-use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct};
-use crate::wire::Bytes;
+use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Scope, Span, Value, Visitor};
+use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct, Type};
+use crate::wire::{Bytes, WireErrorKind};
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
@@ -66,25 +66,48 @@ const MIN_SECRET_NUMBER: u32 = 8;
 /// Unexplained bytes of a request are shown up to this size. A stray int32 or tag buffer is a common fault of clients.
 const MAX_STRAY_BYTES: usize = 4;
 
-/// Whether a request doesn't match its layout, but that of a request with secrets.
-#[cold]
-fn is_mislabelled<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
+/// Whether a request matches the layout of one with secrets, and has a secret then.
+fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
     let catalog = options.catalog;
-    let fits = |layout: &MessageLayout<'_>| dissect::<dyn Visitor>(layout, frame, &mut Skipping).is_exact();
-    if layout.truncated > 0 || fits(layout) {
-        return false;
-    }
-    let with_secrets = catalog.apis().into_iter().filter(|api| catalog.has_secrets(api.key, Side::Request));
-    let others = with_secrets.flat_map(|api| {
-        let versions = catalog.api_versions(api.key, Side::Request);
-        (versions.first..=versions.last).filter_map(|version| catalog.api_plan(api.key, Side::Request, version))
-    });
-    let with = |body| MessageLayout { header: catalog.header_for(body, Side::Request), body: Some(body), ..*layout };
-    others.map(with).filter(fits).any(|other| {
+    let message = frame.get(if layout.has_size { 4 } else { 0 }..).unwrap_or_default();
+    let [classic, flexible] = [1, 2].map(|version| after_outline(catalog.header(Side::Request, version)?, message));
+    catalog.requests_with_secrets().any(|plan| {
+        let body = if plan.flexible { flexible } else { classic };
+        let Some(body) = body.filter(|body| after_outline(plan, body).is_some_and(<[u8]>::is_empty)) else {
+            return false;
+        };
+        if plan.api_key == Some(ApiKey::SASL_AUTHENTICATE.0) {
+            // Any single string matches this layout.
+            let token = plan.untagged(plan.top()).first().and_then(|field| value_of(field.ty, body));
+            return matches!(token, Some(Value::Bytes(Some(token))) if is_sasl_token(token));
+        }
+        let other = MessageLayout { header: catalog.header_for(plan, Side::Request), body: Some(plan), ..*layout };
         let mut search = SecretSearch { options, is_found: false };
-        dissect::<dyn Visitor<'p>>(&other, frame, &mut search);
-        search.is_found
+        dissect::<dyn Visitor<'p>>(&other, frame, &mut search).is_exact() && search.is_found
     })
+}
+
+/// Whether bytes look like what a client sends to log in.
+fn is_sasl_token(token: &[u8]) -> bool {
+    match token {
+        // SCRAM and OAUTHBEARER, the first and the wrapped tokens of GSSAPI, and the JSON of AWS_MSK_IAM.
+        [b'n' | b'y', b',', ..] | [b'p' | b'c', b'=', ..] | [0x60, 0x81 | 0x82, ..] | [5, 4, ..] | [b'{', b'"', ..] => {
+            true
+        }
+        // PLAIN.
+        _ => matches!(*token.splitn(4, |byte| *byte == 0).collect::<Vec<_>>(), [_, [_, ..], [_, ..]]),
+    }
+}
+
+/// Withholds a string of a doubtful request unless it is plausible, for the same reason as a [client id](is_client_id).
+#[cold]
+pub(super) fn withhold_garbled<'b>(member: Member<'_>, value: Value<'b>) -> Value<'b> {
+    match (member.ty(), value) {
+        (Type::String | Type::CompactString, Value::String(Some(text))) if !is_client_id(text) => {
+            Value::Withheld(value.len())
+        }
+        _ => value,
+    }
 }
 
 /// Checks whether a message has a secret value. A few zeros match most layouts, but hold none.
@@ -246,23 +269,47 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
     }
 
-    /// Withholds the values of a request if it is really one with secrets. `input` is its body.
+    /// Compares a request with its layout, and returns whether it is really one with secrets. `input` is its body.
     #[inline]
-    pub(super) fn doubt_api(&mut self, layout: &MessageLayout<'p>, frame: &[u8], plan: &'p Plan, input: Bytes<'_>) {
-        let Some(options) = self.visitor.options().filter(|options| !options.show_secrets) else { return };
-        // Reading the lengths settles it for nearly all requests.
-        let rest = Skipper { plan, interest: Interest::None }.structure(input.as_slice(), plan.top());
-        let is_doubtful = self.secret_policy == SecretPolicy::ShowAll && !rest.is_some_and(<[u8]>::is_empty);
-        if is_doubtful && is_mislabelled(options, layout, frame) {
-            self.secret_policy = SecretPolicy::HideAll;
+    pub(super) fn doubt_api(
+        &mut self,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+        plan: &Plan,
+        input: Bytes<'_>,
+    ) -> bool {
+        // With this policy, the request is known to match.
+        if self.secret_policy == SecretPolicy::HideSecrets {
+            return false;
         }
+        let Some(options) = self.visitor.options().filter(|options| !options.show_secrets) else { return false };
+        if layout.truncated > 0 {
+            self.is_doubtful = true;
+            return false;
+        }
+        self.is_doubtful = match after_outline(plan, input.as_slice()) {
+            Some(rest) => !rest.is_empty(),
+            // The few layouts with nullable structs have no outline.
+            None => !dissect::<dyn Visitor>(layout, frame, &mut Skipping).is_exact(),
+        };
+        self.is_doubtful && matches_request_with_secrets(options, layout, frame)
+    }
+
+    /// Withholds the body of a mislabelled request as a whole. Its numbers, lengths and faults would spell the secret.
+    #[cold]
+    pub(super) fn withhold_body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) {
+        self.secret_policy = SecretPolicy::HideAll;
+        self.visitor.enter(Scope::Body(plan), input.offset());
+        self.fault(&plan.name, "struct", self.rest_span(*input), FaultKind::Wire(WireErrorKind::Other));
+        self.emit_rest(input, Part::Undecoded);
+        self.visitor.leave(Scope::Body(plan), input.offset());
     }
 
     /// Runs `emit` for `length` bytes that belong to no known field. Those of a request may hold secrets.
     #[cold]
     pub(super) fn with_unexplained(&mut self, length: usize, emit: impl FnOnce(&mut Self)) {
         let policy = self.secret_policy;
-        if self.is_request && length > MAX_STRAY_BYTES {
+        if self.is_request && length > MAX_STRAY_BYTES && !self.is_cut_off {
             self.hide_secrets();
         }
         emit(self);

@@ -7,17 +7,31 @@ use crate::wire::{self, Bytes};
 /// Passes over values by reading only their lengths.
 ///
 /// Returns `None` for values that must be decoded: invalid ones, so that their faults are reported, and those that the
-/// visitor is interested in after all.
+/// visitor is interested in after all. With `OUTLINE`, it passes over records, payloads and tagged fields too.
 #[derive(Clone, Copy)]
-pub(super) struct Skipper<'p> {
+pub(super) struct Skipper<'p, const OUTLINE: bool = false> {
     pub(super) plan: &'p Plan,
     pub(super) interest: Interest,
 }
 
+/// Returns what follows a header or body, going by its lengths alone.
+pub(super) fn after_outline<'b>(plan: &Plan, input: &'b [u8]) -> Option<&'b [u8]> {
+    Skipper::<true> { plan, interest: Interest::None }.structure(input, plan.top())
+}
+
 // Plain slices are passed in registers, which `Bytes` and the results of parsers are too large for.
-impl Skipper<'_> {
+impl<const OUTLINE: bool> Skipper<'_, OUTLINE> {
+    fn steps(structure: &Struct) -> &[Skip] {
+        if OUTLINE { &structure.outline } else { &structure.skips }
+    }
+
+    #[inline]
+    fn tagged_fields(input: &[u8]) -> Option<&[u8]> {
+        input.strip_prefix(&[0]).or_else(|| if OUTLINE { after_tagged_fields(input) } else { None })
+    }
+
     pub(super) fn structure<'b>(self, input: &'b [u8], structure: &Struct) -> Option<&'b [u8]> {
-        self.repeat(input, &structure.skips, 1)
+        self.repeat(input, Self::steps(structure), 1)
     }
 
     pub(super) fn elements<'b>(self, input: &'b [u8], element: &Element, count: u32) -> Option<&'b [u8]> {
@@ -25,7 +39,7 @@ impl Skipper<'_> {
         match &element.skip {
             Skip::Bytes(_) => Some(rest),
             _ if element.min_size == 0 => None,
-            Skip::Struct(id) => self.repeat(input, &self.plan.structure(*id).skips, count),
+            Skip::Struct(id) => self.repeat(input, Self::steps(self.plan.structure(*id)), count),
             step => self.repeat(input, std::slice::from_ref(step), count),
         }
     }
@@ -36,7 +50,7 @@ impl Skipper<'_> {
             [Skip::Bytes(size)] => return forward(input, count, size),
             // Flexible structs have a fixed size too, unless they have tagged fields.
             [Skip::Bytes(size), Skip::TaggedFields] => {
-                return (0..count).try_fold(input, |input, _| input.get(size as usize..)?.strip_prefix(&[0]));
+                return (0..count).try_fold(input, |input, _| Self::tagged_fields(input.get(size as usize..)?));
             }
             _ => {}
         }
@@ -62,13 +76,27 @@ impl Skipper<'_> {
                         self.elements(rest, self.plan.element(id), count)?
                     }
                     Skip::Struct(id) => self.structure(input, self.plan.structure(id))?,
-                    Skip::TaggedFields => input.strip_prefix(&[0])?,
+                    Skip::TaggedFields => Self::tagged_fields(input)?,
                     Skip::Decode => return None,
                 };
             }
         }
         Some(input)
     }
+}
+
+/// Passes over tagged fields by their sizes. Their tags must ascend.
+#[inline(never)]
+fn after_tagged_fields(input: &[u8]) -> Option<&[u8]> {
+    let (mut input, count) = wire::uvarint(Bytes::new(input)).ok()?;
+    let mut last = None;
+    for _ in 0..count {
+        let (rest, tag) = wire::uvarint(input).ok().filter(|(_, tag)| Some(*tag) > last)?;
+        let (rest, size) = wire::uvarint(rest).ok()?;
+        input = Bytes::new(forward(rest.as_slice(), size, 1)?);
+        last = Some(tag);
+    }
+    Some(input.as_slice())
 }
 
 /// Reads a length or count. A permitted null counts as 0.

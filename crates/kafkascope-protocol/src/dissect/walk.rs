@@ -8,6 +8,7 @@ use nom::Err;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
+use super::secrets::withhold_garbled;
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
@@ -103,6 +104,10 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) missing: u32,
     /// The message is a request, which never contains partial batches.
     pub(super) is_request: bool,
+    /// The message is a request that doesn't match its layout, or can't be checked, so its API key may be wrong.
+    pub(super) is_doubtful: bool,
+    /// The first fault is a value that ends in the bytes that are missing from the capture.
+    pub(super) is_cut_off: bool,
     /// Path to the current field or element, for faults.
     pub(super) path: ArrayVec<Member<'p>, MAX_DEPTH>,
     /// Current buffer.
@@ -140,6 +145,8 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             may_end_early: false,
             missing,
             is_request: false,
+            is_doubtful: false,
+            is_cut_off: false,
             path: ArrayVec::new(),
             buffer: 0,
             buffers: 0,
@@ -170,10 +177,11 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             result = self.header(&mut input, layout.side, header);
         }
         if let (Ok(()), Some(body)) = (&result, layout.body) {
-            if self.is_request {
-                self.doubt_api(layout, frame, body, input);
+            if self.is_request && self.doubt_api(layout, frame, body, input) {
+                self.withhold_body(&mut input, body);
+            } else {
+                self.body(&mut input, body);
             }
-            self.body(&mut input, body);
             self.emit_trailing(&mut input);
         }
         self.emit_unexplained(&mut input, Part::Undecoded);
@@ -358,7 +366,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             _ => false,
         };
         if !is_handled {
-            self.emit(member, value, at);
+            self.emit(member, if self.is_doubtful { withhold_garbled(member, value) } else { value }, at);
         }
         if !nullable && matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None)) {
             self.member_fault(member, at, FaultKind::Null);
@@ -679,6 +687,12 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             // The decompression error has already been reported.
             return;
         }
+        let lacking = match error.kind {
+            WireErrorKind::LengthTooLarge { length, available } => length - i64::from(available),
+            WireErrorKind::UnexpectedEnd { needed, available } => i64::from(needed) - i64::from(available),
+            _ => i64::MAX,
+        };
+        self.is_cut_off = !self.complete && self.outcome.faults == 0 && lacking <= i64::from(self.missing);
         let kind = if ran_out && !self.complete {
             FaultKind::Truncated { missing: self.missing }
         } else {

@@ -45,6 +45,7 @@ pub struct Catalog {
     enumerations: OnceLock<Enumerations>,
     glossary: OnceLock<Glossary>,
     secrets: Secrets,
+    secret_requests: OnceLock<Vec<(ApiKey, i16)>>,
     payloads: Payloads,
     unknown_attributes: Vec<SchemaError>,
 }
@@ -135,6 +136,7 @@ impl Catalog {
             enumerations: OnceLock::new(),
             glossary: OnceLock::new(),
             secrets: Secrets::builtin(),
+            secret_requests: OnceLock::new(),
             payloads: Payloads::parse(PAYLOADS),
             unknown_attributes: Vec::new(),
         };
@@ -208,6 +210,7 @@ impl Catalog {
         module: Option<&'static str>,
         layer: Layer,
     ) {
+        self.secret_requests.take();
         let index = *self.by_name.entry(name.clone()).or_insert(self.entries.len());
         match kind {
             SchemaKind::Request => self.add_side(Side::Request, &name, api_key, index),
@@ -358,6 +361,19 @@ impl Catalog {
     /// Whether the newest version of a request or response has secret fields.
     pub fn has_secrets(&self, key: ApiKey, side: Side) -> bool {
         self.api_plan(key, side, self.api_versions(key, side).last).is_some_and(Plan::has_secrets)
+    }
+
+    /// All versions of the requests that have secret fields.
+    pub(crate) fn requests_with_secrets(&self) -> impl Iterator<Item = &Plan> {
+        let requests = self.secret_requests.get_or_init(|| {
+            let keys = self.apis.iter().flatten().map(|api| api.key);
+            let with_versions = |key| {
+                let versions = self.api_versions(key, Side::Request);
+                (versions.first..=versions.last).map(move |version| (key, version))
+            };
+            keys.filter(|key| self.has_secrets(*key, Side::Request)).flat_map(with_versions).collect()
+        });
+        requests.iter().filter_map(|(key, version)| self.api_plan(*key, Side::Request, *version))
     }
 
     /// The header that precedes the body of a request or response.

@@ -65,6 +65,8 @@ pub struct Struct {
     pub unordered: bool,
     /// How to pass over the struct.
     pub skips: Box<[Skip]>,
+    /// Like `skips`, but passes over records and payloads too.
+    pub(crate) outline: Box<[Skip]>,
     /// What a struct in a record's key or value stands for.
     pub form: Form,
     /// The oneof of each field, by its declared index.

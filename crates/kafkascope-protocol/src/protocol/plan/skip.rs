@@ -44,9 +44,10 @@ impl Plan {
         for (element, skip) in self.elements.iter_mut().zip(elements) {
             element.skip = skip;
         }
-        let structs: Vec<Box<[Skip]>> = self.structs.iter().map(|structure| self.struct_skips(structure)).collect();
-        for (structure, skips) in self.structs.iter_mut().zip(structs) {
-            structure.skips = skips;
+        let steps = |structure| (self.struct_skips(structure, false), self.struct_skips(structure, true));
+        let structs: Vec<_> = self.structs.iter().map(steps).collect();
+        for (structure, steps) in self.structs.iter_mut().zip(structs) {
+            (structure.skips, structure.outline) = steps;
         }
         // Structs come before those that they contain.
         for index in (0..self.structs.len()).rev() {
@@ -79,14 +80,16 @@ impl Plan {
         }
     }
 
-    fn struct_skips(&self, structure: &Struct) -> Box<[Skip]> {
+    fn struct_skips(&self, structure: &Struct, is_outline: bool) -> Box<[Skip]> {
         if structure.unordered || structure.too_deep {
             return [Skip::Decode].into();
         }
         let mut steps: Vec<Skip> = Vec::new();
         for field in self.untagged(structure) {
             let step = match field.role {
-                FieldRole::Payload => Skip::Decode,
+                FieldRole::Payload if !is_outline => Skip::Decode,
+                _ if is_outline && field.ty == Type::Records => self.skip(Type::Bytes, field.nullable),
+                _ if is_outline && field.ty == Type::CompactRecords => self.skip(Type::CompactBytes, field.nullable),
                 _ if field.is_error_code => Skip::ErrorCode,
                 _ => self.skip(field.ty, field.nullable),
             };
