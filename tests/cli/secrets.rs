@@ -266,7 +266,10 @@ fn withholds_passwords_under_any_api_key_and_version() {
     let (plain, bearer) = (format!("\0alice\0{PASSWORD}"), format!("n,,\x01auth=Bearer {PASSWORD}\x01\x01"));
     let (mut checked, mut leaks) = (0, Vec::new());
     let frames = [alter_password(0), alter_password(1), login(1, &plain), login(2, &plain), login(2, &bearer)];
-    for (index, mut frame) in frames.into_iter().enumerate() {
+    // Without the last tag buffer, and with a stray byte.
+    let rest = &login(2, &plain)[4..];
+    let damaged = [crate::frame(&[&rest[..rest.len() - 1]]), crate::frame(&[rest, b"\0"])];
+    for (index, mut frame) in frames.into_iter().chain(damaged).enumerate() {
         for (key, version) in (0..100_i16).flat_map(|key| (0..20_i16).map(move |version| (key, version))) {
             frame[4..8].copy_from_slice(&[key.to_be_bytes(), version.to_be_bytes()].concat());
             let layout = dissect::fit_request(&catalog, ApiKey(key), version, &frame, true, 0).layout;
@@ -304,8 +307,8 @@ fn slices_have_no_part_of_a_mislabelled_password() {
 
 #[test]
 fn withholds_strings_with_control_characters_in_faulty_requests() {
-    let token = [b"\0\x18\0alice\0", PASSWORD.as_bytes()].concat();
-    // SaslAuthenticate v2 as Produce, with a stray byte or without its last one.
+    let token = [b"\0\x18\x01alice\x01", PASSWORD.as_bytes()].concat();
+    // SaslAuthenticate v2 of an unknown mechanism as Produce, with a stray byte or without its last one.
     for (version, end) in [(3, &[0, 0][..]), (9, &[0, 0]), (9, &[])] {
         let frame = crate::frame(&[&[0, 0, 0, version], b"\0\0\0\x02\0\x01c", &token, end]);
         let message = kafkascope::decode_request(&frame).unwrap();

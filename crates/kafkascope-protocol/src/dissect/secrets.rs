@@ -27,7 +27,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use super::decode::{Skipping, dissect};
-use super::primitive::{primitive, value_of};
+use super::primitive::primitive;
 use super::skip::after_outline;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
@@ -72,14 +72,15 @@ fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &Message
     let message = frame.get(if layout.has_size { 4 } else { 0 }..).unwrap_or_default();
     let [classic, flexible] = [1, 2].map(|version| after_outline(catalog.header(Side::Request, version)?, message));
     catalog.requests_with_secrets().any(|plan| {
-        let body = if plan.flexible { flexible } else { classic };
-        let Some(body) = body.filter(|body| after_outline(plan, body).is_some_and(<[u8]>::is_empty)) else {
-            return false;
-        };
+        let Some(body) = (if plan.flexible { flexible } else { classic }) else { return false };
         if plan.api_key == Some(ApiKey::SASL_AUTHENTICATE.0) {
-            // Any single string matches this layout.
-            let token = plan.untagged(plan.top()).first().and_then(|field| value_of(field.ty, body));
-            return matches!(token, Some(Value::Bytes(Some(token))) if is_sasl_token(token));
+            // Any single string matches this layout, so the token decides. Then the end may be wrong too.
+            let token = plan.untagged(plan.top()).first().and_then(|field| primitive(field.ty, Bytes::new(body)).ok());
+            return matches!(token, Some((rest, Value::Bytes(Some(token))))
+                if rest.len() <= MAX_STRAY_BYTES + usize::from(plan.flexible) && is_sasl_token(token));
+        }
+        if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
+            return false;
         }
         let other = MessageLayout { header: catalog.header_for(plan, Side::Request), body: Some(plan), ..*layout };
         let mut search = SecretSearch { options, is_found: false };
