@@ -8,7 +8,7 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use rustls::pki_types::UnixTime;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{ParsedExtension, X509Extension};
-use x509_parser::oid_registry::{OID_X509_EXT_SUBJECT_ALT_NAME, Oid};
+use x509_parser::oid_registry::{OID_KEY_TYPE_EC_PUBLIC_KEY, OID_X509_EXT_SUBJECT_ALT_NAME, Oid};
 use x509_parser::time::ASN1Time;
 
 use super::der::{Der, OID, SEQUENCE, SET, UTF8_STRING, encode};
@@ -99,15 +99,24 @@ impl<'a> Certificate<'a> {
     pub(super) fn alternative_names(&self) -> Option<Vec<(u8, &'a [u8])>> {
         let Some(extension) = self.extension(&OID_X509_EXT_SUBJECT_ALT_NAME) else { return Some(Vec::new()) };
         let names = Der(extension).enter(SEQUENCE)?.values()?;
-        // A string in parts would evade the constraints for its type.
-        let is_known = |tag| matches!(tag, EMAIL | DNS | DIRECTORY | URI | IP | 0xa0 | 0xa3 | 0xa5 | 0x88);
-        names.iter().all(|(tag, _)| is_known(*tag)).then_some(names)
+        names.iter().all(|(tag, _)| is_general_name(*tag)).then_some(names)
+    }
+
+    /// With TLS 1.2, OpenSSL also refuses an EC key that may not sign, although it accepts the chain.
+    pub(super) fn may_sign_key_exchange(&self) -> bool {
+        let is_ec = self.x509.public_key().algorithm.algorithm == OID_KEY_TYPE_EC_PUBLIC_KEY;
+        !is_ec || self.x509.key_usage().ok().flatten().is_none_or(|usage| usage.value.digital_signature())
     }
 
     pub(super) fn common_names(&self) -> impl Iterator<Item = String> {
         let names = self.x509.subject().iter_common_name();
         names.map(|name| text(name.attr_value().tag().0, name.as_slice()).unwrap_or_default())
     }
+}
+
+/// Whether a `GeneralName` can have this tag. A string in parts would evade the constraints for its type.
+pub(super) fn is_general_name(tag: u8) -> bool {
+    matches!(tag, EMAIL | DNS | DIRECTORY | URI | IP | 0xa0 | 0xa3 | 0xa5 | 0x88)
 }
 
 /// Encodes a distinguished name so that string types, case and extra spaces don't matter (RFC 5280, section 7.1). This

@@ -4,8 +4,11 @@
 
 use x509_parser::oid_registry::OID_X509_EXT_NAME_CONSTRAINTS;
 
-use super::certificate::{Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, shortened};
+use super::certificate::{
+    Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, is_general_name, shortened,
+};
 use super::der::{Der, EXPLICIT, SEQUENCE};
+use super::rules::Rules;
 
 /// Limits names times constraints, for each certificate below a CA.
 const MAX_COMPARISONS: usize = 100_000;
@@ -14,14 +17,21 @@ const MAX_COMPARISONS: usize = 100_000;
 type Name = (u8, Vec<u8>);
 
 /// Checks the certificates below a CA, which start with the server's. The error continues a sentence about the CA.
-pub(super) fn check(ca: &Certificate<'_>, below: &[&Certificate<'_>], host: Option<&str>) -> Result<(), String> {
+pub(super) fn check(
+    ca: &Certificate<'_>,
+    below: &[&Certificate<'_>],
+    host: Option<&str>,
+    rules: Rules,
+) -> Result<(), String> {
     let Some(extension) = ca.extension(&OID_X509_EXT_NAME_CONSTRAINTS) else { return Ok(()) };
     let [permitted, excluded] = subtrees(extension).ok_or("has invalid name constraints")?;
     for (depth, certificate) in below.iter().enumerate() {
         if depth > 0 && certificate.is_self_issued() {
             continue;
         }
-        let mut names = names(certificate, depth == 0).ok_or("has name constraints, and signed an invalid name")?;
+        // Java also takes the common name of a CA for a host.
+        let may_be_host = depth == 0 || rules == Rules::Java;
+        let mut names = names(certificate, may_be_host).ok_or("has name constraints, and signed an invalid name")?;
         // A wildcard can stand for an excluded host.
         let host = host.filter(|host| depth == 0 && super::host::address(host).is_none());
         names.extend(host.map(|host| (DNS, host.into())));
@@ -58,10 +68,10 @@ fn subtrees(extension: &[u8]) -> Option<[Vec<Name>; 2]> {
     lists.is_empty().then_some(found)
 }
 
-fn names(certificate: &Certificate<'_>, is_leaf: bool) -> Option<Vec<Name>> {
+fn names(certificate: &Certificate<'_>, may_be_host: bool) -> Option<Vec<Name>> {
     let mut names = certificate.alternative_names()?.into_iter().map(name).collect::<Option<Vec<_>>>()?;
     let subject = certificate.x509.subject();
-    if is_leaf && names.iter().all(|(tag, _)| *tag != DNS) {
+    if may_be_host && names.iter().all(|(tag, _)| *tag != DNS) {
         let is_host = |name: &String| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
         names.extend(certificate.common_names().filter(is_host).map(|name| (DNS, name.into())));
     }
@@ -71,7 +81,10 @@ fn names(certificate: &Certificate<'_>, is_leaf: bool) -> Option<Vec<Name>> {
 }
 
 fn name((tag, value): (u8, &[u8])) -> Option<Name> {
-    Some((tag, if tag == DIRECTORY { canonical(value)? } else { value.to_vec() }))
+    match tag {
+        DIRECTORY => Some((tag, canonical(value)?)),
+        _ => is_general_name(tag).then(|| (tag, value.to_vec())),
+    }
 }
 
 /// `None` if they can't be compared.
@@ -107,5 +120,17 @@ fn describe(tag: u8, name: &[u8], certificate: &Certificate<'_>) -> String {
         (IP, Some(address)) => address.to_string(),
         (DIRECTORY, _) if name == certificate.canonical_subject => certificate.subject(),
         _ => format!("a subjectAltName of {}", certificate.subject()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn subtrees_have_valid_tags() {
+        let permitted = |tag| subtrees(&[0x30, 9, 0xa0, 7, 0x30, 5, tag, 3, b'a', b'.', b'b']);
+        assert_eq!(permitted(DNS), Some([vec![(DNS, b"a.b".to_vec())], Vec::new()]));
+        assert_eq!(permitted(4), None);
     }
 }

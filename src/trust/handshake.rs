@@ -71,6 +71,9 @@ impl ServerCertVerifier for Verifier {
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         let certificate = parse(certificate)?;
+        if !matches!(*self.trust, Trust::Anything) && !certificate.may_sign_key_exchange() {
+            return Err(refuse("its certificate isn't for TLS servers: its key usage has no digitalSignature".into()));
+        }
         let scheme = self.algorithms.mapping.iter().find(|(scheme, _)| *scheme == signed.scheme);
         if scheme.is_some_and(|(_, all)| signature::is_by(&certificate, message, signed.signature(), all)) {
             Ok(HandshakeSignatureValid::assertion())

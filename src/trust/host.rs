@@ -32,7 +32,7 @@ pub(super) fn check(leaf: &Certificate<'_>, host: &str, rules: Rules, is_public:
     }
     let is_near = |name: &String| name.rsplit_once('*').is_some_and(|(_, end)| host.ends_with(end));
     let note = match names.iter().any(is_near) {
-        true if host.contains('_') => " (a wildcard doesn't stand for a dot or an underscore)",
+        true if host.contains('_') => " (a wildcard doesn't stand for a dot, or apply to a host with an underscore)",
         true => " (a wildcard must be in the first label of a domain, and doesn't stand for a dot)",
         false => "",
     };

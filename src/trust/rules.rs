@@ -76,7 +76,7 @@ impl Link<'_> {
             if (self.is_anchor || !is_as_sent) && !issued.fits_identifiers_of(self.certificate) {
                 return Err("has another key identifier or serial number than the one it signed refers to".into());
             }
-            constraints::check(self.certificate, self.below, host)?;
+            constraints::check(self.certificate, self.below, host, self.rules)?;
         }
         if self.below.is_empty() || !self.is_anchor || !is_as_sent {
             self.certificate.check_validity(now)?;
@@ -94,6 +94,10 @@ impl Link<'_> {
         }
         if x509.version().0 > 2 || (x509.version().0 < 2 && !x509.extensions().is_empty()) {
             return Err("has a version that is unknown or doesn't allow its extensions".into());
+        }
+        let has_critical_names = x509.subject_alternative_name().ok().flatten().is_some_and(|names| names.critical);
+        if self.rules == Rules::Java && x509.subject().iter().next().is_none() && !has_critical_names {
+            return Err("has neither a subject nor a critical subjectAltName".into());
         }
         let mut invalid = x509.extensions().iter().filter(|extension| extension.parsed_extension().error().is_some());
         match invalid.find(|extension| RESTRICTIONS.contains(&&*extension.oid.to_id_string())) {

@@ -140,6 +140,26 @@ fn public_wildcards_need_a_domain() {
     assert!(verify_with(&roots, &chain).unwrap_err().contains("a wildcard must be"));
 }
 
+/// Java refuses the first change of each pair, and OpenSSL the second.
+#[test]
+fn the_objections_of_both_add_up() {
+    for (first, second, cause) in [
+        ("leaf.subject=", "trust=ca", "neither a subject nor a critical subjectAltName"),
+        ("root.permit=example.test ca.cn=sub", "leaf.purpose=any", "name constraints that don't allow sub"),
+    ] {
+        assert_eq!([first, second].map(|change| verify(&Chain::new(change))), [Ok(()), Ok(())]);
+        let refusal = verify(&Chain::new(&format!("{first} {second}"))).unwrap_err();
+        assert!(refusal.contains(cause), "{refusal}");
+    }
+}
+
+#[test]
+fn ec_keys_need_the_usage_for_signatures() {
+    let may_sign = |changes| Certificate::parse(&Chain::new(changes).leaf).unwrap().may_sign_key_exchange();
+    assert!(may_sign("") && may_sign("leaf.key=rsa leaf.usage=encipher"));
+    assert!(!may_sign("leaf.usage=encipher"));
+}
+
 #[test]
 fn limits_the_work() {
     let refusal = |description: String| verify(&Chain::new(&description)).unwrap_err();

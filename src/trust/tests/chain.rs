@@ -94,6 +94,9 @@ impl<'a> Settings<'a> {
     }
 
     fn name(&self, role: &str, style: Option<&str>) -> Vec<u8> {
+        if self.get(role, "subject") == Some("") {
+            return encode(SEQUENCE, &[]);
+        }
         let common = self.get(role, "cn").map_or_else(|| format!("Test_{role}"), str::to_owned).replace("t_", "t ");
         let value = |text: &str| match style {
             Some("printable") => encode(19, text.as_bytes()),
