@@ -18,9 +18,10 @@ const SUBJECTS_CUT: usize = 1000;
 const VERSIONS_CUT: usize = 500;
 /// Limit for the versions of a subject after those.
 const MAX_UNLISTED_VERSIONS: i32 = 100_000;
-/// Numbers of ids that are tried to find schemas that the list of subjects lacks: above the highest id, and in all.
-const PROBES_ABOVE: u64 = 10;
-const PROBES: usize = 100;
+/// Ids that are tried to find schemas that the list of subjects lacks: above the highest one until a gap, and below it.
+const MAX_PROBES_ABOVE: u64 = 10_000;
+const MAX_GAP: u64 = 10;
+const PROBES_BELOW: usize = 100;
 
 /// The schemas of a registry.
 #[derive(Debug, Default)]
@@ -43,7 +44,11 @@ impl Download {
         // Servers without contexts take the wildcard literally, and find nothing.
         let prefixes: &[&str] = if client.url.has_context() { &[""] } else { &["&subjectPrefix=%3A%2A%3A", ""] };
         for prefix in prefixes {
-            if download.pages(client, prefix, progress)? && !download.rows.is_empty() {
+            if !download.pages(client, prefix, progress)? {
+                // The next prefix would only find the default context.
+                break;
+            }
+            if !download.rows.is_empty() {
                 return Ok(download);
             }
         }
@@ -52,9 +57,13 @@ impl Download {
             download.subject(client, subject, progress)?;
         }
         let count = names.len();
-        let unlisted = download.unlisted_subject(client, &names)?.map(|subject| {
-            format!("the registry lists {count} subjects, but also has {}", display_text(subject.as_bytes()))
-        });
+        let unlisted = match download.unlisted_subject(client, &names) {
+            Ok(subject) => subject.map(|subject| format!("but also has {}", display_text(subject.as_bytes()))),
+            Err(Failure::Unavailable(cause)) => return Err(cause),
+            Err(Failure::Status(status)) if !has_pages => Some(format!("and others can't be ruled out: {status}")),
+            Err(_) => None,
+        };
+        let unlisted = unlisted.map(|reason| format!("the registry lists {count} subjects, {reason}"));
         let is_suspect = !has_pages && count > 0 && count % SUBJECTS_CUT == 0;
         let suspicion = is_suspect.then(|| format!("the registry lists exactly {count} subjects, and may have more"));
         download.unlisted = unlisted.or(suspicion);
@@ -154,20 +163,25 @@ impl Download {
     ///
     /// The length of a list doesn't show whether it was cut: Apicurio removes artifacts of other types afterwards, and
     /// lists only one group.
-    fn unlisted_subject(&self, client: &Client, listed: &BTreeSet<String>) -> Result<Option<String>, String> {
+    fn unlisted_subject(&self, client: &Client, listed: &BTreeSet<String>) -> Result<Option<String>, Failure> {
         let get = |path: String| match client.get(&path) {
-            Err(Failure::Unavailable(cause)) => Err(cause),
-            answer => Ok(answer.unwrap_or_default()),
+            Err(Failure::Status(status)) if status.is_missing() || status.is_unknown_call() => Ok(Value::Null),
+            answer => answer,
         };
-        let highest = self.ids.last().copied().unwrap_or(0).saturating_add(PROBES_ABOVE);
-        for id in (1..=highest).rev().filter(|id| !self.ids.contains(id)).take(PROBES) {
+        let highest = self.ids.last().copied().unwrap_or(0);
+        let mut last_found = highest;
+        let above = (1..=MAX_PROBES_ABOVE).map(|step| highest.saturating_add(step));
+        for id in above.chain((1..highest).rev().filter(|id| !self.ids.contains(id)).take(PROBES_BELOW)) {
+            if id.saturating_sub(last_found) > MAX_GAP {
+                continue;
+            }
             let uses = get(format!("/schemas/ids/{id}/versions"))?;
             let mut subjects = uses.as_array().into_iter().flatten().filter_map(|row| row.get("subject")?.as_str());
-            if let Some(subject) = subjects.find(|subject| !listed.contains(*subject))
-                && Row::from_json(&get(format!("/schemas/ids/{id}"))?).is_some_and(|row| row.into_schema().is_ok())
-            {
+            let Some(subject) = subjects.find(|subject| !listed.contains(*subject)) else { continue };
+            if Row::from_json(&get(format!("/schemas/ids/{id}"))?).is_some_and(|row| row.into_schema().is_ok()) {
                 return Ok(Some(subject.to_owned()));
             }
+            last_found = last_found.max(id);
         }
         Ok(None)
     }

@@ -152,8 +152,9 @@ impl Apicurio {
 fn partial_downloads_are_no_success() {
     let old = Apicurio { artifacts: 12, max_subjects: 10, has_pages: false, open_api: 0..0 };
     for (registry, saved, problem) in [
-        (old.clone(), 10, Some("lists 10 subjects, but also has \"s12\"")),
+        (old.clone(), 10, Some("lists 10 subjects, but also has \"s11\"")),
         (Apicurio { open_api: 2..5, ..old.clone() }, 7, Some("lists 7 subjects, but also has")),
+        (Apicurio { artifacts: 40, open_api: 8..30, ..old.clone() }, 7, Some("but also has \"s30\"")),
         (Apicurio { max_subjects: 20, open_api: 10..13, ..old.clone() }, 9, None),
         (Apicurio { has_pages: true, ..old.clone() }, 12, None),
         (Apicurio { has_pages: true, artifacts: 40, open_api: 3..30, ..old.clone() }, 13, None),
@@ -166,6 +167,21 @@ fn partial_downloads_are_no_success() {
         assert!(outcome.error.contains(problem.unwrap_or("saved")), "{}", outcome.error);
         assert_eq!(outcome.error.contains("apicurio.ccompat.max-subjects"), problem.is_some());
     }
+}
+
+#[test]
+fn failed_pages_are_not_replaced_by_the_default_context() {
+    let server = Server::start(|target| match target.split('?').next().unwrap() {
+        "/schemas" if target.contains("subjectPrefix") => error(40301, "no"),
+        "/schemas" if target.contains("offset=0") => ok(&rows(0..1)),
+        "/subjects" if target.contains("offset=0") => ok(&json!(["s0", ":.x:s1"])),
+        "/schemas" | "/subjects" => ok(&json!([])),
+        "/subjects/s0/versions" | "/subjects/%3A.x%3As1/versions" => ok(&json!([1])),
+        path if path.ends_with("/versions/1") => ok(&json!({ "id": 1, "schema": "\"int\"" })),
+        _ => error(40403, ""),
+    });
+    let saved = parsed(&Home::new().succeed(&format!("schema fetch {}", server.url)));
+    assert_eq!([&saved[0]["subject"], &saved[1]["subject"]], [":.x:s1", "s0"]);
 }
 
 #[test]
