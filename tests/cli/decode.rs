@@ -184,6 +184,8 @@ fn headers_have_formats() {
         ("records.headers.kafka_dlt-original-offset=47110", "a"),
         ("records.headers.value=47110", "a"),
         ("records.headers.price<10", "b"),
+        ("records.headers.price=12.500", "a"),
+        ("records.headers.key=price records.headers.value<10", "b"),
         ("records.headers.price>=12.50", "a"),
     ] {
         assert_eq!(conversation.select(&rules, filter), values, "{filter}");

@@ -621,6 +621,12 @@ fn printable_values_are_not_taken_for_notations() {
         assert_eq!(line["_decoded"]["value"], expected, "{input}");
         assert_eq!(run.err.contains("could also be the data"), is_ambiguous, "{input}");
     }
+    for (format, damaged, cause) in
+        [("long", "0000002a", "expected 8 bytes, found 4"), ("protobuf", "0a 09 61 62 63 64", "at most 4, found 9")]
+    {
+        let run = run(&["--as", "value", "--decode", format, damaged]);
+        assert!(run.out.contains(cause), "{}", run.out);
+    }
     let run = run_with(&["--format", "json", "--decode", "json"], document.as_bytes());
     assert!(run.out.contains(document), "{}", run.out);
 }

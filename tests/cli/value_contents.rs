@@ -222,6 +222,8 @@ fn connect_types_in_avro() {
         ("value.born = 19948", "0"),
         // As text, both dates are before this.
         ("value.born < 5000", "1"),
+        ("value.born > 2025", ""),
+        ("value.born < 1970", "1"),
         ("value.at < \"1970-01-01 00:00:01\"", "12"),
         ("value.took > 90s", "1"),
         ("value.took = 1", "02"),

@@ -11,7 +11,7 @@
 //!      lines.
 //!    - Groups of four or more digits are little-endian words if the offset has no colon (`hexdump`, `od -x`),
 //!      otherwise bytes in order (`xxd`).
-//! 3. **PostgreSQL's `bytea`**: the only escape is a `\x` before a word of more than two hex digits.
+//! 3. **PostgreSQL's `bytea`**: each escape is a `\x` before a word of more than two hex digits.
 //! 4. **Array**: numbers in brackets: `{…}`, `[…]`, `(…)`, `<…>`. Numbers with `0x` are hex, and other numbers next to
 //!    them decimal. Without any `0x`, all numbers have the same base:
 //!    - hex if one contains a letter, or in `<…>` without commas (Node.js buffers);
@@ -140,8 +140,12 @@ fn parse_text(text: &str) -> Result<PastedBytes, PasteError> {
     if let Some(dump) = dump::parse(text) {
         return dump;
     }
-    if let Some(bytea) = bytea::parse(text) {
-        return bytea;
+    if let Some(values) = bytea::parse(text) {
+        let join = |mut all: PastedBytes, value: PastedBytes| {
+            all.bytes.extend(value.bytes);
+            PastedBytes { missing: value.missing, ..all }
+        };
+        return values?.into_iter().reduce(join).ok_or(PasteError::Empty);
     }
     if let Some(array) = array::parse(text) {
         return array;

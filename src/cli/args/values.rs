@@ -14,7 +14,7 @@ pub(crate) struct ValueOptions {
     /// Decode keys and values of TOPIC: json, avro:FILE, ...
     ///
     /// FORMAT is `string`, `json`, `hex`, `short`, `int`, `long`, `float`, `double`, `uuid`, `protobuf` (without a
-    /// schema), `avro:FILE.avsc` or `protobuf:FILE.proto#pkg.Message`. A descriptor set can replace the .proto file.
+    /// schema), `avro:FILE.avsc`, `avro:FILE.avsc#NAME` or `protobuf:FILE.proto#pkg.Message`. A descriptor set can replace the .proto file.
     ///
     /// `orders=json` applies to keys and values, `orders:value=json` only to values, `orders:headers.tries=int` to a
     /// header, and `payments-*=string` to all topics that start with `payments-`. Can be repeated; the last rule that matches applies. The settings file can

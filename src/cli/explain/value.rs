@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Format, Tree, dissect_value};
-use kafkascope_protocol::paste::PastedBytes;
+use kafkascope_protocol::dissect::{DecodeOptions, Format, Node, NodeKind, Part, Tree, dissect_value};
+use kafkascope_protocol::paste::{PasteFormat, PastedBytes};
 use kafkascope_protocol::render::json;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
@@ -30,7 +30,7 @@ pub(super) enum TextReading {
     Notation,
     /// The key or value itself.
     Itself,
-    /// Both fit its format or schema.
+    /// A notation, although the text fits the format or schema too.
     Either,
 }
 
@@ -51,16 +51,23 @@ impl<'a> Origin<'a> {
         let fits = |bytes: &[u8]| {
             let mut tree = Tree::with_options(decoding);
             dissect_value(self.topic.as_bytes(), self.part, bytes, &mut tree);
-            match tree.schema_value(bytes, VALUE_NODE) {
-                Some(value) => value.problem().is_none(),
-                None => tree.format_of(VALUE_NODE).is_some_and(|format| format.decode(bytes).note.is_none()),
+            // Hex digits are often valid Protobuf with unknown fields, and any eight of them a `long`.
+            let is_unknown = |node: &Node<'_>| matches!(node.kind, NodeKind::Part(Part::UnknownTag(..)));
+            match (tree.schema_value(bytes, VALUE_NODE), tree.format_of(VALUE_NODE)) {
+                (Some(value), _) => value.problem().is_none() && !tree.nodes().iter().any(is_unknown),
+                (_, format) => format.is_some_and(|format| !format.is_scalar() && format.decode(bytes).note.is_none()),
             }
         };
         // Its arrays and strings can look like notations.
         let is_json_object = || text.trim_ascii_start().starts_with(b"{") && Format::Json.decode(text).value.is_some();
+        // Unlike hex and dumps, text can look like these by chance.
+        let is_chance = |part: &PastedBytes| {
+            matches!(part.format, PasteFormat::Base64 | PasteFormat::DecimalArray | PasteFormat::Escapes)
+                && !fits(&part.bytes)
+        };
         if !fits(text) {
             TextReading::Notation
-        } else if !parts.iter().any(|part| fits(&part.bytes)) || is_json_object() {
+        } else if parts.iter().all(is_chance) || is_json_object() {
             TextReading::Itself
         } else {
             TextReading::Either

@@ -10,7 +10,7 @@ use kafkascope_protocol::render::datum::{self, Scalar, Sink};
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
-use super::datum::{DatumMatcher, Target, accepts_text};
+use super::datum::{DatumMatcher, Target, accepts_digits, accepts_text};
 use super::elements::{Elements, Kind};
 use super::evaluation::Evaluation;
 use super::{Condition, Field, Operator};
@@ -98,7 +98,7 @@ impl<'m, 'p> Contents<'m, 'p> {
             self.each(|evaluation, _, number, _| {
                 evaluation.note(number, named & 1 << number != 0, |condition| match value {
                     Value::Bytes(Some(bytes)) if let Some(scalar) = scalar => {
-                        accepts_text(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
+                        accepts_digits(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
                     }
                     Value::Bytes(Some(bytes)) => accepts_text(condition, bytes),
                     Value::Bytes(None) if condition.accepts_null() => true,
@@ -243,7 +243,8 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
                     if is_number { Scalar::Digits(scalar.as_bytes()) } else { Scalar::Text(scalar.as_bytes()) };
                 DatumMatcher::new(&mut self.evaluation, &self.targets, part).scalar(scalar);
             } else if member.field().is_some_and(|field| !field.is_record_part()) {
-                let value = scalar.parse().map_or(Value::String(Some(scalar.as_bytes())), Value::Int);
+                let value = scalar.parse().map(Value::Int).or_else(|_| scalar.parse().map(Value::Float));
+                let value = value.unwrap_or(Value::String(Some(scalar.as_bytes())));
                 self.value_of(Some("value"), member, value);
             }
         }

@@ -65,11 +65,21 @@ pub(super) struct DatumMatcher<'e, 'm, 'p> {
     open: Vec<(usize, i64)>,
     /// The open branches of unions: the length of their path, and their name after a dot.
     branches: Vec<(usize, String)>,
+    /// The next scalar is the number of a date or time whose text has been compared.
+    is_after_time: bool,
 }
 
 impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
     pub(super) fn new(evaluation: &'e mut Evaluation<'m, 'p>, targets: &'e [Target], part: RecordPart) -> Self {
-        Self { evaluation, targets, part, path: Vec::new(), open: Vec::new(), branches: Vec::new() }
+        Self {
+            evaluation,
+            targets,
+            part,
+            path: Vec::new(),
+            open: Vec::new(),
+            branches: Vec::new(),
+            is_after_time: false,
+        }
     }
 
     /// Evaluates the conditions on JSON text. Other bytes meet none.
@@ -146,6 +156,7 @@ impl Sink for DatumMatcher<'_, '_, '_> {
     const FORMS: Forms = Forms::Both;
 
     fn name(&mut self, name: Name<'_>) {
+        self.is_after_time = false;
         self.path.truncate(self.open.last().map_or(0, |(length, _)| *length));
         self.path.push(b'.');
         self.path.extend_from_slice(match name {
@@ -157,6 +168,7 @@ impl Sink for DatumMatcher<'_, '_, '_> {
     fn scalar(&mut self, scalar: Scalar<'_>) {
         match scalar {
             Scalar::Json(text) => self.plain_json(text.as_bytes()),
+            _ if std::mem::take(&mut self.is_after_time) => self.compare(scalar, |condition| !has_year(condition)),
             _ => self.compare(scalar, |_| true),
         }
     }
@@ -165,7 +177,11 @@ impl Sink for DatumMatcher<'_, '_, '_> {
         // Numbers are compared with the number of a time, which follows.
         let has_number = |condition: &Condition| literals(condition).any(|literal| Decimal::parse(literal).is_some());
         let is_time = !matches!(text, Scalar::Digits(_));
-        self.compare(text, |condition| !(is_time && condition.operator.is_ordering() && has_number(condition)));
+        self.is_after_time = is_time && !matches!(text, Scalar::Duration(_));
+        let is_date = self.is_after_time;
+        self.compare(text, |condition| {
+            !(is_time && condition.operator.is_ordering() && has_number(condition)) || is_date && has_year(condition)
+        });
     }
 
     fn open_branch(&mut self, name: &str) {
@@ -210,6 +226,12 @@ impl Sink for DatumMatcher<'_, '_, '_> {
     }
 }
 
+/// Whether a condition such as `> 2024` is about a year, and not about the number of a date or time.
+fn has_year(condition: &Condition) -> bool {
+    let is_year = |literal: &[u8]| matches!(literal, [b'1', b'9', _, _] | [b'2', b'0', _, _]);
+    condition.operator.is_ordering() && literals(condition).any(is_year)
+}
+
 fn accepts(condition: &Condition, scalar: Scalar<'_>) -> bool {
     match scalar {
         Scalar::Null | Scalar::Json(_) => condition.accepts_null(),
@@ -239,7 +261,7 @@ fn accepts(condition: &Condition, scalar: Scalar<'_>) -> bool {
 }
 
 /// Compares a number exactly, however many digits it has.
-fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
+pub(super) fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
     let order = |literal: &[u8]| Some(Decimal::parse(digits)?.compare(&Decimal::parse(literal)?));
     let is_integer = |value: &Value| match value {
         Value::Any(_, Some(number)) => accepts_order(condition.operator, order(number.to_string().as_bytes())),

@@ -4,7 +4,7 @@ use super::row::may_hold_zeros;
 use super::{
     PasteError, PasteFormat, PastedBytes,
     array::json_values,
-    base64,
+    base64, bytea,
     escapes::starts_with_bytes,
     hex, parse, parse_text,
     row::{Row, is_border, margin, may_be_log_line},
@@ -34,6 +34,11 @@ pub fn parse_log(input: &[u8]) -> Result<PastedLog, PasteError> {
     let text = decode(input);
     if let Some(log) = text.as_deref().and_then(json_log) {
         return Ok(log);
+    }
+    if let Some(Ok(parts)) = text.as_deref().and_then(bytea::parse)
+        && parts.len() > 1
+    {
+        return Ok(PastedLog { parts, skipped: None });
     }
     // Large texts that don't start with bytes are logs. Parsing them as a whole would take longer than all of the rest.
     let start = text.as_deref().and_then(start_of_large).map_or(Ok(()), |start| parse(start.as_bytes()).map(|_| ()));

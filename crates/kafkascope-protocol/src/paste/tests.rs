@@ -51,6 +51,8 @@ fn parses_bytea() {
             "7,\\x0000000f003c0002,2026-09-21",
         ],
     );
+    let rows = parse_log(b" payload\n---------\n \\x0c7402\n \\x0c7404\n(2 rows)\n").unwrap().parts;
+    assert_eq!(rows.into_iter().map(|row| row.bytes).collect::<Vec<_>>(), [[12, 0x74, 2], [12, 0x74, 4]]);
     check(PasteFormat::Escapes, b"\0ab", &["b'\\x00ab'", "\\x00a\\x62"]);
     check(PasteFormat::Escapes, b"\0abg", &["\\x00abg"]);
 }

@@ -209,6 +209,8 @@ impl Part {
         let has_decoded = self.counts.decoded > 0;
         match &first.bad.detail {
             _ if defect == Defect::Unframed => self.needs_schemas(percent).then_some(Severity::Error),
+            // Numbers have no prefix that other data could have by chance.
+            Detail::NotScalar(..) => Some(if has_decoded { Severity::Error } else { Severity::Warning }),
             _ if !has_decoded && named <= plain => None,
             // A rule for a topic also applies to its keys, which are often plain text.
             Detail::Misfit(misfit) if !has_decoded && misfit.is_of_rule => {

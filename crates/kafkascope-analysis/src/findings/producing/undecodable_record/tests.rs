@@ -353,4 +353,5 @@ fn numbers_of_the_wrong_size_are_reported() {
     let expected = "1 value in orders doesn't fit its format: partition 3, offset 1, from an unknown producer (4 bytes: \
                     not a valid long)";
     assert_eq!(summaries(&findings, "undecodable-record"), [expected]);
+    assert_eq!(findings[0].severity, Severity::Error);
 }
