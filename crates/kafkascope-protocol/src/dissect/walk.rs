@@ -681,7 +681,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
     #[cold]
     fn wire_fault(&mut self, name: &str, ty: &str, input: Bytes<'_>, error: &Err<WireError>) {
         let (Err::Error(error) | Err::Failure(error)) = error else { return };
-        let at = Span { buffer: self.buffer, start: error.offset, len: input.len() as u32 };
+        // In a group, the error is somewhere after the start of the input.
+        let len = (input.offset() + input.len() as u32).saturating_sub(error.offset);
+        let at = Span { buffer: self.buffer, start: error.offset, len };
         let ran_out = matches!(error.kind, WireErrorKind::UnexpectedEnd { .. } | WireErrorKind::LengthTooLarge { .. });
         if ran_out && !self.complete && self.buffer > 0 {
             // The decompression error has already been reported.

@@ -1,10 +1,12 @@
 //! Protobuf without a schema. The bytes are examples of <https://protobuf.dev/programming-guides/encoding/>, or
 //! follow its rules.
 
+use kafkascope_protocol::dissect::{DecodeOptions, NodeKind, Tree, dissect_value};
+use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_testing::{hex, thoroughness};
 use serde_json::json;
 
-use super::{decode, with_rule};
+use super::{CATALOG, decode, with_rule};
 
 #[test]
 fn fields_are_named_by_their_numbers() {
@@ -44,4 +46,13 @@ fn random_bytes_are_covered_by_the_tree() {
         whole += usize::from(decode(&decoders, &bytes).note.is_none());
     }
     assert!(whole > 0);
+}
+
+#[test]
+fn a_fault_in_a_group_ends_with_the_value() {
+    let (decoders, bytes) = (with_rule("protobuf", ""), hex("33 3b 62 6f 6f"));
+    let mut tree = Tree::with_options(DecodeOptions { decoders: Some(&decoders), ..DecodeOptions::new(&CATALOG) });
+    dissect_value(b"t", RecordPart::Value, &bytes, &mut tree);
+    let fault = tree.nodes().iter().find(|node| matches!(node.kind, NodeKind::Fault(_))).unwrap();
+    assert_eq!((fault.span.start, fault.span.len), (3, 2));
 }
