@@ -44,6 +44,7 @@ mod schemas;
 mod secrets;
 mod slice;
 mod stats;
+mod streams;
 mod summary;
 mod tables;
 mod topics;

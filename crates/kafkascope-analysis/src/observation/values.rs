@@ -255,6 +255,16 @@ impl Reader<'_> {
         }
     }
 
+    /// Counts the application's data if it has no schema.
+    fn add_unframed(&mut self, part: RecordPart, bytes: &[u8], span: Span) {
+        let Some(batch) = &mut self.batch else { return };
+        if bytes.len() == size_of::<i64>() && matches!(Framing::read(bytes), Framing::Id(_)) {
+            batch.counts(part).ambiguous += 1;
+        } else {
+            self.add(part, Defect::Unframed, span, || if bytes.is_empty() { Detail::Empty } else { Detail::NoId });
+        }
+    }
+
     fn skip(&mut self, obstacle: Obstacle) {
         let Some(batch) = &mut self.batch else { return };
         match batch.skipped.last_mut() {
@@ -266,7 +276,14 @@ impl Reader<'_> {
     fn examine(&mut self, member: Member<'_>, value: &SchemaValue<'_, '_>) {
         let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
         let Some(problem) = value.problem() else {
-            let Some(schema) = value.data_schema() else { return };
+            let Some(schema) = value.data_schema() else {
+                if value.data_format().is_some() {
+                    batch.counts(part).decoded += 1;
+                } else if let Some(data) = value.layout_data() {
+                    self.add_unframed(part, data, value.span);
+                }
+                return;
+            };
             let is_of_rule = || self.options.decoders.is_some_and(|decoders| decoders.is_of_rule(schema));
             // With a schema of the registry, only missing indexes cause a remark.
             if value.remark().is_none() || is_of_rule() {
@@ -393,11 +410,8 @@ impl<'m> Visitor<'m> for Reader<'m> {
             }
             _ => return,
         };
-        let (Some(part), Some(batch)) = (self.record_part(member), &mut self.batch) else { return };
-        if bytes.len() == size_of::<i64>() && matches!(Framing::read(bytes), Framing::Id(_)) {
-            batch.counts(part).ambiguous += 1;
-        } else {
-            self.add(part, Defect::Unframed, span, || if bytes.is_empty() { Detail::Empty } else { Detail::NoId });
+        if let Some(part) = self.record_part(member) {
+            self.add_unframed(part, bytes, span);
         }
     }
 

@@ -180,6 +180,23 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         }
     }
 
+    /// The format that a rule gives the data in its layout.
+    pub fn data_format(&self) -> Option<Format> {
+        if let Shape::Wrapped(wrapped) = self.reading.shape { wrapped.format } else { None }
+    }
+
+    /// The first data in its layout that isn't null.
+    pub fn layout_data(&self) -> Option<&'b [u8]> {
+        let Shape::Wrapped(wrapped) = self.reading.shape else { return None };
+        let mut first = None;
+        wrapped.layout.split(Bytes::new(self.bytes), &mut |piece, _, _| {
+            if let Piece::Data(_, bytes) = piece {
+                first.get_or_insert(bytes);
+            }
+        });
+        first
+    }
+
     /// What readers of its fields have to know.
     #[inline]
     pub fn remark(&self) -> Option<Remark<'p>> {
@@ -273,11 +290,12 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
                 Piece::Part(part) => visitor.part(part, span),
                 Piece::Enter(scope) => visitor.enter(scope, start),
                 Piece::Leave(scope) => visitor.leave(scope, end),
-                Piece::Data(field, bytes) => match self.reading.inner(wrapped, bytes) {
-                    Some(inner) => {
+                Piece::Data(field, bytes) => match (wrapped.format, self.reading.inner(wrapped, bytes)) {
+                    (Some(format), _) => visitor.content(Member::Field(field), bytes, format, span),
+                    (None, Some(inner)) => {
                         visitor.schema_value(Member::Field(field), &SchemaValue::new(inner, bytes, span, None));
                     }
-                    None => visitor.value(Member::Field(field), Value::Bytes(Some(bytes)), span),
+                    (None, None) => visitor.value(Member::Field(field), Value::Bytes(Some(bytes)), span),
                 },
             }
         });

@@ -65,10 +65,11 @@ impl<'p> TopicSchemas<'p> {
     /// Also returns the formats of the topic. `None` if nothing in it can have a schema.
     pub(super) fn new(decoders: Option<&'p Decoders>, topic: &[u8]) -> (Formats, Option<Self>) {
         let (formats, given) = decoders.map(|decoders| decoders.for_topic(topic)).unwrap_or_default();
-        let has_json = [formats.key, formats.value].contains(&Some(Format::Json));
+        let has_format =
+            [formats.key, formats.value].into_iter().flatten().any(|it| it == Format::Json || it.is_scalar());
         let layouts = [RecordPart::Key, RecordPart::Value].map(|part| Candidates::of(topic, part));
         let has_schemas = decoders.is_some_and(Decoders::has_registry) || given.iter().any(Option::is_some);
-        if !has_schemas && !has_json && !layouts.into_iter().any(Candidates::has_named) {
+        if !has_schemas && !has_format && !layouts.into_iter().any(Candidates::has_named) {
             return (formats, None);
         }
         let topic = super::topics::topic_name(topic).and_then(|name| ArrayString::from(name).ok()).unwrap_or_default();
@@ -87,10 +88,10 @@ impl<'p> TopicSchemas<'p> {
         header: Option<SchemaHeader<'_>>,
         bytes: &[u8],
     ) -> Option<Reading<'p>> {
-        let mut reading = if matches!(format, None | Some(Format::Json)) && self.part(part).layouts.may_fit(bytes) {
-            self.with_layouts(part, format, header, bytes)?
-        } else {
-            self.without_layout(part, format, header, bytes)?
+        let mut reading = match (format, self.part(part).layouts.may_fit(bytes)) {
+            (None | Some(Format::Json), true) => self.with_layouts(part, format, header, bytes)?,
+            (Some(format), true) if format.is_scalar() => self.scalar_in_layout(part, format, bytes)?,
+            _ => self.without_layout(part, format, header, bytes)?,
         };
         reading.decoders = self.decoders;
         Some(reading)

@@ -89,6 +89,11 @@ impl Field {
 }
 
 impl RecordLayout {
+    /// Whether other data is unlikely to fit, even without times: it starts with a format or a length of four bytes.
+    pub(in crate::dissect) fn is_distinctive(&self) -> bool {
+        matches!(self.steps.first(), Some(Step::Format(_) | Step::Field(_, Kind::Data(Extent::Int32))))
+    }
+
     /// Passes on each piece with its start and end. Returns `None`, possibly after some pieces, unless all bytes fit.
     pub(in crate::dissect) fn split<'b>(
         &'static self,

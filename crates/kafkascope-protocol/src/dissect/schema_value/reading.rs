@@ -2,7 +2,7 @@
 
 use super::SchemaValue;
 use super::layout::RecordLayout;
-use crate::dissect::{Decoders, Fault, FaultKind, Part, Span, Visitor};
+use crate::dissect::{Decoders, Fault, FaultKind, Format, Part, Span, Visitor};
 use crate::protocol::Struct;
 use crate::values::framing::{Framing, Marker, SchemaHeader, delimited, message_indexes, message_name, other_format};
 use crate::values::registry::SchemaType;
@@ -42,6 +42,15 @@ pub(in crate::dissect) struct Wrapped<'p> {
     pub(in crate::dissect) schemas: [Option<&'p RecordSchema>; 2],
     /// The first schema is that of a rule, and applies to all data.
     pub(in crate::dissect) is_given: bool,
+    /// The scalar format of a rule, which all data has.
+    pub(in crate::dissect) format: Option<Format>,
+}
+
+impl Wrapped<'_> {
+    /// A layout whose data has no schema or format.
+    pub(in crate::dissect) fn new(layout: &'static RecordLayout) -> Self {
+        Self { layout, schemas: [None; 2], is_given: false, format: None }
+    }
 }
 
 /// The type of the data.

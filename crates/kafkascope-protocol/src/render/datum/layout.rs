@@ -2,7 +2,7 @@
 //! paths, and the fields of the layout join them.
 
 use super::{Container, Forms, Name, Scalar, Sink, emit_data, json, logical_text, scalar};
-use crate::dissect::{Member, SchemaValue, Scope, Span, Value, ValueProblem, Visitor};
+use crate::dissect::{DecodedValue, Format, Member, SchemaValue, Scope, Span, Value, ValueProblem, Visitor};
 use crate::protocol::{Encoding, Field, Logical, Plan, Type};
 use crate::values::framing::as_text;
 use crate::values::logical::Text;
@@ -71,6 +71,15 @@ impl<'p, S: Sink + ?Sized> Visitor<'p> for Mapper<'_, 'p, S> {
         };
         self.sink.name(Name::Key([name(field), suffix].concat().as_bytes()));
         self.sink.scalar(scalar);
+    }
+
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
+        let (Member::Field(field), Some(value)) = (member, format.decode(bytes).value) else { return };
+        self.sink.name(Name::Key(name(field).as_bytes()));
+        self.sink.scalar(match &value {
+            DecodedValue::Text(text) => Scalar::Text(text.as_bytes()),
+            DecodedValue::Json(json) => Scalar::Json(json),
+        });
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

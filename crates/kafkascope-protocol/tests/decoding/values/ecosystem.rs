@@ -173,8 +173,8 @@ fn text_needs_no_schema_in_the_topics_of_streams() {
     let none = Decoders::default();
     let [key, value] = written(&none, "text-windows-changelog", 0);
     assert_eq!((key, value), (json!({"_content": "ann", "_windowStart": MINUTE, "_sequence": 0}), Value::Null));
-    let change = json!({"_content": "teapot", "_old": "tea", "_change": "both"});
-    assert_eq!(written(&none, "text-groups-repartition", 1)[1], change);
+    // Avro without a framing can have the same bytes.
+    assert_eq!(written(&none, "text-groups-repartition", 1)[1], Value::Null);
     assert_eq!(written(&none, "text-minutes", 0)[0], Value::Null);
     // The hint to use a registry stays.
     assert_eq!(written(&none, "avro-windows-changelog", 0)[0], Value::Null);
