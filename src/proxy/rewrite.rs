@@ -116,7 +116,7 @@ impl Rewriter {
         let mut finder = Finder::default();
         let outcome = dissect::<dyn Visitor>(&layout, frame, &mut finder);
         let mut rewritten = Rewritten::default();
-        if let Some(api) = self.api(key).filter(|_| outcome.undecoded > 0) {
+        if let Some(api) = self.api(key).filter(|_| outcome.undecoded > 0 || outcome.faults > 0) {
             let text = "can't be decoded completely; the client may bypass the proxy with addresses from it";
             rewritten.notes.push(format!("a {} v{version} response {text}", api.name));
         }

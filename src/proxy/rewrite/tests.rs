@@ -117,6 +117,14 @@ fn caps_only_the_versions_of_apis_with_addresses() {
 }
 
 #[test]
+fn a_tagged_field_that_ends_within_an_endpoint_is_noted() {
+    // The size of `NodeEndpoints` leaves out the rack and the tags of its element.
+    let frame = b"\0\0\0\x25\0\0\0\x3b\0\0\0\0\0\0\0\0\0\0\0\x01\x01\0\x10\x02\0\0\0\x01\x07broker\0\0\x23\x84\0\0";
+    let (_, notes) = rewritten("Fetch", 16, frame, "l");
+    assert!(notes[0].starts_with("a Fetch v16 response can't be decoded completely"), "{notes:?}");
+}
+
+#[test]
 fn a_response_of_an_unknown_layout_is_unchanged_and_noted() {
     let frame = [0, 0, 0, 7, 0, 0, 0, 1, 0xff, 0xff, 0xff];
     let (same, notes) = rewritten("Metadata", 99, &frame, "l");
