@@ -135,3 +135,11 @@ fn a_second_layout_with_times_needs_a_schema() {
     let key = join(&[&int(1), &long(60_000), &int(0)]);
     assert_eq!(Topic::new("a-changelog", "key", "o-value", &[key]).decoded(""), json!([null]));
 }
+
+#[test]
+fn a_schema_id_is_not_part_of_a_time() {
+    // After its first byte, the key with schema 300 reads as a time in 2010.
+    let keys = [join(&[b"\0\0\0\x01\x2c\x06ann", &TIME, &int(0)]), join(&[&int(1), &TIME, &int(0)])];
+    let decoded = Topic::new("a-changelog", "key", "o-value", &keys).decoded("");
+    assert_eq!((&decoded[0], &decoded[1]["_windowStart"]), (&Value::Null, &json!(TIME_TEXT)));
+}

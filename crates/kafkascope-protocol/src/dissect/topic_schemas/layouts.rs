@@ -171,13 +171,16 @@ impl<'p> TopicSchemas<'p> {
         bytes: &[u8],
     ) -> Data<'p> {
         let mut data = Data::default();
+        let starts_with_id = likely_id(bytes).is_some();
         layout.split(Bytes::new(bytes), &mut |piece, start, _| {
             data.has_empty_list |= matches!(piece, Piece::Part(Part::ArrayLength { count: Some(0), .. }));
             let Piece::Data(_, bytes) = piece else { return };
             data.start = start;
             data.count += 1;
             data.numbers += u32::from([size_of::<i32>(), size_of::<i64>()].contains(&bytes.len()));
-            data.has_likely_id |= likely_id(bytes).is_some();
+            // The rest of an id and the data after it can look like a time. Integers start like an id, too.
+            let is_part_of_id = starts_with_id && start == 0 && bytes.len() < size_of::<i32>();
+            data.has_likely_id |= is_part_of_id || likely_id(bytes).is_some();
             let reading = match given {
                 Some(schema) => Some(Reading::given(schema, header, bytes)),
                 None => self.with_registry(part, header, bytes),
