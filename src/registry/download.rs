@@ -18,7 +18,7 @@ const SUBJECTS_CUT: usize = 1000;
 const VERSIONS_CUT: usize = 500;
 /// Limit for the versions of a subject after those.
 const MAX_UNLISTED_VERSIONS: i32 = 100_000;
-/// Ids that are tried to find schemas that the list of subjects lacks: above the highest one until a gap, and below it.
+/// Limits for probing ids to find unlisted schemas. Probing above the highest known id stops at a gap of `MAX_GAP`.
 const MAX_PROBES_ABOVE: u64 = 10_000;
 const MAX_GAP: u64 = 10;
 const PROBES_BELOW: usize = 100;

@@ -12,7 +12,7 @@ pub(crate) const SKIPPED: &str = "a certificate in it is ignored, because its fi
 pub(crate) enum Layout {
     /// At the start of a line, as for OpenSSL.
     Lines,
-    /// Anywhere but in a comment. It may lack its line breaks, or have them as `\n`, as in the value of a property.
+    /// Anywhere but in a comment. Line breaks may be missing or written as `\n`, as in the value of a property.
     Free,
 }
 

@@ -161,7 +161,7 @@ struct Reader<'r, 'm, 'p> {
     in_headers: bool,
     faults: FaultSummary,
     decoding: Decoding,
-    /// Those of the problems of the current record.
+    /// Counters for the problems of the current record.
     tallies: Vec<&'p Tally>,
     /// Receives the fields of [`Reader::internal`].
     json: JsonWriter<'r, 'p>,

@@ -57,7 +57,7 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) history: Option<&'r History>,
     pub(super) batch: &'r Batch,
     pub(super) record: &'r Record,
-    /// To be added to if the row is printed: those of the record's problems.
+    /// Counters for the record's problems, incremented if the row is printed.
     pub(crate) tallies: &'r [&'r Tally],
     /// The last row was another record of the same batch.
     #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]

@@ -304,8 +304,8 @@ impl Key {
         }
     }
 
-    /// Returns the algorithm and the signature, which is only labelled as that of an algorithm that ring lacks. An
-    /// empty message isn't signed.
+    /// Returns the algorithm and the signature, which is only a placeholder if ring doesn't support the algorithm.
+    /// An empty message isn't signed.
     fn sign(&self, message: &[u8], how: Option<&str>) -> (Vec<u8>, Vec<u8>) {
         let random = &SystemRandom::new();
         let (id, padding): (_, &'static dyn ring_signature::RsaEncoding) = match (self.kind, how) {

@@ -128,7 +128,7 @@ impl<'e, 'm, 'p> DatumMatcher<'e, 'm, 'p> {
         }
     }
 
-    /// What follows a path in that of a target, if it is read without and with the names of branches.
+    /// The rest of a target's path after this prefix, once without and once with branch names.
     fn rests<'t>(&self, target: &'t Target, path: &[u8]) -> [Option<&'t [u8]>; 2] {
         let after = |rest: &'t [u8], names: &[u8]| {
             rest.split_at_checked(names.len()).filter(|(own, _)| own.eq_ignore_ascii_case(names)).map(|(_, rest)| rest)

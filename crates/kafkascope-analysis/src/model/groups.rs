@@ -545,7 +545,7 @@ impl<'p> Scene<'_, 'p> {
         } else if is_heartbeat(self.request.key) {
             !(is_static && generation == participant.generation)
         } else {
-            // Classic members of a consumer group get their own epoch, which may be behind that of the group.
+            // Classic members of a consumer group get their own epoch, which may be lower than the group epoch.
             generation == 1 || is_new_member && self.newer_others() == 0
         }
     }

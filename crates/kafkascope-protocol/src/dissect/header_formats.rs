@@ -2,7 +2,7 @@
 
 use super::Format;
 
-/// Those of Spring for Apache Kafka, Spring Cloud Stream and Apicurio.
+/// Headers written by Spring for Apache Kafka, Spring Cloud Stream and Apicurio.
 const KNOWN: [(&str, Format); 16] = [
     ("kafka_dlt-original-partition", Format::Int),
     ("kafka_dlt-original-offset", Format::Long),

@@ -218,7 +218,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
             }
             _ if is_schemaless(forced) => None,
             (Some(root), _) if std::ptr::eq(root, forced) => None,
-            // A position that the user's file lacks says nothing: it may have fewer messages than the producer's.
+            // An unknown index isn't a conflict: the user's file may have fewer messages than the producer's.
             (Some(_), _) | (None, Some((Marker::MessageName, _))) => {
                 Some(Remark::OtherMessage { forced, selected: selection.root })
             }

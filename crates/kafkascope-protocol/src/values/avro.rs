@@ -12,7 +12,7 @@ use std::fmt::Write;
 use kafkascope_base::text::display_text;
 use serde_json::{Map, Value};
 
-use self::files::Library;
+use self::files::NamedTypes;
 pub(super) use self::files::compile_file;
 use self::json::parse;
 use super::connect;
@@ -36,8 +36,8 @@ type Object = Map<String, Value>;
 
 /// Compiles a schema. `references` define the names that it uses, each after those that it uses itself.
 pub(super) fn compile(text: &str, references: &[&str]) -> Result<Avro, String> {
-    let library = Library::default();
-    let mut compiler = Compiler::new(&library);
+    let named_types = NamedTypes::default();
+    let mut compiler = Compiler::new(&named_types);
     for reference in references {
         compiler.shape(&parse(reference)?, "").map_err(|error| format!("in a referenced schema: {error}"))?;
     }
@@ -46,7 +46,7 @@ pub(super) fn compile(text: &str, references: &[&str]) -> Result<Avro, String> {
     compiler.finish(&shape)
 }
 
-/// Maximum length of a full name in a [`Library`]. Plans have the same limit.
+/// Maximum length of a full name in [`NamedTypes`]. Plans have the same limit.
 const MAX_NAME: usize = 500;
 /// Maximum nesting of types, including those from other files.
 const MAX_DEPTH: usize = json::MAX_DEPTH;
@@ -86,7 +86,7 @@ impl JsonKind {
 
 struct Compiler<'l> {
     builder: ValuePlanBuilder,
-    library: &'l Library<'l>,
+    named_types: &'l NamedTypes<'l>,
     /// Records, enums and fixed types by full name.
     names: HashMap<String, Type>,
     /// The Parsing Canonical Form of what was compiled.
@@ -94,14 +94,22 @@ struct Compiler<'l> {
     /// The name of the latest type that was defined or used.
     latest: String,
     depth: usize,
-    /// The error is that of a name without a definition.
-    lacks_type: bool,
+    /// Compilation failed because of an undefined name.
+    has_undefined_type: bool,
 }
 
 impl<'l> Compiler<'l> {
-    fn new(library: &'l Library<'l>) -> Self {
+    fn new(named_types: &'l NamedTypes<'l>) -> Self {
         let (builder, names) = (ValuePlanBuilder::new("Avro"), HashMap::new());
-        Self { builder, library, names, canonical: String::new(), latest: String::new(), depth: 0, lacks_type: false }
+        Self {
+            builder,
+            named_types,
+            names,
+            canonical: String::new(),
+            latest: String::new(),
+            depth: 0,
+            has_undefined_type: false,
+        }
     }
 
     fn finish(mut self, shape: &Shape) -> Result<Avro, String> {
@@ -148,13 +156,13 @@ impl<'l> Compiler<'l> {
         }
         // The canonical form has a definition where its name is first used.
         for name in [&full_name(name, namespace), name] {
-            if let Some(definition) = self.library.find(name)?
+            if let Some(definition) = self.named_types.find(name)?
                 && let Shape::One(ty) = self.shape(definition.schema, &definition.namespace)?
             {
                 return Ok(ty);
             }
         }
-        self.lacks_type = true;
+        self.has_undefined_type = true;
         Err(format!("unknown type {}", quoted(name)))
     }
 
@@ -224,12 +232,12 @@ impl<'l> Compiler<'l> {
         Ok(Shape::One(ty))
     }
 
-    /// The name of a definition that was already compiled from the library.
+    /// The name of a definition that was already compiled from [`NamedTypes`].
     fn taken_early(&self, object: &Object, namespace: &str) -> Option<String> {
         let namespace = object.get("namespace").and_then(Value::as_str).unwrap_or(namespace);
         let name =
             Some(full_name(object.get("name")?.as_str()?, namespace)).filter(|name| self.names.contains_key(name))?;
-        std::ptr::eq(self.library.find(&name).ok()??.schema.as_object()?, object).then_some(name)
+        std::ptr::eq(self.named_types.find(&name).ok()??.schema.as_object()?, object).then_some(name)
     }
 
     fn primitive(&mut self, object: &Object, encoding: Encoding) -> Type {

@@ -71,7 +71,7 @@ impl Outline {
         }
     }
 
-    /// Reads a JSON Schema of Confluent's converter, which has names as titles, or of that of AWS Glue.
+    /// Reads a JSON Schema from the converter of AWS Glue or of Confluent, which stores names as titles.
     pub(super) fn of_json_schema(schema: &Value) -> Option<Self> {
         let name = schema.get("connect.name").or_else(|| schema.get("title"));
         if let Some(semantic) = semantic(name, schema.get("connect.parameters")) {

@@ -67,7 +67,7 @@ pub fn elapsed(out: &mut Text, digits: u8, number: i64) -> Option<()> {
     proto_duration(out, number / unit, number % unit * (1_000_000_000 / unit))
 }
 
-/// Writes a `google.type.Date`. Returns `None` if it lacks a part, or is out of range.
+/// Writes a `google.type.Date`. Returns `None` if a part is missing or out of range.
 pub fn proto_date(out: &mut Text, [year, month, day]: [i64; 3]) -> Option<()> {
     let is_valid = (1..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
     is_valid.then(|| out.extend(format!("{year:04}-{month:02}-{day:02}").bytes()))

@@ -12,13 +12,13 @@ pub(crate) fn schema() -> Result<RecordSchema, String> {
     RecordSchema::protobuf(&Definitions::from_text("protobuf", text, &mut |_| Ok(None))?, Some(NAME))
 }
 
-/// Whether a message is that of [`schema`].
+/// Whether a message belongs to [`schema`].
 #[inline]
 pub(crate) fn is_schemaless(message: &Struct) -> bool {
     &*message.name == NAME
 }
 
-/// Whether a plan is that of [`schema`].
+/// Whether a plan belongs to [`schema`].
 pub(crate) fn is_schemaless_plan(plan: &Plan) -> bool {
     plan.struct_named(NAME.as_bytes()).is_some()
 }

@@ -245,7 +245,7 @@ mod tests {
         }
     }
 
-    /// While a group migrates, a classic member rejoins with its own epoch, which may be behind that of the group.
+    /// While a group migrates, a classic member rejoins with its own epoch, which may be lower than the group epoch.
     #[test]
     fn a_member_that_lags_is_no_new_group() {
         let (mut scenario, newer) = (Scenario::new(), Member { link: Link("billing-2", 2, 1), id: "newer" });

@@ -30,7 +30,7 @@ struct Data<'p> {
 }
 
 impl Data<'_> {
-    /// A schema id also reads as an early time, so what follows such a time says nothing.
+    /// A schema id also reads as an early time, so data after such a time is no evidence.
     fn has_only_numbers(&self, times: Times) -> bool {
         self.count > 0 && self.numbers == self.count && (times != Times::Early || self.start == 0)
     }
@@ -65,7 +65,7 @@ impl<'p> TopicSchemas<'p> {
         let mut damaged = None;
         let mut has_times = false;
         // What looks like an id may be the start of a number or of a time.
-        let mut may_lack_id = false;
+        let mut may_have_no_id = false;
         for (layout, is_named) in self.part(part).layouts.iter() {
             let Some(times) = layout.split(Bytes::new(bytes), &mut |_, _, _| ()) else { continue };
             let without_schema = Reading::wrapped(None, Wrapped::new(layout));
@@ -93,7 +93,7 @@ impl<'p> TopicSchemas<'p> {
                 if is_evident && !has_rival {
                     return Some(without_schema);
                 }
-                may_lack_id |= damaged.is_none() && (is_evident || data.has_only_numbers(times));
+                may_have_no_id |= damaged.is_none() && (is_evident || data.has_only_numbers(times));
                 continue;
             };
             let Ok(schema) = first.schema else {
@@ -111,7 +111,7 @@ impl<'p> TopicSchemas<'p> {
                 _ => return Some(reading),
             }
         }
-        if may_lack_id && header.is_none() && self.lacks_subject(part) {
+        if may_have_no_id && header.is_none() && self.has_no_subject(part) {
             return self.valid_without_layout(part, format, header, bytes);
         }
         // If an id is only found inside of a layout, that is where the problem is.
@@ -157,7 +157,7 @@ impl<'p> TopicSchemas<'p> {
         plain
     }
 
-    fn lacks_subject(&self, part: RecordPart) -> bool {
+    fn has_no_subject(&self, part: RecordPart) -> bool {
         let has_subject = |decoders: &'p Decoders| decoders.has_subject(self.topic.as_bytes(), part);
         !self.is_pasted && matches!(self.decoders.map(has_subject), Some(Ok(false)))
     }

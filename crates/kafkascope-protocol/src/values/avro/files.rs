@@ -23,22 +23,22 @@ pub(in crate::values) fn compile_file(path: &Path, name: Option<&str>) -> Result
 
 fn compile(path: &Path, text: &str, name: Option<&str>) -> Result<Avro, String> {
     let main = schema(text)?;
-    let mut library = Library::default();
-    library.add(&main, "", (path, true));
-    let selected = name.map(|name| library.select(name)).transpose()?.map(|name| Value::from(format!(".{name}")));
+    let mut named_types = NamedTypes::default();
+    named_types.add(&main, "", (path, true));
+    let selected = name.map(|name| named_types.select(name)).transpose()?.map(|name| Value::from(format!(".{name}")));
     let root = selected.as_ref().unwrap_or(&main);
-    let mut compiler = Compiler::new(&library);
+    let mut compiler = Compiler::new(&named_types);
     let mut avro = match compiler.shape(root, "") {
         Ok(shape) => compiler.finish(&shape)?,
-        Err(error) if !compiler.lacks_type => return Err(error),
+        Err(error) if !compiler.has_undefined_type => return Err(error),
         Err(_) => {
             let (files, unread) = siblings(path)?;
-            let mut library = library.clone();
+            let mut named_types = named_types.clone();
             for (path, schema) in &files {
-                library.add(schema, "", (path, false));
+                named_types.add(schema, "", (path, false));
             }
-            let mut compiler = Compiler::new(&library);
-            let shape = compiler.shape(root, "").map_err(|error| match (compiler.lacks_type, unread) {
+            let mut compiler = Compiler::new(&named_types);
+            let shape = compiler.shape(root, "").map_err(|error| match (compiler.has_undefined_type, unread) {
                 (true, None) => format!("{error}; no .avsc file in the folder defines it"),
                 (true, Some(unread)) => format!("{error}; it may be in {unread}"),
                 (false, _) => error,
@@ -93,7 +93,7 @@ fn siblings(path: &Path) -> Result<Siblings, String> {
 
 /// The definitions of named types, for names that are used before they are defined.
 #[derive(Default, Clone)]
-pub(super) struct Library<'s>(HashMap<String, Vec<Definition<'s>>>);
+pub(super) struct NamedTypes<'s>(HashMap<String, Vec<Definition<'s>>>);
 
 #[derive(Clone)]
 pub(super) struct Definition<'s> {
@@ -104,7 +104,7 @@ pub(super) struct Definition<'s> {
     is_in_main: bool,
 }
 
-impl<'s> Library<'s> {
+impl<'s> NamedTypes<'s> {
     /// The definition of a full name: in the main file, in the file that is named after it, or wherever all agree.
     pub(super) fn find(&self, name: &str) -> Result<Option<&Definition<'s>>, String> {
         let all = self.0.get(name).map_or(&[][..], Vec::as_slice);
