@@ -86,6 +86,8 @@ fn end_of_alignment(formatter: &TreeFormatter<'_, '_>) -> usize {
     let Some(fault) = nodes.iter().position(|node| kind(node).is_some_and(is_misaligned)) else { return nodes.len() };
     let is_odd = |node: &Node<'_>| match tree.value(formatter.frame, node) {
         Some(Value::String(Some(text))) => !text.is_empty() && topic_name(text).is_none(),
+        // Strings with control characters are withheld in faulty requests.
+        Some(Value::Withheld(_)) => true,
         _ => false,
     };
     nodes.iter().take(fault).position(is_odd).unwrap_or(fault + 1)
