@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use kafkascope_analysis::findings::Thresholds;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_findings::Thresholds;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 

@@ -11,10 +11,10 @@ use std::path::PathBuf;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
-use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::quantity::{DURATIONS, SIZES};
+use kafkascope_findings::Severity;
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
 use crate::os::files::Readers;

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::findings::{Thresholds, infos};
 use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_findings::{Thresholds, infos};
 
 use super::args::{CheckArgs, Common};
 use super::common::{self, End};
@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
     }
     if let Some(name) = &arguments.explain {
         let Some(text) = findings::explain(name, &thresholds, common::text_width(common)) else {
-            let names = infos().into_iter().map(|info| info.name);
+            let names = infos().iter().map(|info| info.name);
             bail!("unknown finding '{name}'{}", did_you_mean(name, names));
         };
         return common::print(&text, common);

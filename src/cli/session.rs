@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_analysis::findings::Thresholds;
+use kafkascope_findings::Thresholds;
 use kafkascope_protocol::values::Patience;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;

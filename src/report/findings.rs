@@ -11,9 +11,13 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
-use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
+use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::filter::Matcher;
+use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
+use kafkascope_analysis::stats::Intervals;
 use kafkascope_base::units;
+use kafkascope_findings::{Checked, Finding, Severity, Thresholds};
 
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::live::watch;
@@ -73,16 +77,16 @@ struct Results<'c, 'p> {
     findings: Vec<Finding>,
     /// Findings of the baseline, which are left out.
     known: usize,
-    /// A limit was reached, so there may be more.
-    is_limited: bool,
-    checker: &'c Checker<'p>,
+    checked: &'c Checked,
+    analysis: &'c Analysis<'p>,
     summary: &'c Summary,
 }
 
 impl Results<'_, '_> {
     /// Why finding nothing would mean nothing.
     fn inconclusive(&self) -> Option<&'static str> {
-        let examined = self.checker.examined();
+        let coverage = &self.analysis.models().coverage;
+        let examined = &coverage.selected;
         if examined.messages == 0 {
             Some(if self.summary.messages.messages == 0 {
                 "no Kafka messages"
@@ -91,9 +95,9 @@ impl Results<'_, '_> {
             })
         } else if self.summary.is_one_way() {
             Some("only one direction was captured")
-        } else if examined.asked > 0 && examined.answered == 0 && !self.checker.examined().is_filtered {
+        } else if coverage.asked > 0 && coverage.answered == 0 && !coverage.is_cut {
             Some("no request has a response")
-        } else if self.checker.unexamined().lacks_schemas {
+        } else if self.checked.unexamined.lacks_schemas {
             Some("the schemas of half of the keys and values or more aren't available")
         } else {
             // A short snap length leaves only the smallest messages.
@@ -105,17 +109,17 @@ impl Results<'_, '_> {
     /// What couldn't be examined, as sentences.
     fn caveats(&self) -> Vec<String> {
         let (mut lines, mut missing) = (Vec::new(), self.summary.missing());
-        let undecoded = self.checker.examined().undecoded;
+        let undecoded = self.analysis.models().coverage.selected.undecoded;
         // Otherwise it would only repeat the number of truncated messages.
         if undecoded > 0 && undecoded != self.summary.messages.truncated {
             missing.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
         }
-        missing.extend(self.checker.unexamined().texts);
+        missing.extend(self.checked.unexamined.texts.iter().cloned());
         if !missing.is_empty() {
             lines.push(format!("Incomplete: {}", missing.join(", ")));
         }
-        if self.is_limited {
-            let text = "There may be more: not all clients, topics or groups were tracked; use -f to examine fewer";
+        if !self.summary.limits.is_empty() {
+            let text = "There may be more: to examine less at a time, use --from and --to, or a slice";
             lines.push(text.to_owned());
         }
         lines
@@ -123,8 +127,8 @@ impl Results<'_, '_> {
 }
 
 /// What was examined, and what is healthy, as sentences.
-pub(crate) fn closing(checker: &Checker<'_>, findings: &[Finding], is_limited: bool, summary: &Summary) -> Vec<String> {
-    text::closing(&Results { findings: findings.to_vec(), known: 0, is_limited, checker, summary })
+pub(crate) fn closing(analysis: &Analysis<'_>, checked: &Checked, summary: &Summary) -> Vec<String> {
+    text::closing(&Results { findings: checked.findings.clone(), known: 0, checked, analysis, summary })
 }
 
 /// Reads messages and writes what is wrong with them.
@@ -135,18 +139,21 @@ pub(crate) fn write<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let decoding = options.decoding;
-    let is_filtered = input.is_filtered();
+
     let replay = match &input {
-        Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input, decoding)),
+        Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input)),
         _ => None,
     };
-    let mut checker = Checker::new(decoding.catalog, check.thresholds.clone(), decoding.show_secrets, is_filtered)
-        .with_values(decoding);
-    let summary = pipeline::run_relayed(input, &mut checker)?;
-    let (all, is_limited) = checker.findings();
-    let count = all.len();
-    let findings: Vec<Finding> = check.baseline.remove_from(&all);
-    let results = Results { known: count - findings.len(), findings, is_limited, checker: &checker, summary: &summary };
+    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    if check.format == CheckFormat::Html {
+        analysis = analysis.with_statistics(Intervals::adaptive());
+    }
+    let mut summary = pipeline::run_relayed(input, &mut analysis)?;
+    summary.limits.extend(analysis.limits());
+    let checked = &kafkascope_findings::check(&analysis, &check.thresholds);
+    let findings = check.baseline.remove_from(&checked.findings);
+    let known = checked.findings.len() - findings.len();
+    let results = Results { findings, known, checked, analysis: &analysis, summary: &summary };
     check.verdict.set(Some(Verdict {
         worst: results.findings.iter().map(|finding| finding.severity).max(),
         inconclusive: results.inconclusive(),

@@ -9,12 +9,13 @@ use std::io::{self, Write};
 use std::ops::Range;
 
 use clap::ValueEnum;
+use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::filter::{Filter, Matcher, literal, pattern_of};
 use kafkascope_analysis::index::Status;
 use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_analysis::sheet::{Cell, Sheet};
-use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::stats::Intervals;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -90,35 +91,6 @@ pub(crate) enum StatsFormat {
     Markdown,
 }
 
-/// The statistics of the messages that match a filter.
-#[derive(Debug)]
-struct Collected<'p> {
-    statistics: Statistics<'p>,
-    is_filtered: bool,
-    has_all_versions: bool,
-}
-
-impl<'p> Collected<'p> {
-    fn read(
-        input: Input<'_, 'p>,
-        needs: Needs,
-        interval: Option<i64>,
-        options: &FormatOptions<'p>,
-    ) -> io::Result<(Self, Summary)> {
-        let filter = input.filter().map(Matcher::filter);
-        let (is_filtered, has_all_versions) = (filter.is_some(), filter.is_none_or(Filter::selects_clients));
-        let mut statistics = Statistics::new(options.decoding, needs, filter, interval);
-        let mut summary = pipeline::run(input, &mut statistics)?;
-        summary.limits.extend(statistics.follower.limits());
-        Ok((Self { statistics, is_filtered, has_all_versions }, summary))
-    }
-
-    fn tables<'s>(&'s self, options: &'s FormatOptions<'p>) -> Tables<'s, 'p> {
-        let tables = tables_of_index(&self.statistics, options.decoding, &options.zone, self.is_filtered);
-        Tables { has_all_versions: self.has_all_versions, ..tables }
-    }
-}
-
 /// Reads messages and writes their statistics.
 pub(crate) fn write<'p>(
     input: Input<'_, 'p>,
@@ -128,8 +100,12 @@ pub(crate) fn write<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let interval = if let StatsView::Intervals(length) = view { Some(length) } else { None };
-    let (collected, summary) = Collected::read(input, view.needs(), interval, options)?;
-    let (tables, is_filtered) = (collected.tables(options), collected.is_filtered);
+    let analysis = Analysis::new(options.decoding, view.needs(), input.filter().map(Matcher::filter));
+    let mut analysis = analysis.with_statistics(interval.map(Intervals::fixed).unwrap_or_default());
+    let mut summary = pipeline::run(input, &mut analysis)?;
+    summary.limits.extend(analysis.limits());
+    let tables = tables_of(&analysis, options.decoding, &options.zone);
+    let is_filtered = tables.is_filtered;
     let colors = Colors { enabled: options.color };
     let (sheet, rows) = match view {
         StatsView::Overview => return overview(tables, &summary, format, options, out).map(|()| summary),
@@ -257,13 +233,12 @@ impl OverviewTable {
 
 /// Totals and tables of the messages in an index.
 pub(crate) fn overview_tables<'p>(
-    statistics: &Statistics<'p>,
+    analysis: &Analysis<'p>,
     status: &Status,
     decoding: DecodeOptions<'p>,
     zone: &Zone,
-    is_filtered: bool,
 ) -> (Vec<String>, Vec<OverviewTable>) {
-    let tables = tables_of_index(statistics, decoding, zone, is_filtered);
+    let tables = tables_of(analysis, decoding, zone);
     let sheets = [
         (tables.clients(), "client_id"),
         (tables.apis(), "api"),
@@ -274,28 +249,25 @@ pub(crate) fn overview_tables<'p>(
         (tables.busiest_connections(), "connection"),
     ];
     let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
-    let summary = Summary { limits: statistics.follower.limits(), ..status.summary() };
+    let summary = Summary { limits: analysis.limits(), ..status.summary() };
     (totals(tables, &summary), sheets.map(|(sheet, field)| OverviewTable { sheet: brief(&sheet), field }).collect())
 }
 
 /// The connections of an index.
 pub(crate) fn connection_table<'p>(
-    statistics: &Statistics<'p>,
+    analysis: &Analysis<'p>,
     decoding: DecodeOptions<'p>,
     zone: &Zone,
-    is_filtered: bool,
 ) -> ConnectionTable {
-    tables_of_index(statistics, decoding, zone, is_filtered).connections()
+    tables_of(analysis, decoding, zone).connections()
 }
 
-fn tables_of_index<'s, 'p>(
-    statistics: &'s Statistics<'p>,
-    decoding: DecodeOptions<'p>,
-    zone: &'s Zone,
-    is_filtered: bool,
-) -> Tables<'s, 'p> {
+fn tables_of<'s, 'p>(analysis: &'s Analysis<'p>, decoding: DecodeOptions<'p>, zone: &'s Zone) -> Tables<'s, 'p> {
     let DecodeOptions { catalog, show_secrets, .. } = decoding;
-    Tables { statistics, catalog, zone, show_secrets, is_filtered, has_all_versions: !is_filtered }
+    let (statistics, models) = (&analysis.statistics, analysis.models());
+    let is_filtered = models.coverage.is_filtered;
+    let has_all_versions = analysis.filter().map_or(!is_filtered, Filter::selects_clients);
+    Tables { statistics, models, catalog, zone, show_secrets, is_filtered, has_all_versions }
 }
 
 /// Time, size and completeness of a capture.

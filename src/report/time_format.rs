@@ -43,17 +43,8 @@ pub(crate) fn with_milliseconds(time: Time, zone: &Zone) -> String {
     )
 }
 
-/// Round lengths of time in milliseconds, up to a day.
-const LENGTHS: [i64; 22] = [
-    1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 600_000, 1_800_000,
-    3_600_000, 21_600_000, DAY,
-];
+/// In milliseconds.
 const DAY: i64 = 86_400_000;
-
-/// Lengths in nanoseconds, from the shortest to about 150 years.
-pub(crate) fn round_lengths() -> impl Iterator<Item = i64> {
-    LENGTHS.into_iter().chain((1..=16).map(|doublings| DAY << doublings)).map(|length| length * Time::MILLISECOND)
-}
 
 /// Formats a time as precisely as times `step` nanoseconds apart need it.
 pub(crate) fn interval_label(time: Time, step: i64, zone: &Zone) -> String {

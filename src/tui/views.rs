@@ -14,10 +14,14 @@ pub(super) mod traffic;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::filter::Filter;
-use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::index::{self, MessageIndex};
+use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Report};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_findings::Severity;
+use kafkascope_protocol::dissect::DecodeOptions;
 
 use self::page::Page;
 use self::records::RecordList;
@@ -141,9 +145,9 @@ impl Views {
             overview::count(index, decoding, &zone, &job, context);
         });
         let [findings, filtered_findings] = [(); 2].map(|()| {
-            let thresholds = options.config.thresholds.clone();
+            let (thresholds, zone) = (options.config.thresholds.clone(), options.zone.clone());
             PagePane::new(threads.spawn(move |job: Job, context| {
-                findings::find(index, decoding, &thresholds, &job.subset, context);
+                findings::find(index, job.analysis(decoding, Needs::FINDINGS, &zone), &thresholds, context);
             }))
         });
         let traffic = threads.spawn(move |job, context| traffic::count(index, job, context));
@@ -313,15 +317,22 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// While waiting for messages, making pages takes at most one part in this many of the time.
 const IDLE_SHARE: u32 = 10;
 
-/// Passes messages to a report, and what it has found so far to the UI: those of a subset, or all, including those that
+impl Job {
+    fn analysis<'p>(&self, decoding: DecodeOptions<'p>, needs: Needs, zone: &Zone) -> Analysis<'p> {
+        let filter = self.filter.as_ref().and_then(|text| Filter::parse(text, decoding.catalog, zone).ok());
+        Analysis::new(decoding, needs, filter.as_ref()).with_matches(self.subset.as_deref())
+    }
+}
+
+/// Passes messages to an analysis, and what it has found so far to the UI. Without a filter, that includes those that
 /// arrive later. `show` gets the number of messages that can't be read and whether events are missing.
-fn examine<'p, R: Report<'p>>(
+fn examine<'p>(
     index: &MessageIndex<'p>,
-    subset: &Subset,
-    report: &mut R,
+    mut analysis: Analysis<'p>,
     context: &JobContext<'_, Reply>,
-    show: impl Fn(&R, &Examined) -> Box<dyn Content>,
+    show: impl Fn(&Analysis<'p>, &Examined) -> Box<dyn Content>,
 ) {
+    let (subset, report) = (&analysis.needed(index.len()), &mut analysis);
     let mut examined = Examined::default();
     let (mut events_seen, mut transports_seen) = (0, 0);
     let mut shown = None;
@@ -335,6 +346,7 @@ fn examine<'p, R: Report<'p>>(
             Some(subset) => subset.get(examined.messages as usize..end as usize).unwrap_or_default().to_vec(),
             None => (examined.messages + 1..=end).collect(),
         };
+        let matches = report.matches_up_to(numbers.last().copied().unwrap_or(end));
         let is_last = end == total && (is_finished || subset.is_some());
         if report.needs_transports() {
             let (transports, are_limited) = index.transports(&mut transports_seen);
@@ -359,17 +371,21 @@ fn examine<'p, R: Report<'p>>(
             examined.messages = end;
             examined.is_limited |= are_limited;
             if is_last {
-                context.reply(Reply { content: show(report, &examined), examined: end, is_current: true });
+                context.reply(Reply { content: show(report, &examined), examined: matches, is_current: true });
                 return;
             }
-            context.report_progress(|| Reply { content: show(report, &examined), examined: end, is_current: false });
+            context.report_progress(|| Reply {
+                content: show(report, &examined),
+                examined: matches,
+                is_current: false,
+            });
         }
         if end == total {
             let (start, state) = (Instant::now(), Some((end, transports_seen, status.bytes)));
             if std::mem::replace(&mut shown, state) != state {
                 context.reply(Reply {
                     content: show(report, &examined),
-                    examined: end,
+                    examined: matches,
                     is_current: status.may_wait || !status.opened,
                 });
             }

@@ -97,6 +97,9 @@ pub struct Table<K, V, const LIMIT: usize = MAX_ROWS> {
     others: Option<Box<V>>,
 }
 
+/// For large rows.
+pub type SmallTable<K, V> = Table<K, V, { 1 << 14 }>;
+
 impl<K, V, const LIMIT: usize> Default for Table<K, V, LIMIT> {
     fn default() -> Self {
         Self { rows: IndexMap::default(), bytes: 0, others: None }
@@ -112,6 +115,10 @@ impl<K, V, const LIMIT: usize> Table<K, V, LIMIT> {
     /// The sum of all rows that didn't fit.
     pub fn others(&self) -> Option<&V> {
         self.others.as_deref()
+    }
+
+    pub fn has_overflowed(&self) -> bool {
+        self.others.is_some()
     }
 
     /// The key of a row.
@@ -139,8 +146,12 @@ impl<K: Hash + Eq, V: Default, const LIMIT: usize> Table<K, V, LIMIT> {
 
     /// The value of a key; `None` if it doesn't fit.
     pub fn entry(&mut self, key: K) -> Option<&mut V> {
-        let (number, row) = self.row(key);
-        (number != OTHERS).then_some(row)
+        self.numbered_entry(key).map(|(_, row)| row)
+    }
+
+    /// Like [`Table::entry`], with the number of the row.
+    pub fn numbered_entry(&mut self, key: K) -> Option<(u32, &mut V)> {
+        Some(self.row(key)).filter(|(number, _)| *number != OTHERS)
     }
 
     /// The row of a key, if there is one.

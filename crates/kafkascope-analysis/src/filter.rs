@@ -160,8 +160,17 @@ impl Filter {
 
     /// Whether a message is in the part of the capture that the filter selects by time or number.
     pub(crate) fn is_in_range(&self, Conditions { evaluated, met }: Conditions) -> bool {
-        let range = self.bits(|condition| matches!(condition.field, Field::Time | Field::Index | Field::Packet));
+        let range = self.range();
         self.evaluate(Conditions { evaluated: evaluated & range, met: met & range }) != Some(false)
+    }
+
+    /// Whether it may select only a part of the capture by time or number.
+    pub(crate) fn has_range(&self) -> bool {
+        self.range() != 0
+    }
+
+    fn range(&self) -> u64 {
+        self.bits(|condition| matches!(condition.field, Field::Time | Field::Index | Field::Packet))
     }
 
     /// The conditions on a field, as bits.

@@ -14,7 +14,7 @@ use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Event, Item, Message, OwnedMessage, SharedBuffer};
 
 use crate::exchange::Exchange;
-use crate::model::{Follower, Listener, Models, Observations, Observer, Partitions, Role};
+use crate::model::{Ending, Follower, Ledger, Listener, Models, Observations, Observer, Role, Sign, endings};
 use crate::observation::{Batch, Field, Needs, Observation, Place, Row};
 
 /// The history of the records in a message.
@@ -150,7 +150,10 @@ impl<'p, N> Historian<'p, N> {
             self.queue.size += kept.message.size();
             self.queue.items.insert(self.last, Item::Message(Box::new(kept)));
         }
-        if matches!(message.key(), Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::END_TXN)) {
+        if matches!(
+            message.key(),
+            Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::END_TXN | ApiKey::WRITE_TXN_MARKERS)
+        ) {
             let observation = self.observer.read(message, &mut self.part);
             Observer::add(message, observation, &mut self.part);
             self.follower.merge(&mut self.part, &mut self.queue);
@@ -226,12 +229,39 @@ impl<'p, N> Queue<'p, N> {
 
     /// Ends a transaction. Batches that aren't part of it had one whose end wasn't captured.
     fn end(&mut self, stream: Stream, is_aborted: bool, is_part: impl Fn(&OpenBatch) -> bool) {
-        for open in self.open.remove(&stream).unwrap_or_default() {
+        self.end_first(usize::MAX, stream, is_aborted, is_part);
+    }
+
+    fn end_first(&mut self, count: usize, stream: Stream, is_aborted: bool, is_part: impl Fn(&OpenBatch) -> bool) {
+        let mut all = self.open.remove(&stream).unwrap_or_default();
+        for open in all.drain(..count.min(all.len())) {
             let Some(kept) = self.kept(open.message) else { continue };
             kept.open -= 1;
             if let Some(batch) = kept.history.batches.get_mut(open.batch).filter(|_| is_part(&open)) {
                 batch.is_aborted = Some(is_aborted);
             }
+        }
+        if !all.is_empty() {
+            self.open.insert(stream, all);
+        }
+    }
+
+    /// Ends the transaction of produced batches. `number` is that of the request that shows it.
+    fn end_produced(&mut self, ending: Ending, number: u64) {
+        let stream = (ending.producer, None);
+        let age = |open: &OpenBatch| ending.epoch - i64::from(open.epoch);
+        match ending.sign {
+            Sign::Request => self.end(stream, !ending.is_commit, |open| age(open) == 0),
+            Sign::Marker => {
+                // The next transaction may have been sent with this epoch, but isn't accepted before the markers are written.
+                let is_answered = |open: &OpenBatch| matches!(self.items.get(&(open.message, 0)), Some(Item::Message(kept)) if !kept.awaits_response);
+                let is_earlier = |open: &OpenBatch| open.message < number && (age(open) > 0 || is_answered(open));
+                let count =
+                    self.open.get(&stream).map_or(0, |open| open.iter().take_while(|it| is_earlier(it)).count());
+                self.end_first(count, stream, !ending.is_commit, |open| matches!(age(open), 0 | 1));
+            }
+            // Neither says which transaction has ended: a commit may have been missed.
+            Sign::NewEpoch | Sign::FetchedMarker => {}
         }
     }
 
@@ -240,7 +270,7 @@ impl<'p, N> Queue<'p, N> {
         kept.awaits_response = false;
         kept.history.resends = exchange.resends.map(|resend| resend.request);
         let assigned: HashMap<Place, i64> =
-            exchange.response().into_iter().flat_map(Partitions::assigned_offsets).collect();
+            exchange.response().into_iter().flat_map(Ledger::assigned_offsets).collect();
         let errors = exchange.response().into_iter().flat_map(|response| response.rows_with(Field::Error));
         let errors: HashMap<Place, i64> = errors.filter_map(|(row, error)| Some((row.place()?, error.int()))).collect();
         let mut batches =
@@ -252,7 +282,7 @@ impl<'p, N> Queue<'p, N> {
         }
     }
 
-    fn fetch(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, partitions: &Partitions) {
+    fn fetch(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, ledger: &Ledger) {
         let is_read_committed = request.is_some_and(|request| request.top().int(Field::IsolationLevel) == Some(1));
         if let Some(kept) = self.kept(response.index) {
             kept.history.role = Role::of_fetch(response);
@@ -267,7 +297,7 @@ impl<'p, N> Queue<'p, N> {
             let listed = listed.remove(&place).unwrap_or_default();
             // Brokers list aborted transactions only for such consumers.
             let is_decided = is_read_committed || !listed.is_empty();
-            self.fetch_partition(response, (row, place), is_decided.then_some(listed), partitions);
+            self.fetch_partition(response, (row, place), is_decided.then_some(listed), ledger);
         }
     }
 
@@ -277,7 +307,7 @@ impl<'p, N> Queue<'p, N> {
         response: &Observation<'_>,
         (row, place): (Row<'_, '_>, Place),
         mut listed: Option<Vec<(i64, i64)>>,
-        partitions: &Partitions,
+        ledger: &Ledger,
     ) {
         if let Some(listed) = &mut listed {
             listed.sort_unstable_by(|one, other| other.cmp(one));
@@ -292,7 +322,7 @@ impl<'p, N> Queue<'p, N> {
             let producer = batch.transaction.map(|(producer, _)| producer);
             let is_aborted = listed.as_ref().and(producer).map(|producer| aborting.contains(&producer));
             let history =
-                BatchHistory { produced: partitions.produced(place, batch), is_aborted, ..BatchHistory::default() };
+                BatchHistory { produced: ledger.produced(place, batch), is_aborted, ..BatchHistory::default() };
             self.add(response.index, batch, history, source);
             if let (Some(control @ (0 | 1)), Some((producer, epoch))) = (batch.control, batch.transaction) {
                 aborting.remove(&producer);
@@ -315,16 +345,12 @@ impl<'p, N> Listener<'p> for Queue<'p, N> {
     }
 
     fn exchange(&mut self, exchange: &Exchange<Observation<'p>>, models: &Models) {
+        for ending in endings(exchange) {
+            self.end_produced(ending, exchange.number());
+        }
         match (exchange.request(), exchange.response()) {
             (Some(request), _) if request.key == Some(ApiKey::PRODUCE) => self.produce(request, exchange),
-            (Some(request), Some(response)) if request.key == Some(ApiKey::END_TXN) && response.error().is_none() => {
-                let [producer, epoch, committed] =
-                    [Field::ProducerId, Field::ProducerEpoch, Field::Committed].map(|field| request.top().int(field));
-                if let (Some(producer), Some(committed)) = (producer, committed) {
-                    self.end((producer, None), committed == 0, |open| Some(open.epoch.into()) == epoch);
-                }
-            }
-            (request, Some(response)) => self.fetch(request, response, &models.partitions),
+            (request, Some(response)) => self.fetch(request, response, &models.ledger),
             (_, None) => {}
         }
     }

@@ -1,14 +1,15 @@
-//! What can be concluded from Kafka's messages: summaries, models, filters, statistics and findings.
+//! What can be concluded from Kafka's messages: summaries, models, filters and statistics.
 //!
 //! Knows no terminal, signals or output files.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
+pub mod analysis;
 pub mod bounded;
+pub mod codes;
 pub mod exchange;
 pub mod filter;
-pub mod findings;
 pub mod history;
 pub mod index;
 pub mod log_messages;
@@ -22,4 +23,5 @@ pub mod row;
 pub mod sheet;
 pub mod stats;
 pub mod summary;
+pub mod survey;
 pub mod zone;

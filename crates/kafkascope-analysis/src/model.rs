@@ -1,30 +1,51 @@
-//! What a capture shows about connections, groups and partitions. Statistics, findings, records and the ladder all read it from here.
+//! What a capture shows about clients, connections, the cluster, groups, producers and offsets. Statistics, rules,
+//! records and the ladder all read it from here.
 //!
 //! Worker threads reduce messages to [`Observations`]. A [`Follower`] joins them to exchanges in capture order, and
 //! updates the [`Models`]. They are plain data of limited size.
 
+mod churn;
+mod clients;
+mod cluster;
 mod connections;
+mod coverage;
 mod groups;
+mod keys;
+mod ledger;
 mod library;
-mod partitions;
-mod readers;
+mod members;
+mod producers;
 mod spread;
+mod subject;
+mod tally;
+mod timeline;
+mod values;
 
 use std::sync::Arc;
 
 use foldhash::HashSet;
 use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
-use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
 use kafkascope_traffic::stream::Transport;
 
-pub use self::connections::{Brokers, Connection, Connections, Progress, address_of};
+pub use self::churn::{Churn, Series};
+pub use self::clients::*;
+pub use self::cluster::*;
+pub use self::connections::*;
+pub use self::coverage::{Coverage, Selected};
 pub use self::groups::{Cause, Change, Group, GroupEvent, GroupProtocol, Groups, Participant, Rebalance, is_heartbeat};
+pub use self::keys::{Keys, SplitKeys};
+pub use self::ledger::*;
 pub use self::library::Library;
-pub use self::partitions::{Lag, Partition, Partitions, Role, Topic, Volume};
-pub use self::readers::Reader;
+pub use self::members::*;
+pub use self::producers::*;
 pub use self::spread::Spread;
-use crate::bounded::Names;
+pub use self::subject::{Path, Subject, without_number};
+pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
+pub use self::timeline::{EventKind, Timeline, TimelineEvent};
+pub use self::values::{BadRecord, BadRecords, Decoded, Values};
+use crate::bounded::{Names, SmallTable};
 use crate::exchange::{Exchange, Exchanges, Half, Link};
 use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols};
 
@@ -36,15 +57,154 @@ const MAX_SPARE: usize = 2048;
 pub struct Models {
     pub names: Symbols,
     pub connections: Connections,
+    pub cluster: Cluster,
+    pub clients: Clients,
     pub groups: Groups,
-    pub partitions: Partitions,
+    pub members: Members,
+    /// By group.
+    pub churn: SmallTable<Symbol, Churn>,
+    pub producers: Producers,
+    pub ledger: Ledger,
+    pub keys: Keys,
+    pub values: Values,
+    pub timeline: Timeline,
+    pub coverage: Coverage,
 }
 
 impl Models {
     /// Number of topics that are written, read or committed.
     pub fn topics(&self) -> usize {
         let identity = |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic));
-        self.partitions.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
+        self.ledger.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
+    }
+
+    /// The connections to brokers, in the order in which they were opened: all, or those that the filter selects.
+    pub fn kafka_connections(&self, are_selected: bool) -> Vec<&Connection> {
+        let selected = (are_selected && self.coverage.is_filtered).then_some(&self.coverage.selected);
+        self.connections.of_kafka(&self.connections.brokers(&self.cluster, &self.names), selected)
+    }
+
+    fn message<'p>(&mut self, message: &Observation<'p>, needs: Needs, listener: &mut impl Listener<'p>) {
+        if needs.connections {
+            self.coverage.message(message);
+            self.connections.message(message);
+        }
+        if needs.connections || needs.leaders {
+            self.cluster.message(message, &mut self.names, &mut self.timeline);
+        }
+        if needs.findings {
+            self.clients.message(message);
+        }
+        if !message.is_request() {
+            return;
+        }
+        if needs.groups {
+            self.group(message, None, needs, listener);
+        }
+        if needs.partitions {
+            self.ledger.request(message);
+        }
+        if needs.findings {
+            self.ledger.client_request(message);
+            self.producers.transactions.request(message);
+            if message.key == Some(ApiKey::PRODUCE) {
+                self.producers.request(message);
+                self.keys.request(message);
+            }
+        }
+    }
+
+    fn exchange<'p>(&mut self, exchange: &Exchange<Observation<'p>>, needs: Needs, listener: &mut impl Listener<'p>) {
+        if let Some(response) = exchange.response() {
+            self.response(exchange.request(), response, needs, listener);
+        }
+        if needs.connections {
+            self.connections.exchange(exchange);
+        }
+        if needs.findings {
+            self.clients.exchange(exchange, &self.connections, &self.cluster);
+            self.producers.exchange(exchange);
+            self.producers.transactions.exchange(exchange, &mut self.timeline);
+            self.values.exchange(exchange, &self.names);
+        }
+        if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
+            for ending in endings(exchange) {
+                self.ledger.end_transaction(ending);
+                self.producers.transactions.end(ending, last, &mut self.timeline);
+            }
+        }
+    }
+
+    fn response<'p>(
+        &mut self,
+        request: Option<&Observation<'p>>,
+        response: &Observation<'p>,
+        needs: Needs,
+        listener: &mut impl Listener<'p>,
+    ) {
+        if let Some(request) = request.filter(|_| needs.groups) {
+            self.group(request, Some(response), needs, listener);
+        }
+        if needs.partitions {
+            self.ledger.response(request, response);
+        }
+        if needs.leaders {
+            self.cluster.serve(response, &mut self.timeline);
+        }
+        if needs.findings {
+            self.cluster.response(request, response);
+            self.ledger.client_response(request, response);
+        }
+    }
+
+    fn group<'p>(
+        &mut self,
+        request: &Observation<'p>,
+        response: Option<&Observation<'p>>,
+        needs: Needs,
+        listener: &mut impl Listener<'p>,
+    ) {
+        let mut notify = |event: &GroupEvent<'_, 'p>| {
+            if needs.findings {
+                self.members.change(event, &self.clients);
+                self.churn.row(event.name).1.change(event);
+                self.ledger.owners.change(event);
+            }
+            listener.group(event);
+        };
+        let Some(response) = response else { return self.groups.request(request, &mut notify) };
+        let next = self.groups.rebalances.len();
+        self.groups.response(request, response, &mut notify);
+        if let Some(rebalance) = self.groups.rebalances.get(next) {
+            self.timeline.add(Subject::ALL.group(rebalance.group), EventKind::Rebalance(next), response.reference());
+        }
+        if needs.findings {
+            self.members.response(request, response);
+        }
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent, needs: Needs) {
+        self.groups.connection(event);
+        self.ledger.connection(event);
+        self.producers.transactions.connection(event);
+        if needs.connections {
+            self.connections.event(event);
+        }
+    }
+
+    fn limits(&self) -> impl Iterator<Item = &'static str> {
+        let own = [
+            (self.names.has_overflowed, "names"),
+            (self.members.has_overflowed() || self.churn.has_overflowed(), "groups, members or rebalances"),
+            (self.keys.topics.has_overflowed() || self.values.has_overflowed(), "keys and values"),
+        ];
+        let all =
+            own.into_iter().chain(self.clients.limits()).chain(self.cluster.limits()).chain(self.producers.limits());
+        all.filter_map(|(is_reached, what)| is_reached.then_some(what))
+            .chain(self.connections.limit())
+            .chain(self.groups.limit())
+            .chain(self.ledger.limit())
+            .chain(self.timeline.limit())
     }
 }
 
@@ -70,14 +230,14 @@ pub struct Follower<'p> {
     pub models: Models,
     needs: Needs,
     exchanges: Exchanges<Observation<'p>>,
-    has_too_many_names: bool,
+
     has_too_many_values: bool,
 }
 
 impl<'p> Follower<'p> {
     pub fn new(needs: Needs) -> Self {
         let (models, exchanges) = (Models::default(), Exchanges::default());
-        Self { models, needs, exchanges, has_too_many_names: false, has_too_many_values: false }
+        Self { models, needs, exchanges, has_too_many_values: false }
     }
 
     /// Creates the observer of one thread.
@@ -87,8 +247,8 @@ impl<'p> Follower<'p> {
 
     /// Adds the next observations, and empties `part`.
     pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
-        let (symbols, is_limited) = self.models.names.add_all(&part.names);
-        self.has_too_many_names |= is_limited;
+        let symbols = self.models.names.add_all(&part.names);
+
         if let Some(topics) = part.topics.take() {
             self.models.names.learn(topics);
         }
@@ -96,22 +256,21 @@ impl<'p> Follower<'p> {
             match item {
                 Item::Message(mut half) => {
                     half.data.rename(|name| symbols.get(name.0 as usize).copied().unwrap_or(name));
-                    self.message(&half.data, listener);
+                    self.has_too_many_values |= half.data.is_limited();
+                    self.models.message(&half.data, self.needs, listener);
+                    listener.message(&half.data, &self.models);
                     self.exchanges.add(half);
                 }
                 Item::Event(Event::Connection(event)) => {
-                    self.models.groups.connection(&event);
-                    self.models.partitions.connection(&event);
-                    if self.needs.connections {
-                        self.models.connections.event(&event);
-                    }
+                    self.models.connection(&event, self.needs);
                     listener.connection(&event);
                 }
                 Item::Event(event) => self.exchanges.event(&event),
                 Item::Comment(_) => {}
             }
             while let Some(exchange) = self.exchanges.pop() {
-                self.exchange(&exchange, listener);
+                self.models.exchange(&exchange, self.needs, listener);
+                listener.exchange(&exchange, &self.models);
                 let Exchange { request, response, .. } = exchange;
                 let room = MAX_SPARE.saturating_sub(part.spare.len());
                 part.spare
@@ -126,7 +285,9 @@ impl<'p> Follower<'p> {
     pub fn unite_topics(&mut self) {
         let successors = self.models.names.successors();
         if !successors.is_empty() {
-            self.models.partitions.unite(|topic| successors.get(&topic).copied().unwrap_or(topic));
+            let united = |topic| successors.get(&topic).copied().unwrap_or(topic);
+            self.models.ledger.unite(united);
+            self.models.cluster.leaders.unite(united);
         }
     }
 
@@ -135,48 +296,11 @@ impl<'p> Follower<'p> {
         self.models.connections.transport(transport);
     }
 
-    fn message(&mut self, message: &Observation<'p>, listener: &mut impl Listener<'p>) {
-        if self.needs.connections {
-            self.models.connections.message(message);
-        }
-        self.has_too_many_values |= message.is_limited();
-        if self.needs.groups && message.is_request() && message.is_match {
-            self.models.groups.request(message, &mut |event| listener.group(event));
-        }
-        if self.needs.partitions && message.is_request() {
-            self.models.partitions.request(message);
-        }
-        listener.message(message, &self.models);
-    }
-
-    fn exchange(&mut self, exchange: &Exchange<Observation<'p>>, listener: &mut impl Listener<'p>) {
-        if let Some(response) = exchange.response() {
-            let request = exchange.request();
-            if let Some(request) =
-                request.filter(|request| self.needs.groups && (request.is_match || response.is_match))
-            {
-                self.models.groups.response(request, response, &mut |event| listener.group(event));
-            }
-            if self.needs.partitions {
-                self.models.partitions.response(request, response);
-            }
-        }
-        if self.needs.connections {
-            self.models.connections.exchange(exchange);
-        }
-        listener.exchange(exchange, &self.models);
-    }
-
     /// What there was too much of to keep track.
     pub fn limits(&self) -> Vec<&'static str> {
-        let own = [(self.has_too_many_names, "names"), (self.has_too_many_values, "values in one message")];
-        let own = own.into_iter().filter_map(|(is_reached, what)| is_reached.then_some(what));
-        let Models { connections, groups, partitions, .. } = &self.models;
-        own.chain(self.exchanges.limit())
-            .chain(connections.limit())
-            .chain(groups.limit())
-            .chain(partitions.limit())
-            .collect()
+        let own = self.has_too_many_values.then_some("values in one message").into_iter().chain(self.exchanges.limit());
+        let mut seen = HashSet::default();
+        own.chain(self.models.limits()).filter(|what| seen.insert(*what)).collect()
     }
 }
 

@@ -5,12 +5,14 @@
 
 mod enclosed;
 mod fields;
+mod leaders;
 mod reader;
 mod symbols;
-pub(crate) mod values;
+pub mod values;
 
 use std::fmt::Write;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Fault, RecordsOverview, Span};
@@ -19,8 +21,10 @@ use kafkascope_protocol::wire::{self, batch::batch_header};
 use kafkascope_traffic::conversation::AnsweredRequest;
 
 pub use self::fields::{Field, Needs};
+use self::leaders::LeaderList;
+pub(crate) use self::leaders::Led;
 pub use self::reader::ObservationReader;
-pub use self::symbols::{Client, Symbol, Symbols};
+pub use self::symbols::{Client, Instance, Symbol, Symbols};
 use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
@@ -54,8 +58,6 @@ pub struct Observation<'p> {
     /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).
     pub is_replication: bool,
     pub has_corrupt_batch: bool,
-    /// Of the topics in a Metadata response, only errors were read.
-    pub is_abridged: bool,
     /// For a response: the request that it answers, and the latency.
     pub answers: Option<AnsweredRequest>,
     /// The first fault that isn't due to missing bytes.
@@ -64,9 +66,13 @@ pub struct Observation<'p> {
     pub is_match: bool,
     rows: Vec<RowData>,
     facts: Vec<Fact<'p>>,
+    /// The fields of the facts as a bit set. Models mostly look for fields that a message doesn't have.
+    fields: u128,
     /// In wire order.
     pub carried: Vec<Carried>,
-    /// In wire order; only with [`Needs::batches`].
+    /// Only with [`Needs::leaders`].
+    pub(crate) leaders: Option<Arc<LeaderList>>,
+    /// In wire order. Without [`Needs::batches`], at most those of partitions with transaction markers.
     pub batches: Vec<Batch>,
     /// In wire order; only if keys and values are verified.
     values: Vec<BatchValues>,
@@ -78,6 +84,7 @@ pub struct Reference {
     pub message: u64,
     pub time: Time,
     pub key: Option<ApiKey>,
+    pub is_match: bool,
 }
 
 /// The records of a partition in a message.
@@ -183,11 +190,15 @@ impl<'p> Observation<'p> {
     }
 
     pub fn reference(&self) -> Reference {
-        Reference { message: self.index, time: self.time, key: self.key }
+        Reference { message: self.index, time: self.time, key: self.key, is_match: self.is_match }
     }
 
     pub fn sender(&self) -> Client {
-        self.client_id.map_or(Client::Address(self.client.ip()), Client::Id)
+        self.instance().client()
+    }
+
+    pub fn instance(&self) -> Instance {
+        Instance { id: self.client_id, host: self.client.ip() }
     }
 
     /// Some values were ignored because there were too many.
@@ -202,13 +213,28 @@ impl<'p> Observation<'p> {
 
     /// The structs that have a value of this field, in wire order.
     pub fn rows_with(&self, field: Field) -> impl Iterator<Item = (Row<'_, 'p>, &Fact<'p>)> {
-        let facts = self.facts.iter().filter(move |fact| fact.field == field);
+        let facts = self.facts_if(field).iter().filter(move |fact| fact.field == field);
         facts.map(|fact| (Row { observation: self, row: fact.row }, fact))
     }
 
     /// The structs of partitions, with their topics and numbers.
     pub fn partitions(&self) -> impl Iterator<Item = (Row<'_, 'p>, Place)> {
         self.rows_with(Field::Partition).filter_map(|(row, _)| Some((row, row.place()?)))
+    }
+
+    /// Partitions in arrays of numbers that follow their topics.
+    pub(crate) fn places(&self, topic: Field, partition: Field) -> impl Iterator<Item = Place> {
+        let mut current = None;
+        self.facts_if(partition).iter().filter_map(move |fact| {
+            if fact.field == topic {
+                current = fact.name();
+            }
+            current.filter(|_| fact.field == partition).map(|topic| (topic, fact.int()))
+        })
+    }
+
+    pub(crate) fn has_records(&self) -> bool {
+        self.carried.iter().any(|carried| carried.all.bytes > 0)
     }
 
     /// The batches whose keys and values were verified, each with its partition and the field that it is in.
@@ -263,6 +289,11 @@ impl<'p> Observation<'p> {
         self.rows_with(Field::Error).next().map(|(_, error)| error.int())
     }
 
+    /// The first error with one of these codes.
+    pub(crate) fn error_among(&self, codes: &[i64]) -> Option<&Fact<'p>> {
+        self.rows_with(Field::Error).map(|(_, error)| error).find(|error| codes.contains(&error.int()))
+    }
+
     /// The value of a field if the message names just one: the group of a request, or its only topic.
     pub fn single(&self, field: Field) -> Option<Symbol> {
         let mut names = self.rows_with(field).filter_map(|(_, fact)| fact.name());
@@ -276,7 +307,11 @@ impl<'p> Observation<'p> {
     }
 
     pub fn has(&self, field: Field) -> bool {
-        self.facts.iter().any(|fact| fact.field == field)
+        self.fields & 1 << field as u8 != 0
+    }
+
+    fn facts_if(&self, field: Field) -> &[Fact<'p>] {
+        if self.has(field) { &self.facts } else { &[] }
     }
 
     /// JSON path of a value, as in `topics[0].name`. Empty for array elements.
@@ -318,6 +353,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.facts)
             + size_of_val(&*self.carried)
             + size_of_val(&*self.batches)
+            + self.leaders.as_ref().map_or(0, |list| list.size)
             + self.values.iter().map(BatchValues::size).sum::<usize>()
     }
 }
@@ -345,6 +381,11 @@ impl Fact<'_> {
         if let FactValue::Int(value) = self.value { value } else { 0 }
     }
 
+    /// The value of a field in milliseconds.
+    pub(crate) fn nanoseconds(&self) -> i64 {
+        self.int().saturating_mul(Time::MILLISECOND)
+    }
+
     pub fn name(&self) -> Option<Symbol> {
         if let FactValue::Name(name) = self.value { Some(name) } else { None }
     }
@@ -353,6 +394,9 @@ impl Fact<'_> {
 impl<'o, 'p> Row<'o, 'p> {
     /// The value of a field in this struct or, if it has none, in those around it.
     pub fn get(mut self, field: Field) -> Option<&'o Fact<'p>> {
+        if !self.observation.has(field) {
+            return None;
+        }
         loop {
             if let Some(fact) = self.all(field).next() {
                 return Some(fact);

@@ -1,41 +1,29 @@
 //! Statistics of messages by API, client, error, connection, broker and time. Topics, partitions and groups are
-//! those of the [`Models`].
+//! those of the [`Models`](crate::model::Models).
 //!
-//! Worker threads reduce batches of messages to small tables ([`Part`]); [`Statistics`] adds them up in capture order.
+//! Worker threads reduce batches of messages to small tables; [`Statistics`] adds them up in capture order.
 //! Tables keep the order of their rows and have a maximum size, so the result is the same for any number of threads.
 
+mod intervals;
 mod part;
 
-use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 
 use hdrhistogram::Histogram;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::AnsweredRequest;
-use kafkascope_traffic::stream::Transport;
 
-pub use part::{Interval, Part, Traffic};
+pub use intervals::{Intervals, round_lengths};
+pub(crate) use part::Part;
+pub use part::{Interval, Traffic};
 
-use self::part::{Api, FlowKey, StatsRenderer};
+use self::part::{Api, FlowKey};
 pub use crate::bounded::{Links, Name, Table};
-use crate::filter::{Filter, RowBits};
-use crate::model::{Follower, Models};
-use crate::observation::Needs;
-use crate::pipeline::{Report, Unit};
 
 /// Statistics of a capture.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Statistics<'p> {
-    decoding: DecodeOptions<'p>,
-    needs: Needs,
-    /// Selects partitions and records.
-    filter: Option<Arc<Filter>>,
-    pub follower: Follower<'p>,
-    /// Length of an interval in nanoseconds.
-    interval: Option<i64>,
     /// Times of the earliest and the latest message.
     pub times: Option<(Time, Time)>,
     pub total: Traffic,
@@ -47,8 +35,7 @@ pub struct Statistics<'p> {
     /// By number.
     pub connections: Table<u64, ConnectionStats>,
     pub brokers: Table<SocketAddr, ApiStats, MAX_BROKERS>,
-    /// By number, counted from 1970.
-    pub intervals: Table<i64, Interval>,
+    pub intervals: Intervals,
 }
 
 /// Traffic and times of an API or broker.
@@ -114,45 +101,20 @@ const MAX_SOFTWARE: usize = 10;
 const DIGITS: u8 = 3;
 
 impl<'p> Statistics<'p> {
-    /// `needs` has the models to keep, and `interval` is that of the time series in nanoseconds, if there is one.
-    pub fn new(decoding: DecodeOptions<'p>, needs: Needs, filter: Option<&Filter>, interval: Option<i64>) -> Self {
-        let selects_records = needs.partitions && filter.is_some_and(|filter| RowBits::new(filter).selects_records());
-        let needs = Needs { batches: needs.batches || selects_records, ..needs };
-        Self {
-            decoding,
-            needs,
-            filter: filter.cloned().map(Arc::new),
-            follower: Follower::new(needs),
-            interval,
-            times: None,
-            total: Traffic::default(),
-            apis: Table::default(),
-            clients: Table::default(),
-            errors: Table::default(),
-            connections: Table::default(),
-            brokers: Table::default(),
-            intervals: Table::default(),
-        }
-    }
-
-    pub fn models(&self) -> &Models {
-        &self.follower.models
-    }
-
-    fn api_name(&self, api: Api) -> &'p str {
+    fn api_name(catalog: &'p Catalog, api: Api) -> &'p str {
         match api {
-            Api::Key(key) => self.decoding.catalog.api(ApiKey(key)).map_or("unknown", |api| &api.name),
+            Api::Key(key) => catalog.api(ApiKey(key)).map_or("unknown", |api| &api.name),
             Api::SaslToken => "SaslToken",
             Api::Unknown => "unknown",
         }
     }
 
-    fn add_flows(&mut self, part: &Part<'_>) {
+    fn add_flows(&mut self, part: &Part, catalog: &'p Catalog) {
         let mut rows = Vec::with_capacity(part.flows.len());
         for (key, flow) in &part.flows {
             let traffic = flow.traffic;
             self.total += traffic;
-            let (api, row) = self.apis.row(self.api_name(key.api));
+            let (api, row) = self.apis.row(Self::api_name(catalog, key.api));
             row.traffic += traffic;
             let (broker, row) = self.brokers.row(flow.broker);
             row.traffic += traffic;
@@ -166,7 +128,7 @@ impl<'p> Statistics<'p> {
                 known.traffic += traffic;
                 known.is_replica |= flow.has_replication;
                 known.add_address(flow.client.ip());
-                known.add_version(self.decoding.catalog, key, traffic.requests > 0);
+                known.add_version(catalog, key, traffic.requests > 0);
                 row.client_ids.add(client);
             }
         }
@@ -178,42 +140,14 @@ impl<'p> Statistics<'p> {
             }
         }
     }
-}
 
-impl<'p> Report<'p> for Statistics<'p> {
-    type Renderer = StatsRenderer<'p>;
-
-    fn unit(&self) -> Unit {
-        let needs_history = self.filter.as_ref().is_some_and(|filter| RowBits::new(filter).needs_offsets());
-        let has_models = self.needs.groups || self.needs.partitions || self.needs.connections;
-        if has_models { Unit::Partitions { needs_history } } else { Unit::Messages }
-    }
-
-    fn renderer(&self) -> StatsRenderer<'p> {
-        StatsRenderer {
-            observer: self.follower.observer(self.decoding.catalog, self.decoding.show_secrets),
-            decoding: self.decoding,
-            needs: self.needs,
-            filter: self.filter.clone(),
-            interval: self.interval,
-        }
-    }
-
-    fn needs_transports(&self) -> bool {
-        self.needs.connections
-    }
-
-    fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
-        self.follower.transport(transport);
-        Ok(())
-    }
-
-    fn merge(&mut self, part: &mut Part<'p>) -> io::Result<()> {
+    /// Adds the next part, and empties it.
+    pub(crate) fn merge(&mut self, part: &mut Part, catalog: &'p Catalog) {
         self.times = match (self.times, part.times) {
             (Some((first, last)), Some((start, end))) => Some((first.min(start), last.max(end))),
             (own, more) => own.or(more),
         };
-        self.add_flows(part);
+        self.add_flows(part, catalog);
         for (client, software) in &part.software {
             let client = self.clients.named(part.names.get(*client)).1;
             let software = part.names.get(*software).0.unwrap_or_default();
@@ -222,7 +156,7 @@ impl<'p> Report<'p> for Statistics<'p> {
             }
         }
         for (key, count) in &part.errors {
-            let api = self.apis.row(self.api_name(key.api)).0;
+            let api = self.apis.row(Self::api_name(catalog, key.api)).0;
             let error = self.errors.row(key.code).1;
             error.responses += count;
             error.routine += if key.is_routine { *count } else { 0 };
@@ -231,19 +165,10 @@ impl<'p> Report<'p> for Statistics<'p> {
                 error.clients.add(self.clients.named(part.names.get(client)).0);
             }
         }
-        self.follower.merge(&mut part.observations, &mut ());
-        for (number, more) in &part.intervals {
-            let interval = self.intervals.row(*number).1;
-            interval.traffic += more.traffic;
-            interval.max_delay = interval.max_delay.max(more.max_delay);
+        if let Some(period) = self.times {
+            self.intervals.merge(period, part.intervals.iter());
         }
         part.clear();
-        Ok(())
-    }
-
-    fn finish(&mut self) -> io::Result<()> {
-        self.follower.unite_topics();
-        Ok(())
     }
 }
 

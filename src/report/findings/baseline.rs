@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use kafkascope_analysis::findings::{Finding, Severity};
+use kafkascope_findings::{Finding, Severity};
 use serde_json::Value;
 
 /// Findings that are not reported again.
@@ -47,11 +47,18 @@ impl Baseline {
 
     /// Figures may differ, so only the kind of finding and its subject are compared. A more serious one is new.
     fn has(&self, finding: &Finding) -> bool {
-        let mut severities = Severity::ALL.iter().filter(|severity| **severity >= finding.severity);
-        let key = |severity| {
-            (finding.info.name.to_owned(), finding.kind.map(str::to_owned), unquoted(&finding.filter), severity)
+        let has = |filter: &str, severity| {
+            self.known.contains(&(
+                finding.info.name.to_owned(),
+                finding.kind.map(str::to_owned),
+                unquoted(filter),
+                severity,
+            ))
         };
-        severities.any(|severity| self.known.contains(&key(*severity)))
+        finding.cases.iter().all(|case| {
+            let mut severities = Severity::ALL.into_iter().filter(|severity| *severity >= case.severity);
+            severities.any(|severity| case.filters.iter().any(|filter| has(filter, severity)))
+        })
     }
 }
 

@@ -3,10 +3,9 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use kafkascope_analysis::findings::remedy;
-use kafkascope_analysis::findings::{Evidence, Finding, Severity, infos};
-use kafkascope_analysis::model::Library;
+use kafkascope_analysis::model::{Citation, Library};
 use kafkascope_base::time::Time;
+use kafkascope_findings::{Finding, Severity, infos};
 use kafkascope_traffic::stream::Mark;
 use serde_json::{Value, json};
 
@@ -27,22 +26,23 @@ fn object(finding: &Finding) -> String {
     format!(
         concat!(
             r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
-            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{}{}}}"#
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{}{}{}}}"#
         ),
         text(info.name),
         text(finding.severity.name()),
         text(&finding.summary),
-        text(&finding.remedy),
+        text(&finding.remedy()),
         Value::from(finding.client.clone()),
         text(&finding.filter),
         finding.count,
         evidence.join(","),
         Value::from(finding.caused_by),
-        finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default()
+        finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default(),
+        if let count @ 2.. = finding.cases.len() { format!(r#","instances":{count}"#) } else { String::new() }
     )
 }
 
-fn evidence(evidence: &Evidence) -> String {
+fn evidence(evidence: &Citation) -> String {
     let mut buffer = [0; Time::TEXT_LENGTH];
     let time = evidence.time.write_rfc3339(&mut buffer);
     let field = evidence.field.as_ref().map(|field| {
@@ -72,13 +72,13 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
                 "id": info.name,
                 "shortDescription": { "text": info.title },
                 "fullDescription": { "text": info.why },
-                "help": { "text": remedy(info.remedy, Library::Java) },
+                "help": { "text": info.general_advice().text(Library::Java) },
                 "helpUri": info.source,
                 "defaultConfiguration": { "level": info.severity.name() },
             })
         })
         .collect();
-    let location = |evidence: &Evidence| {
+    let location = |evidence: &Citation| {
         json!({
             "physicalLocation": {
                 "artifactLocation": { "uri": source },
@@ -98,7 +98,7 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
             json!({
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
-                "message": { "text": escape::sarif_message(&format!("{}. {}", finding.summary, finding.remedy)) },
+                "message": { "text": escape::sarif_message(&format!("{}. {}", finding.summary, finding.remedy())) },
                 "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
                 "partialFingerprints": { "filter/v1": format!("{}{kind}", finding.filter) },
@@ -180,7 +180,7 @@ pub(super) fn markdown(findings: &[Finding], closing: &[String]) -> String {
             finding.severity.name(),
             finding.info.name,
             escape::markdown(&finding.summary),
-            escape::markdown(&finding.remedy),
+            escape::markdown(&finding.remedy()),
         );
         let _ = writeln!(text, "  <br>{}, filter {}", cited(finding), escape::markdown_code(&finding.filter));
     }

@@ -1,16 +1,17 @@
 //! Findings as a web page, with their evidence, a timeline and the tables of `stats`.
 //!
-//! The capture is read three times: for the findings, for the statistics with intervals that suit its length, and for
-//! the cited messages.
+//! All of it comes from one analysis, except for the bytes of the cited messages. For these, the capture is read again up
+//! to the last one.
 
 use std::collections::BTreeMap;
 use std::io;
 
 use askama::Template;
-use kafkascope_analysis::findings::{Finding, Severity};
+use kafkascope_analysis::model::{EventKind, Models};
 use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
 use kafkascope_analysis::summary::Summarizer;
-use kafkascope_base::units::{self, counted};
+use kafkascope_base::units::counted;
+use kafkascope_findings::{Finding, Severity};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_traffic::conversation::Message;
 
@@ -18,8 +19,8 @@ use super::{CheckOptions, Results, documents, text};
 use crate::report::format::FormatOptions;
 use crate::report::html::messages::Section;
 use crate::report::html::table::Table;
-use crate::report::html::timeline::{Period, Scale, Timeline};
-use crate::report::html::{Contents, Focus, MAX_DISSECTIONS, page, render, shortened};
+use crate::report::html::timeline::{Period, Timeline};
+use crate::report::html::{Contents, Focus, MAX_DISSECTIONS, page, render};
 use crate::report::stats::{ConnectionKey, ConnectionTable, Digest};
 use crate::report::tree_text::with_formatter;
 
@@ -70,16 +71,16 @@ pub(super) fn report<'p>(
     options: &FormatOptions<'p>,
 ) -> io::Result<String> {
     let findings = results.findings.get(..MAX_FINDINGS).unwrap_or(&results.findings);
-    let times = findings.iter().filter_map(|finding| finding.times).chain(results.checker.examined().times);
+    let (models, traffic) = (results.analysis.models(), &results.analysis.statistics.intervals);
+    let times = findings.iter().filter_map(|finding| finding.times).chain(models.coverage.selected.times);
     let times = times.reduce(|(start, end), (first, last)| (start.min(first), end.max(last)));
-    let scale = times.map(|(start, end)| Scale::new(start, end));
-    let digest = Digest::read(replay.selected()?, scale.map(|scale| scale.length), options)?;
+    let digest = Digest::new(results.analysis, results.summary, options);
     let mut entries: Vec<Entry<'_>> =
         (1..).zip(findings).map(|(number, finding)| entry(number, finding, &digest.connections)).collect();
     add_messages(&mut entries, replay, check.contents, options)?;
-    let timeline = scale.map(|scale| {
-        let periods: Vec<Period> = rebalances(&digest).chain(entries.iter().filter_map(period)).collect();
-        render(&Timeline::new(scale, &digest.statistics.intervals, &periods, &options.zone))
+    let timeline = times.map(|times| {
+        let periods: Vec<Period> = events(models).chain(entries.iter().filter_map(period)).collect();
+        render(&Timeline::new(times, traffic, &periods, &options.zone))
     });
     let mut closing = text::closing(results);
     closing.extend(check.subject.selection.clone());
@@ -132,22 +133,16 @@ fn period(entry: &Entry<'_>) -> Option<Period> {
     Some(Period { name: info.name, times, class: severity.name(), anchor: entry.anchor.clone(), text: summary.clone() })
 }
 
-fn rebalances<'d>(digest: &'d Digest<'_>) -> impl Iterator<Item = Period> + 'd {
-    let models = digest.statistics.models();
-    models.groups.rebalances.iter().map(move |rebalance| {
-        let group = shortened(models.names.text(rebalance.group), 60);
-        let cause = rebalance.cause.name().map(|cause| format!(", {cause}")).unwrap_or_default();
-        Period {
-            name: "Rebalances",
-            times: (rebalance.start, rebalance.end),
-            class: "rebalance",
-            anchor: "rebalances".to_owned(),
-            text: format!(
-                "{group}, generation {}{cause}, {}",
-                rebalance.generation,
-                units::duration(rebalance.duration())
-            ),
-        }
+fn events(Models { timeline, groups, names, .. }: &Models) -> impl Iterator<Item = Period> {
+    timeline.events().iter().filter(|event| event.is_selected(groups)).map(|event| {
+        let (name, class, table) = match event.kind {
+            EventKind::Rebalance(_) => ("Rebalances", "rebalance", "rebalances"),
+            EventKind::Leader { .. } => ("New leaders", "event", "brokers"),
+            EventKind::InSync { .. } => ("ISR changes", "event", "brokers"),
+            EventKind::Abort => ("Forced aborts", "event", "clients"),
+        };
+        let (times, text) = (event.period(groups), event.summary(groups, names));
+        Period { name, times, class, anchor: table.to_owned(), text }
     })
 }
 

@@ -5,9 +5,11 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::findings::{Checker, Severity, Thresholds};
-use kafkascope_analysis::model::{Observations, Observer};
-use kafkascope_analysis::pipeline::{self, Input, Report, Summary};
+use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer};
+use kafkascope_analysis::filter::Matcher;
+use kafkascope_analysis::observation::Needs;
+use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
+use kafkascope_findings::{Severity, Thresholds, check};
 use kafkascope_traffic::stream::Transport;
 
 use super::text::{Advice, paragraph};
@@ -26,15 +28,17 @@ pub(crate) fn watch<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let decoding = options.decoding;
-    let checker = Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, input.is_filtered())
-        .with_values(decoding);
-    let mut report = LiveReport { checker, options, replenished: Instant::now(), reported: HashMap::new(), out };
-    pipeline::run(input, &mut report)
+    let analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut report =
+        LiveReport { analysis, thresholds, options, replenished: Instant::now(), reported: HashMap::new(), out };
+    let mut summary = pipeline::run(input, &mut report)?;
+    summary.limits.extend(report.analysis.limits());
+    Ok(summary)
 }
 
 struct LiveReport<'o, 'p> {
-    checker: Checker<'p>,
+    analysis: Analysis<'p>,
+    thresholds: &'o Thresholds,
     options: &'o FormatOptions<'p>,
     out: &'o mut dyn Write,
     /// When the time budget is replenished.
@@ -55,7 +59,7 @@ impl LiveReport<'_, '_> {
     }
 
     fn write_changes(&mut self) -> io::Result<()> {
-        for finding in self.checker.findings().0 {
+        for finding in check(&self.analysis, self.thresholds).findings {
             let key = (finding.info.name, finding.kind, finding.filter.clone());
             let known = self.reported.get(&key);
             let is_known =
@@ -75,14 +79,18 @@ impl LiveReport<'_, '_> {
 }
 
 impl<'p> Report<'p> for LiveReport<'_, 'p> {
-    type Renderer = Observer<'p>;
+    type Renderer = AnalysisRenderer<'p>;
 
-    fn renderer(&self) -> Observer<'p> {
-        self.checker.renderer()
+    fn unit(&self) -> Unit {
+        self.analysis.unit()
     }
 
-    fn merge(&mut self, part: &mut Observations<'p>) -> io::Result<()> {
-        self.checker.merge(part)?;
+    fn renderer(&self) -> AnalysisRenderer<'p> {
+        self.analysis.renderer()
+    }
+
+    fn merge(&mut self, part: &mut AnalysisPart<'p>) -> io::Result<()> {
+        self.analysis.merge(part)?;
         self.write_changes_in_time()
     }
 
@@ -91,7 +99,7 @@ impl<'p> Report<'p> for LiveReport<'_, 'p> {
     }
 
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
-        self.checker.transport(transport)?;
+        self.analysis.transport(transport)?;
         self.write_changes_in_time()?;
         self.out.flush()
     }
@@ -102,7 +110,7 @@ impl<'p> Report<'p> for LiveReport<'_, 'p> {
 
     fn finish(&mut self) -> io::Result<()> {
         self.write_changes()?;
-        let unexamined = self.checker.unexamined().texts;
+        let unexamined = check(&self.analysis, self.thresholds).unexamined.texts;
         if unexamined.is_empty() { Ok(()) } else { writeln!(self.out, "Incomplete: {}", unexamined.join(", ")) }
     }
 }

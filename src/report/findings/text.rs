@@ -2,11 +2,10 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::findings::{Area, Finding, Severity, Thresholds, infos};
-use kafkascope_analysis::findings::{remedy, setting, settings};
 use kafkascope_analysis::model::Library;
 use kafkascope_base::table::wrap;
 use kafkascope_base::units;
+use kafkascope_findings::{Area, Finding, Severity, Thresholds, infos, setting};
 
 use super::{CheckOptions, Results};
 use crate::report::colors::Colors;
@@ -32,7 +31,7 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
         for (number, finding) in findings.iter().enumerate() {
             let previous = number.checked_sub(1).and_then(|previous| findings.get(previous));
             let advice = match previous {
-                Some(previous) if previous.remedy == finding.remedy => Advice::None,
+                Some(previous) if previous.advice == finding.advice => Advice::None,
                 _ if lines.is_empty() => Advice::Full,
                 _ => Advice::Short,
             };
@@ -77,12 +76,13 @@ fn kinds(findings: &[&Finding]) -> String {
 
 /// What was examined, and what is healthy.
 pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
-    let examined = results.checker.examined();
+    let models = results.analysis.models();
+    let examined = &models.coverage.selected;
     let Some((first, last)) = examined.times else {
-        let is_filtered = examined.is_filtered && results.summary.messages.messages > 0;
+        let is_filtered = models.coverage.is_filtered && results.summary.messages.messages > 0;
         let mut text =
             if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
-        if let count @ 1.. = results.checker.connections() {
+        if let count @ 1.. = results.checked.connections {
             let is_certain = results.known == 0 && results.summary.streams.gaps == 0 && results.findings.is_empty();
             let verdict = if is_certain { "no problems with" } else { "examined" };
             let _ = write!(text, "; {verdict} TCP and TLS of {}", units::counted(count, "connection", "connections"));
@@ -92,11 +92,11 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let mut text = "Examined ".to_owned();
     units::grouped(&mut text, examined.messages);
     text.push_str(if examined.messages == 1 { " message" } else { " messages" });
-    let models = results.checker.models();
+    let groups = &models.groups.groups;
     let subjects = [
-        (examined.clients.rows().len(), examined.clients.others().is_some(), "client", "clients"),
-        (models.topics(), models.partitions.topics.others().is_some(), "topic", "topics"),
-        (examined.groups.rows().len(), examined.groups.others().is_some(), "group", "groups"),
+        (models.clients.selected(), models.clients.instances.has_overflowed(), "client", "clients"),
+        (models.topics(), models.ledger.topics.others().is_some(), "topic", "topics"),
+        (groups.rows().filter(|(_, group)| group.is_selected).count(), groups.has_overflowed(), "group", "groups"),
     ];
     let subjects = subjects.iter().filter(|(count, ..)| *count > 0).map(|(count, has_more, one, many)| {
         let prefix = if *has_more { "more than " } else { "" };
@@ -108,11 +108,12 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     units::milliseconds(&mut text, last.since(first) / kafkascope_base::time::Time::MILLISECOND);
     let serious = || results.findings.iter().filter(|finding| finding.severity > Severity::Note);
     let is_healthy = |area: &Area| {
-        let is_cited = |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.area == Some(*area));
+        let is_cited =
+            |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.key.and_then(Area::of) == Some(*area));
         // Whatever keeps clients from their brokers may concern all their work.
         let is_general = |finding: &Finding| finding.info.area == Area::Network || !finding.packets.is_empty();
         let concerns = |finding: &Finding| finding.info.area == *area || is_cited(finding) || is_general(finding);
-        examined.areas.has(*area) && !serious().any(concerns)
+        examined.apis().any(|api| Area::of(api).unwrap_or(Area::Connections) == *area) && !serious().any(concerns)
     };
     let areas = [Area::Groups, Area::Producing, Area::Fetching, Area::Connections];
     let healthy: Vec<&str> = areas.into_iter().filter(is_healthy).map(Area::name).collect();
@@ -127,7 +128,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     }
     let mut lines = vec![text];
     if is_quiet && results.inconclusive().is_none() {
-        lines.push(format!("This capture can't show {}", results.checker.blind_spots().join("; ")));
+        lines.push(format!("This capture can't show {}", results.checked.blind_spots.join("; ")));
     }
     if is_quiet && results.known == 0 && examined.errors > 0 {
         let errors = units::counted(examined.errors, "response has an error code", "responses have error codes");
@@ -187,14 +188,11 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: 
     }
     match advice {
         Advice::None => {}
-        Advice::Short => {
-            let (first, _) = finding.remedy.split_once(". ").unwrap_or((finding.remedy.trim_end_matches('.'), ""));
-            lines.extend(wrap(&format!("{first}."), width, 2));
-        }
+        Advice::Short => lines.extend(finding.advice.iter().take(1).flat_map(|first| wrap(first, width, 2))),
         Advice::Full => {
             let names =
                 if finding.assumes_java { " (Names as in Java; --explain has those of other libraries.)" } else { "" };
-            lines.extend(wrap(&format!("{}{names}", finding.remedy), width, 2));
+            lines.extend(wrap(&format!("{}{names}", finding.remedy()), width, 2));
         }
     }
     lines
@@ -223,13 +221,13 @@ pub(crate) fn list() -> String {
 
 /// Why a finding matters, and what to do. `None` if there is no such finding.
 pub(crate) fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Option<String> {
-    let info = infos().into_iter().find(|info| info.name == name)?;
+    let info = infos().iter().find(|info| info.name == name)?;
     let mut lines = vec![format!("{} ({}): {}", info.name, info.severity.name(), info.title), String::new()];
-    lines.extend(wrap(info.why, width, 0));
+    lines.extend(wrap(&info.why, width, 0));
     lines.push(String::new());
-    lines.extend(wrap(&remedy(info.remedy, Library::Java), width, 0));
+    lines.extend(wrap(&info.general_advice().text(Library::Java), width, 0));
     lines.push(String::new());
-    let mut names: Vec<&str> = settings(info.remedy).collect();
+    let mut names: Vec<&str> = info.general_advice().settings().collect();
     names.sort_unstable();
     names.dedup();
     for key in &names {
@@ -239,9 +237,9 @@ pub(crate) fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Opti
         lines.extend(wrap(&format!("{java} is {}", others.collect::<Vec<_>>().join(", ")), width, 0));
     }
     lines.extend((!names.is_empty()).then(String::new));
-    for threshold in info.thresholds {
-        let value = thresholds.get(threshold);
-        lines.extend(wrap(&format!("--set {}={value}  {}", threshold.name, threshold.about), width, 0));
+    for threshold in &info.thresholds {
+        let value = thresholds.get(name, threshold.name);
+        lines.extend(wrap(&format!("--set {name}.{}={value}  {}", threshold.name, threshold.about), width, 0));
     }
     lines.push(format!("See {}", info.source));
     Some(lines.join("\n") + "\n")

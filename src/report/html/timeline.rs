@@ -1,33 +1,30 @@
-//! Requests, delay and errors over time, with the periods of rebalances and findings.
+//! Requests, delay and errors over time, with the periods of events and findings.
 
 use askama::Template;
-use kafkascope_analysis::stats::{Interval, Table};
+use kafkascope_analysis::stats::{Interval, Intervals, Table, round_lengths};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 
-use crate::report::time_format::{interval_label, round_lengths};
+use crate::report::time_format::interval_label;
 
-const MAX_BARS: i128 = 150;
 const MAX_TICKS: i64 = 8;
 /// Periods that are drawn in a lane. Later ones are joined to the last.
 const MAX_MARKS: usize = 300;
 
 /// A range of time, divided into intervals of a round length.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Scale {
+struct Scale {
     /// Of an interval, in nanoseconds.
-    pub(crate) length: i64,
+    length: i64,
     /// The number of the first interval, counted from 1970.
     first: i64,
     count: i64,
 }
 
 impl Scale {
-    pub(crate) fn new(start: Time, end: Time) -> Self {
+    fn new((start, end): (Time, Time), length: i64) -> Self {
         let (start, end) = (start.nanoseconds(), end.max(start).nanoseconds());
-        let fits = |length: &i64| (i128::from(end) - i128::from(start)) / i128::from(*length) < MAX_BARS;
-        let length = round_lengths().find(fits).unwrap_or(i64::MAX);
         let first = start.div_euclid(length);
         Self { length, first, count: end.div_euclid(length) - first + 1 }
     }
@@ -127,8 +124,9 @@ fn delay(nanoseconds: u64) -> String {
 }
 
 impl Timeline {
-    /// The intervals must have the length of the scale.
-    pub(crate) fn new(scale: Scale, intervals: &Table<i64, Interval>, periods: &[Period], zone: &Zone) -> Self {
+    pub(crate) fn new(times: (Time, Time), traffic: &Intervals, periods: &[Period], zone: &Zone) -> Self {
+        let fitted = traffic.fitted(times);
+        let (scale, intervals) = (Scale::new(times, fitted.length), &fitted.rows);
         let is_tick_length = |step: &i64| step % scale.length == 0 && scale.count / (step / scale.length) < MAX_TICKS;
         let step = round_lengths().find(is_tick_length).unwrap_or(scale.length);
         let tick = |number: i64| {

@@ -164,8 +164,8 @@ fn is(cell: &Cell, word: &str) -> bool {
 
 impl Tables<'_, '_> {
     pub(super) fn connections(self) -> ConnectionTable {
-        let (models, counted) = (self.statistics.models(), &self.statistics.connections);
-        let connections = models.connections.of_kafka(&models.names, self.is_filtered);
+        let (models, counted) = (self.models, &self.statistics.connections);
+        let connections = models.kafka_connections(true);
         let stats = |connection: &Connection| counted.get(&connection.number?);
         let rows = connections.iter().map(|connection| self.connection(connection, stats(connection))).collect();
         let key = |connection: &&Connection| ConnectionKey {
@@ -212,7 +212,7 @@ impl Tables<'_, '_> {
         row.extend(or_null(transport.filter(|transport| !transport.has_failed()).map(delivery)));
         row.push(duration(transport.map(|transport| transport.longest_idle)));
         row.extend(or_null(tls.map(|tls| self.handshake(tls))));
-        row.push(text(connection.client_library(&self.statistics.models().names).map(Library::name)));
+        row.push(text(connection.client_library(&self.models.names).map(Library::name)));
         row.push(connection.user.map_or(Cell::Null, |user| self.name(user)));
         row
     }

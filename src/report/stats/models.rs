@@ -1,5 +1,7 @@
 //! The tables of `stats` about topics, partitions and groups.
 
+use std::cmp::Reverse;
+
 use foldhash::HashMap;
 use kafkascope_analysis::model::{Group, Partition, Rebalance, Topic, Volume};
 use kafkascope_analysis::observation::{Client, Place, Symbol};
@@ -110,13 +112,13 @@ impl Tables<'_, '_> {
             let [bytes_in, bytes_out, bytes_replicated] = topic.volume.bytes;
             (bytes_in.saturating_add(bytes_out), bytes_replicated)
         };
-        sheet(TOPICS, &self.statistics.models().partitions.topics, weight, row)
+        sheet(TOPICS, &self.models.ledger.topics, weight, row)
     }
 
     /// By topic and number, so that uneven partitions stand out.
     pub(super) fn partitions(self) -> Sheet {
-        let models = self.statistics.models();
-        let model = &models.partitions;
+        let models = self.models;
+        let model = &models.ledger;
         // The group with the largest lag.
         let mut lags = HashMap::<Place, (Option<i64>, Symbol)>::default();
         for (group, place, lag) in model.lags() {
@@ -137,7 +139,7 @@ impl Tables<'_, '_> {
             vec![
                 place.map_or_else(others, |(topic, _)| self.name(topic)),
                 Cell::id(place.map(|(_, number)| number)),
-                Cell::id(place.and_then(|place| model.leader(place))),
+                Cell::id(place.and_then(|place| models.cluster.leaders.leader(place))),
                 Cell::count(volume.produced),
                 Cell::count(volume.fetched),
                 Cell::count(volume.replicated),
@@ -164,8 +166,8 @@ impl Tables<'_, '_> {
     }
 
     pub(super) fn groups(self) -> Sheet {
-        let models = self.statistics.models();
-        let lags = models.partitions.group_lags();
+        let models = self.models;
+        let lags = models.ledger.group_lags();
         let row = |name: Option<&Symbol>, group: &Group| {
             let lag = name.and_then(|name| lags.get(name)).copied().unwrap_or_default();
             vec![
@@ -179,11 +181,18 @@ impl Tables<'_, '_> {
                 if lag.unknown > 0 { Cell::count(lag.unknown) } else { Cell::Null },
             ]
         };
-        sheet(GROUPS, &models.groups.groups, |group| group.rebalances, row)
+        let all = &models.groups.groups;
+        let mut groups: Vec<_> = all.rows().filter(|(_, group)| group.is_selected).collect();
+        groups.sort_by_key(|(_, group)| Reverse(group.rebalances));
+        Sheet {
+            columns: GROUPS,
+            rows: groups.into_iter().map(|(name, group)| row(Some(name), group)).collect(),
+            others: all.others().filter(|group| group.is_selected).map(|group| row(None, group)),
+        }
     }
 
     pub(super) fn rebalances(self) -> Sheet {
-        let groups = &self.statistics.models().groups;
+        let groups = &self.models.groups;
         let row = |rebalance: &Rebalance| {
             vec![
                 self.time(rebalance.start),
@@ -198,23 +207,22 @@ impl Tables<'_, '_> {
                 Cell::id(Some(rebalance.message)),
             ]
         };
-        let mut rebalances: Vec<&Rebalance> = groups.rebalances.iter().collect();
+        let mut rebalances: Vec<&Rebalance> = groups.rebalances.iter().filter(|it| it.is_selected).collect();
         rebalances.sort_by_key(|rebalance| rebalance.start);
         Sheet { columns: REBALANCES, rows: rebalances.into_iter().map(row).collect(), others: None }
     }
 
     pub(super) fn name(self, name: Symbol) -> Cell {
-        Cell::text(&lossy(self.statistics.models().names.bytes(name)))
+        Cell::text(&lossy(self.models.names.bytes(name)))
     }
 
     fn topic_id(self, topic: Option<Symbol>) -> Cell {
-        let id = topic.and_then(|topic| self.statistics.models().names.topic_id(topic));
+        let id = topic.and_then(|topic| self.models.names.topic_id(topic));
         id.map_or(Cell::Null, |id| Cell::text(&uuid_text(id)))
     }
 
     fn clients_of_topic(self, clients: &Links) -> Cell {
-        let name =
-            |link: &u32| Topic::client_id(*link).map_or(&b"-"[..], |id| self.statistics.models().names.bytes(id));
+        let name = |link: &u32| Topic::client_id(*link).map_or(&b"-"[..], |id| self.models.names.bytes(id));
         Cell::names(clients.rows.iter().map(name).map(lossy), clients.has_more)
     }
 }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
+use kafkascope_analysis::model::Models;
 use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_analysis::stats::{
@@ -19,6 +20,7 @@ use crate::report::sheet::text as shown;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Tables<'s, 'p> {
     pub(super) statistics: &'s Statistics<'p>,
+    pub(super) models: &'s Models,
     pub(super) catalog: &'p Catalog,
     pub(super) zone: &'s Zone,
     pub(super) show_secrets: bool,
@@ -172,7 +174,7 @@ impl Tables<'_, '_> {
 
     /// The time series. `length` is that of an interval in nanoseconds.
     pub(super) fn intervals(self, length: i64) -> Sheet {
-        let table = &self.statistics.intervals;
+        let table = &self.statistics.intervals.rows;
         let mut rows: Vec<(i64, Interval)> = table.rows().map(|(number, interval)| (*number, *interval)).collect();
         rows.sort_by_key(|(number, _)| *number);
         if let (Some((first, _)), Some((last, _))) = (rows.first(), rows.last())

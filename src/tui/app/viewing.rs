@@ -1,7 +1,7 @@
 //! Switching between views, and the views that are pages.
 
-use kafkascope_analysis::findings::Finding;
 use kafkascope_base::units::counted;
+use kafkascope_findings::Finding;
 use kafkascope_traffic::stream::Mark;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::stats::Intervals;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::table::{columns, wrap};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -35,15 +34,13 @@ pub(in crate::tui) fn list<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     (zone, has_keys): (&Zone, bool),
-    Job { subset, filter, .. }: &Job,
+    job: &Job,
     context: &JobContext<'_, Reply>,
 ) {
-    let is_filtered = subset.is_some();
-    let filter = filter.as_ref().and_then(|text| Filter::parse(text, decoding.catalog, zone).ok());
-    let needs = StatsView::Table(StatsTable::Connection).needs();
-    let mut statistics = Statistics::new(decoding, needs, filter.as_ref(), None);
-    examine(index, subset, &mut statistics, context, |statistics, examined| {
-        let (table, status) = (connection_table(statistics, decoding, zone, is_filtered), index.status());
+    let (is_filtered, needs) = (job.subset.is_some(), StatsView::Table(StatsTable::Connection).needs());
+    let analysis = job.analysis(decoding, needs, zone).with_statistics(Intervals::default());
+    examine(index, analysis, context, |analysis, examined| {
+        let (table, status) = (connection_table(analysis, decoding, zone), index.status());
         let mut notes = Vec::new();
         if table.keys().is_empty() {
             notes
@@ -54,7 +51,7 @@ pub(in crate::tui) fn list<'p>(
         if !is_filtered {
             notes.extend(tls_notes(&status.tls, has_keys));
         }
-        if examined.is_limited || statistics.follower.limits().contains(&"connections") {
+        if examined.is_limited || analysis.limits().contains(&"connections") {
             notes.push("too many connections to keep all".to_owned());
         }
         Box::new(Connections { table: Arc::new(table), notes })

@@ -1,16 +1,16 @@
 //! The findings of `check`.
 
-use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
+use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::pipeline::Summary;
 use kafkascope_base::table::{columns, wrap};
 use kafkascope_base::units::counted;
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_findings::{Finding, Severity, Thresholds, check};
 use kafkascope_protocol::render::regions::Region;
 use ratatui::style::{Modifier, Style};
 
 use super::page::{Page, Target};
-use super::{Content, Examined, Reply, Subset, examine};
+use super::{Content, Examined, Reply, examine};
 use crate::report::findings::closing;
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::worker::JobContext;
@@ -32,23 +32,24 @@ const SEVERITY: usize = 9;
 /// Finds problems in messages.
 pub(in crate::tui) fn find<'p>(
     index: &MessageIndex<'p>,
-    decoding: DecodeOptions<'p>,
+    analysis: Analysis<'p>,
     thresholds: &Thresholds,
-    subset: &Subset,
+
     context: &JobContext<'_, Reply>,
 ) {
-    let is_filtered = subset.is_some();
-    let mut checker =
-        Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered).with_values(decoding);
-    examine(index, subset, &mut checker, context, |checker, examined| {
-        Box::new(Findings::new(checker, examined, &index.status().summary()))
+    examine(index, analysis, context, |analysis, examined| {
+        Box::new(Findings::new(analysis, thresholds, examined, index.status().summary()))
     });
 }
 
 impl Findings {
-    fn new(checker: &Checker<'_>, examined: &Examined, summary: &Summary) -> Self {
-        let (mut findings, is_limited) = checker.findings();
-        let mut closing = closing(checker, &findings, is_limited || examined.is_limited, summary);
+    fn new(analysis: &Analysis<'_>, thresholds: &Thresholds, examined: &Examined, mut summary: Summary) -> Self {
+        summary.limits.extend(analysis.limits());
+        summary
+            .limits
+            .extend((examined.is_limited && !summary.limits.contains(&"connections")).then_some("connections"));
+        let checked = check(analysis, thresholds);
+        let (mut closing, mut findings) = (closing(analysis, &checked, &summary), checked.findings);
         let totals = (findings.len() as u64, findings.iter().map(|finding| finding.severity).max());
         if findings.len() > MAX_LISTED {
             closing.insert(0, format!("{} more; filter the messages to see them", findings.len() - MAX_LISTED));
@@ -125,8 +126,8 @@ pub(in crate::tui) fn severity_style(severity: Severity, theme: Theme) -> Style 
 pub(in crate::tui) fn about(finding: &Finding, width: usize, theme: Theme) -> Vec<(String, Style)> {
     let mut lines = Vec::new();
     for (text, style) in [
-        (finding.remedy.clone(), Style::new()),
-        (finding.info.why.to_owned(), theme.faint()),
+        (finding.remedy(), Style::new()),
+        (finding.info.why.clone(), theme.faint()),
         (format!("Filter: {}", finding.filter), theme.faint()),
         (format!("See {}", finding.info.source), theme.faint()),
     ] {

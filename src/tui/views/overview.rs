@@ -1,8 +1,7 @@
 //! The tables of `stats`.
 
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::stats::Intervals;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
@@ -29,14 +28,13 @@ pub(in crate::tui) fn count<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     zone: &Zone,
-    Job { subset, filter, .. }: &Job,
+    job: &Job,
     context: &JobContext<'_, Reply>,
 ) {
-    let is_filtered = subset.is_some();
-    let filter = filter.as_ref().and_then(|text| Filter::parse(text, decoding.catalog, zone).ok());
-    let mut statistics = Statistics::new(decoding, StatsView::Overview.needs(), filter.as_ref(), None);
-    examine(index, subset, &mut statistics, context, |statistics, _| {
-        let (totals, tables) = overview_tables(statistics, &index.status(), decoding, zone, is_filtered);
+    let needs = StatsView::Overview.needs();
+    let analysis = job.analysis(decoding, needs, zone).with_statistics(Intervals::default());
+    examine(index, analysis, context, |analysis, _| {
+        let (totals, tables) = overview_tables(analysis, &index.status(), decoding, zone);
         Box::new(Overview { totals, tables })
     });
 }

@@ -6,6 +6,7 @@ use std::ops::{Range, RangeInclusive};
 
 use kafkascope_analysis::index::histogram::{Bucket, Histogram, Intervals};
 use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_analysis::stats::round_lengths;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -13,7 +14,7 @@ use ratatui::layout::Rect;
 
 use super::Readiness;
 use crate::config::action::Motion;
-use crate::report::time_format::{TimeFormat, round_lengths, with_milliseconds};
+use crate::report::time_format::{TimeFormat, with_milliseconds};
 use crate::tui::draw::scroll::Scroll;
 use crate::tui::jobs::worker::{JobContext, Worker};
 use crate::tui::panes::list::ListPane;

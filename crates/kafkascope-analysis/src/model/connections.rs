@@ -1,19 +1,25 @@
 //! Connections and attempts to connect: how they fared in TCP and TLS, who used them, and which servers are brokers.
 
+mod trouble;
+
 use std::collections::hash_map::Entry;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
 use kafkascope_traffic::stream::{Handshake, Stage, Start, Transport};
 
+pub use self::trouble::{RefusedLogin, Requests, Trouble};
+use super::cluster::{Cluster, address_of};
+use super::coverage::Selected;
 use super::library::Library;
+use super::tally::Peers;
 use crate::bounded::Table;
 use crate::exchange::Exchange;
-use crate::observation::{Client, Field, Observation, Reference, Symbol, Symbols};
+use crate::observation::{Field, Instance, Observation, Reference, Symbol, Symbols};
 
 /// A connection, or an attempt to connect.
 #[derive(Debug)]
@@ -27,17 +33,31 @@ pub struct Connection {
     pub transport: Option<Arc<Transport>>,
     /// What it was recognized as instead of Kafka.
     pub other_protocol: Option<&'static str>,
+    /// The server closed it without an answer to that protocol, as brokers do.
+    pub is_turned_away: bool,
+    /// The protocol in which the server answered a Kafka request.
+    pub other_server: Option<&'static str>,
     pub client_id: Option<Symbol>,
-    /// The name in ApiVersions.
+    /// Name and version in ApiVersions.
     pub software: Option<Symbol>,
+    pub software_version: Option<Symbol>,
     /// SASL mechanism and user.
     pub mechanism: Option<Symbol>,
     pub user: Option<Symbol>,
-    /// Its first selected message.
+    /// Its first message, and the time of its last one.
     pub first: Option<Reference>,
+    pub last: Time,
+    /// One of them matches the filter.
+    pub is_selected: bool,
+    /// The first request of those with which clients start, and the first one for records or to stay in a group.
+    pub greeting: Option<Reference>,
+    pub first_use: Option<Reference>,
+    /// Those without errors.
+    pub(super) metadata_responses: u64,
+    /// If it has messages: when it was closed, and by which side.
+    pub closed: Option<(Time, Option<Side>)>,
     pub progress: Progress,
-    /// The first request that the end of the connection left without a response.
-    pub unanswered: Option<Reference>,
+    pub trouble: Option<Box<Trouble>>,
     /// Number of Produce requests, and the first one.
     pub produced: Option<(u64, Reference)>,
 }
@@ -78,19 +98,37 @@ impl Connection {
             broker,
             transport: None,
             other_protocol: None,
+            is_turned_away: false,
+            other_server: None,
             client_id: None,
             software: None,
+            software_version: None,
             mechanism: None,
             user: None,
             first: None,
+            last: Time::default(),
+            is_selected: false,
+            greeting: None,
+            first_use: None,
+            metadata_responses: 0,
+            closed: None,
             progress: Progress::None,
-            unanswered: None,
+            trouble: None,
             produced: None,
         }
     }
 
-    pub fn sender(&self) -> Client {
-        self.client_id.map_or(Client::Address(self.client.ip()), Client::Id)
+    pub fn instance(&self) -> Instance {
+        Instance { id: self.client_id, host: self.client.ip() }
+    }
+
+    pub fn peers(&self) -> Peers {
+        Peers { instance: self.instance(), broker: self.broker }
+    }
+
+    /// When the broker closed it, if it has messages.
+    pub fn closed_by_broker(&self) -> Option<Time> {
+        self.closed.filter(|(_, by)| *by == Some(Side::Response)).map(|(time, _)| time)
     }
 
     pub fn opened(&self) -> Time {
@@ -135,7 +173,7 @@ impl Connection {
         self.transport.as_ref().is_some_and(|transport| {
             let is_foreign = self.first.is_none() && !is_usual_port(self.broker.port());
             let is_plain = transport.total(|sent| sent.retransmissions + sent.zero_windows) == 0
-                && self.unanswered.is_none()
+                && self.trouble.is_none()
                 && self.tls().is_none_or(|tls| tls.alert.is_none());
             if transport.has_failed() { is_foreign } else { transport.closed.is_some() && (is_foreign || is_plain) }
         })
@@ -159,10 +197,6 @@ pub struct Connections {
     by_packet: HashMap<u64, usize>,
     /// Servers that have spoken Kafka.
     speakers: Table<SocketAddr, ()>,
-    /// Hosts and ports that brokers name as their addresses, with the first response that does.
-    pub advertised: Table<(Symbol, i64), Reference>,
-    /// Times of the first and the last selected message.
-    selected: Option<(Time, Time)>,
     has_forgotten: bool,
 }
 
@@ -201,11 +235,6 @@ impl Brokers<'_> {
     }
 }
 
-/// The address in the name of a host, if it is one.
-pub fn address_of(host: &[u8]) -> Option<IpAddr> {
-    std::str::from_utf8(host).ok()?.parse().ok()
-}
-
 impl Connections {
     /// In no particular order.
     pub fn all(&self) -> &[Connection] {
@@ -216,9 +245,9 @@ impl Connections {
         self.all.get(*self.by_number.get(&number)?)
     }
 
-    pub fn brokers(&self, names: &Symbols) -> Brokers<'_> {
+    pub fn brokers(&self, cluster: &Cluster, names: &Symbols) -> Brokers<'_> {
         let mut brokers = Brokers { connections: self, addresses: HashSet::default(), named_ports: HashSet::default() };
-        for ((host, port), _) in self.advertised.rows() {
+        for ((host, port), _) in cluster.advertised.rows() {
             match address_of(names.bytes(*host)) {
                 Some(address) => {
                     brokers.addresses.extend(u16::try_from(*port).map(|port| SocketAddr::new(address, port)));
@@ -229,30 +258,25 @@ impl Connections {
         brokers
     }
 
-    /// Those to brokers, in the order in which they were opened. With a filter, only those with selected messages, and
+    /// Those to brokers, in the order in which they were opened. With `selected`, only those with selected messages, and
     /// those that their hosts failed to establish in the time of these messages.
-    pub fn of_kafka(&self, names: &Symbols, is_filtered: bool) -> Vec<&Connection> {
-        let brokers = self.brokers(names);
+    pub fn of_kafka(&self, brokers: &Brokers<'_>, selected: Option<&Selected>) -> Vec<&Connection> {
         let hosts: HashSet<IpAddr> =
-            self.all.iter().filter(|known| known.first.is_some()).map(|known| known.client.ip()).collect();
-        let is_related = |known: &Connection| {
+            self.all.iter().filter(|known| known.is_selected).map(|known| known.client.ip()).collect();
+        let is_related = |known: &Connection, selected: &Selected| {
             let has_failed = known.has_failed() || known.tls().is_some_and(|tls| tls.stage < Stage::Answered);
-            has_failed && hosts.contains(&known.client.ip()) && self.is_selected((known.opened(), known.opened()))
+            has_failed && hosts.contains(&known.client.ip()) && selected.overlaps((known.opened(), known.opened()))
         };
-        let is_wanted =
-            |known: &&Connection| known.first.is_some() || brokers.serves(known) && (!is_filtered || is_related(known));
+        let is_wanted = |known: &&Connection| {
+            known.is_selected || brokers.serves(known) && selected.is_none_or(|selected| is_related(known, selected))
+        };
         let mut all: Vec<_> = self.all.iter().filter(is_wanted).collect();
         all.sort_by_key(|known| (known.opened(), known.number, known.client));
         all
     }
 
-    /// Whether a time overlaps with that of the selected messages, or a client's reaction to the last one.
-    pub fn is_selected(&self, (start, end): (Time, Time)) -> bool {
-        self.selected.is_some_and(|(first, last)| end >= first && start.since(last) <= 2 * Time::SECOND)
-    }
-
     pub(super) fn limit(&self) -> Option<&'static str> {
-        (self.has_forgotten || self.advertised.others().is_some()).then_some("connections")
+        (self.has_forgotten || self.speakers.has_overflowed()).then_some("connections")
     }
 
     fn entry(&mut self, number: u64, client: SocketAddr, broker: SocketAddr) -> Option<&mut Connection> {
@@ -319,32 +343,41 @@ impl Connections {
     }
 
     pub(super) fn event(&mut self, event: &ConnectionEvent) {
-        if let (Some(number), ConnectionEventKind::OtherProtocol { name, .. }) = (event.connection, event.kind)
-            && let Some(known) = self.entry(number.0, event.client, event.broker)
-        {
-            known.other_protocol = name;
+        let Some(known) = event.connection.and_then(|number| self.entry(number.0, event.client, event.broker)) else {
+            return;
+        };
+        match event.kind {
+            ConnectionEventKind::Closed { by, .. } => known.closed = Some((event.time, by)),
+            ConnectionEventKind::OtherServer { name } => known.other_server = Some(name),
+            ConnectionEventKind::OtherProtocol { name, is_answered, closed_by } => {
+                (known.other_protocol, known.is_turned_away) =
+                    (name, !is_answered && closed_by == Some(Side::Response));
+            }
+            ConnectionEventKind::Failed { .. } => {}
         }
     }
 
     pub(super) fn message(&mut self, message: &Observation<'_>) {
-        if !message.is_request() && matches!(message.key, Some(ApiKey::METADATA | ApiKey::FIND_COORDINATOR)) {
-            for (row, host) in message.rows_with(Field::Host) {
-                let address = host.name().zip(row.int(Field::Port).filter(|port| *port > 0));
-                if let Some(address) = address.filter(|address| self.advertised.get(address).is_none()) {
-                    *self.advertised.row(address).1 = message.reference();
-                }
-            }
-        }
-        if message.is_match {
-            self.selected = Some((self.selected.map_or(message.time, |(first, _)| first), message.time));
-        }
         let Some(known) = self.entry(message.connection, message.client, message.broker) else { return };
-        let is_first = known.first.is_none() && message.is_match;
+        let is_first = known.first.is_none();
         if is_first {
             (known.first, known.client, known.broker) = (Some(message.reference()), message.client, message.broker);
             known.orient();
         }
         known.client_id = known.client_id.or(message.client_id);
+        (known.last, known.is_selected) = (message.time, known.is_selected || message.is_match);
+        match (message.side, message.key) {
+            (Side::Request, Some(ApiKey::API_VERSIONS | ApiKey::METADATA | ApiKey::SASL_HANDSHAKE)) => {
+                known.greeting.get_or_insert(message.reference());
+            }
+            (Side::Request, Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::OFFSET_COMMIT | ApiKey::HEARTBEAT)) => {
+                known.first_use.get_or_insert(message.reference());
+            }
+            (Side::Response, Some(ApiKey::METADATA)) => {
+                known.metadata_responses += u64::from(!message.has(Field::Error))
+            }
+            _ => {}
+        }
         match message.key {
             _ if !message.is_request() => known.progress = known.progress.max(Progress::of(message.key)),
             Some(ApiKey::PRODUCE) => {
@@ -356,6 +389,7 @@ impl Connections {
             key if Progress::of(key) == Progress::Greeted => {
                 let name = |field| message.rows_with(field).find_map(|(_, fact)| fact.name());
                 known.software = known.software.or(name(Field::SoftwareName));
+                known.software_version = known.software_version.or(name(Field::SoftwareVersion));
                 known.mechanism = name(Field::Mechanism).or(known.mechanism);
                 known.user = name(Field::User).or(known.user);
             }
@@ -367,11 +401,11 @@ impl Connections {
     }
 
     pub(super) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
-        if let Some(request) = exchange.request().filter(|_| exchange.outcome.is_lost())
+        if let Some(message) = exchange.request().or(exchange.response()).filter(|_| Trouble::is_in(exchange))
             && let Some(known) =
-                self.by_number.get(&request.connection).and_then(|position| self.all.get_mut(*position))
+                self.by_number.get(&message.connection).and_then(|position| self.all.get_mut(*position))
         {
-            known.unanswered.get_or_insert(request.reference());
+            known.trouble.get_or_insert_default().add(exchange);
         }
     }
 }

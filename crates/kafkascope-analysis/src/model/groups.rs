@@ -11,11 +11,8 @@ use kafkascope_traffic::conversation::ConnectionEvent;
 pub use self::participants::Participant;
 use self::participants::{Participants, Presence};
 use crate::bounded::Table;
+use crate::codes::{FENCED_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID};
 use crate::observation::{Client, Fact, Field, Observation, Row, Symbol};
-
-const UNKNOWN_MEMBER_ID: i64 = 25;
-const REBALANCE_IN_PROGRESS: i64 = 27;
-const FENCED_MEMBER_EPOCH: i64 = 110;
 
 /// How the members of a group coordinate, named like the setting `group.protocol` of consumers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +51,8 @@ impl GroupProtocol {
 
 #[derive(Debug, Default)]
 pub struct Group {
+    /// One of its messages matches the filter.
+    pub is_selected: bool,
     /// The current one. A consumer group can also have classic members while it migrates.
     pub protocol: GroupProtocol,
     /// `consumer`, `connect` or other.
@@ -120,6 +119,8 @@ pub struct Rebalance {
     pub joined: u64,
     /// Number of all members, if the leader was captured.
     pub size: Option<u64>,
+    /// One of its messages matches the filter.
+    pub is_selected: bool,
 }
 
 impl Rebalance {
@@ -158,6 +159,7 @@ struct Trigger {
     cause: Cause,
     client: Option<Client>,
     reason: Option<Symbol>,
+    is_selected: bool,
     /// The generation that it ends.
     generation: i64,
 }
@@ -268,6 +270,7 @@ impl Groups {
     pub(super) fn request<'p>(&mut self, request: &Observation<'p>, listener: &mut dyn FnMut(&GroupEvent<'_, 'p>)) {
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
             let group = self.groups.row(name).1;
+            group.is_selected |= request.is_match;
             if !group.is_confirmed {
                 group.protocol = group.protocol.max(GroupProtocol::of(request.key));
             }
@@ -305,6 +308,7 @@ impl Groups {
             return;
         };
         let Some(mut scene) = self.scene(name, request.top(), (request, response), listener) else { return };
+        scene.group.is_selected |= response.is_match;
         let before = scene.group.rebalances;
         scene.response();
         let (member, is_new) = (scene.participant.member, scene.group.rebalances > before);
@@ -391,7 +395,8 @@ impl<'p> Scene<'_, 'p> {
                 || cause == Cause::Joined && trigger.cause == Cause::Left && self.group.present == 0
         };
         if self.group.trigger.as_ref().is_none_or(is_stale) {
-            self.group.trigger = Some(Trigger { cause, client, reason, generation });
+            self.group.trigger =
+                Some(Trigger { cause, client, reason, is_selected: self.message.is_match, generation });
         }
     }
 
@@ -510,6 +515,7 @@ impl<'p> Scene<'_, 'p> {
             && let Some(last) = self.group.last_rebalance.as_mut().filter(|last| last.generation == generation)
         {
             let before = last.duration();
+            last.is_selected |= request.is_match || response.is_match;
             last.joined += u64::from(has_advanced);
             // Static members get the current generation when they return, however much later.
             if has_advanced || !is_join && self.participant.is_settling {
@@ -573,6 +579,7 @@ impl<'p> Scene<'_, 'p> {
             message: self.message.index,
             joined: 0,
             size: None,
+            is_selected: self.message.is_match || trigger.is_some_and(|trigger| trigger.is_selected),
         });
         self.emit(Change::Rebalanced);
     }

@@ -70,11 +70,16 @@ impl<'p, F: FnMut(Field, Member<'p>, Found<'_>, Span)> Visitor<'p> for Enclosed<
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         let topic = match (self.key, self.array, member.field().map(protocol::Field::key)) {
             (Some(ApiKey::JOIN_GROUP), Some("topics"), None) => Some(Field::Subscribed),
-            (Some(ApiKey::SYNC_GROUP), Some("assignedPartitions"), Some("topic")) => Some(Field::AssignedTopic),
+            (Some(ApiKey::SYNC_GROUP), _, Some("topic")) => Some(Field::AssignedTopic),
             _ => None,
         };
         if let (Some(field), Value::String(Some(name)), 1) = (topic, value, self.depth) {
             return (self.add)(field, member, Found::Name(name), span);
+        }
+        if (self.key, self.array, self.depth) == (Some(ApiKey::SYNC_GROUP), Some("partitions"), 1)
+            && let (Member::Element(..), Value::Int(number)) = (member, value)
+        {
+            return (self.add)(Field::AssignedPartition, member, Found::Int(number), span);
         }
         let Some(field) = member.field().filter(|_| self.depth > 0) else { return };
         match (field.key(), value) {

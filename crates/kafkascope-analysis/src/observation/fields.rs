@@ -20,9 +20,13 @@ pub enum Field {
     Peer,
     /// Number of topics of which a member is assigned partitions.
     Assigned,
-    /// A topic in the subscription or the assignment of a member of a classic group.
+    /// A topic in the subscription of a member of a classic group, or in the assignment of a consumer.
     Subscribed,
     AssignedTopic,
+    /// Elements of arrays of partitions: assigned to a member, or removed from a fetch session.
+    AssignedPartition,
+    Forgotten,
+
     HeartbeatInterval,
     /// Generation of a classic group, or epoch of a member.
     Generation,
@@ -44,18 +48,12 @@ pub enum Field {
     Acks,
     /// Number of records in a partition's batches.
     Records,
-    /// Total size of the batches.
-    RecordBytes,
-    /// Number of batches.
-    Batches,
     /// Number of batches with a wrong checksum; not 0.
     WrongCrcs,
     /// Number of batches with an unknown codec or a wrong number of records; not 0.
     InvalidContents,
     /// The batches end at one with an invalid length or magic byte: 1.
     InvalidBatch,
-    /// The batches are compressed: 0 or 1.
-    Compressed,
     /// Hash of the key of the first record, if it has one and isn't compressed.
     Key,
     /// Percentage of printable characters in a sample of an uncompressed batch.
@@ -80,7 +78,6 @@ pub enum Field {
     MinBytes,
     MaxBytes,
     PartitionMaxBytes,
-    SessionId,
     SessionEpoch,
     /// Rack of a client or broker.
     Rack,
@@ -89,10 +86,8 @@ pub enum Field {
     LastStableOffset,
     LogStartOffset,
     PreferredReplica,
-    /// Id of a partition's leader.
-    Leader,
-    /// Id of a broker that has all records of a partition.
-    InSyncReplica,
+    /// Where the topics of a Metadata response begin.
+    Topics,
     NodeId,
     Host,
     Port,
@@ -123,6 +118,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("response", "memberId", Field::Member),
     ("response", "heartbeatIntervalMs", Field::HeartbeatInterval),
     ("response", "assignment.topicPartitions", Field::Assigned),
+    ("ConsumerGroupHeartbeatResponse", "assignment.topicPartitions.topicId", Field::AssignedTopic),
+    ("ConsumerGroupHeartbeatResponse", "assignment.topicPartitions.partitions[]", Field::AssignedPartition),
     ("StreamsGroupHeartbeatResponse", "activeTasks", Field::Assigned),
     ("response", "memberEpoch", Field::Generation),
     ("ApiVersionsRequest", "clientSoftwareName", Field::SoftwareName),
@@ -134,10 +131,10 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("MetadataResponse", "brokers.port", Field::Port),
     ("MetadataResponse", "brokers.rack", Field::Rack),
     ("MetadataResponse", "clusterId", Field::Cluster),
-    ("MetadataResponse", "topics.name", Field::Topic),
-    ("MetadataResponse", "topics.partitions.partitionIndex", Field::Partition),
-    ("MetadataResponse", "topics.partitions.leaderId", Field::Leader),
-    ("MetadataResponse", "topics.partitions.isrNodes[]", Field::InSyncReplica),
+    ("MetadataResponse", "topics", Field::Topics),
+    ("response", "nodeEndpoints.nodeId", Field::NodeId),
+    ("response", "nodeEndpoints.host", Field::Host),
+    ("response", "nodeEndpoints.port", Field::Port),
     ("ProduceRequest", "acks", Field::Acks),
     ("ProduceRequest", "topicData.partitionData.records", Field::Records),
     ("ProduceResponse", "responses.partitionResponses.baseOffset", Field::BaseOffset),
@@ -145,19 +142,17 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("ListOffsetsRequest", "topics.partitions.timestamp", Field::Timestamp),
     ("ListOffsetsResponse", "topics.partitions.offset", Field::Offset),
     ("OffsetCommitRequest", "topics.partitions.committedOffset", Field::CommittedOffset),
-    ("TxnOffsetCommitRequest", "producerId", Field::ProducerId),
     ("TxnOffsetCommitRequest", "topics.partitions.committedOffset", Field::CommittedOffset),
     ("OffsetFetchResponse", "topics.partitions.committedOffset", Field::CommittedOffset),
     ("OffsetFetchResponse", "groups.topics.partitions.committedOffset", Field::CommittedOffset),
     ("FetchRequest", "maxWaitMs", Field::MaxWait),
     ("FetchRequest", "minBytes", Field::MinBytes),
     ("FetchRequest", "maxBytes", Field::MaxBytes),
-    ("FetchRequest", "sessionId", Field::SessionId),
     ("FetchRequest", "sessionEpoch", Field::SessionEpoch),
     ("FetchRequest", "rackId", Field::Rack),
     ("FetchRequest", "topics.partitions.fetchOffset", Field::FetchOffset),
     ("FetchRequest", "topics.partitions.partitionMaxBytes", Field::PartitionMaxBytes),
-    ("FetchResponse", "sessionId", Field::SessionId),
+    ("FetchRequest", "forgottenTopicsData.partitions[]", Field::Forgotten),
     ("FetchResponse", "responses.topic", Field::Topic),
     ("FetchResponse", "responses.topicId", Field::Topic),
     ("FetchResponse", "responses.partitions.partitionIndex", Field::Partition),
@@ -172,6 +167,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("ShareFetchResponse", "responses.topicId", Field::Topic),
     ("ShareFetchResponse", "responses.partitions.partitionIndex", Field::Partition),
     ("ShareFetchResponse", "responses.partitions.records", Field::Records),
+    ("FindCoordinatorResponse", "nodeId", Field::NodeId),
+    ("FindCoordinatorResponse", "coordinators.nodeId", Field::NodeId),
     ("FindCoordinatorResponse", "host", Field::Host),
     ("FindCoordinatorResponse", "port", Field::Port),
     ("FindCoordinatorResponse", "coordinators.host", Field::Host),
@@ -192,14 +189,16 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("request", "instanceId", Field::Instance),
     ("request", "rebalanceTimeoutMs", Field::RebalanceTimeout),
     ("InitProducerIdRequest", "transactionTimeoutMs", Field::TransactionTimeout),
-    ("InitProducerIdRequest", "producerId", Field::ProducerId),
     ("InitProducerIdResponse", "producerId", Field::ProducerId),
     ("InitProducerIdResponse", "producerEpoch", Field::ProducerEpoch),
     ("AddPartitionsToTxnRequest", "v3AndBelowProducerId", Field::ProducerId),
-    ("AddPartitionsToTxnRequest", "transactions.producerId", Field::ProducerId),
-    ("EndTxnRequest", "producerId", Field::ProducerId),
-    ("EndTxnRequest", "producerEpoch", Field::ProducerEpoch),
+    ("AddPartitionsToTxnRequest", "v3AndBelowProducerEpoch", Field::ProducerEpoch),
+    ("request", "producerId", Field::ProducerId),
+    ("request", "producerEpoch", Field::ProducerEpoch),
     ("EndTxnRequest", "committed", Field::Committed),
+    ("WriteTxnMarkersRequest", "markers.producerId", Field::ProducerId),
+    ("WriteTxnMarkersRequest", "markers.producerEpoch", Field::ProducerEpoch),
+    ("WriteTxnMarkersRequest", "markers.transactionResult", Field::Committed),
     ("SaslHandshakeRequest", "mechanism", Field::Mechanism),
     ("SaslAuthenticateResponse", "sessionLifetimeMs", Field::SessionLifetime),
 ];
@@ -219,19 +218,36 @@ pub struct Needs {
     pub resends: bool,
     /// How connections fared, and who uses them.
     pub connections: bool,
-    /// Checksums, and all other fields.
+    /// Checksums, and all other fields and models.
     pub findings: bool,
 }
 
 impl Needs {
+    /// All that rules read.
+    pub const FINDINGS: Self = Self {
+        groups: true,
+        partitions: true,
+        leaders: true,
+        batches: false,
+        resends: true,
+        connections: true,
+        findings: true,
+    };
+
     pub(super) fn has(self, field: Field) -> bool {
         match field {
             _ if self.findings => true,
             Field::SoftwareName | Field::SoftwareVersion | Field::Acks => true,
-            Field::Host | Field::Port | Field::NodeId if self.connections => true,
-            Field::Leader => self.leaders,
+            Field::Host | Field::Port | Field::NodeId => self.connections || self.leaders,
+            Field::Topics => self.leaders,
             Field::AbortedProducer | Field::AbortedFrom => self.batches,
-            Field::ApiKey | Field::MaxVersion | Field::InSyncReplica | Field::Rack | Field::PartitionMaxBytes => false,
+            Field::ApiKey
+            | Field::MaxVersion
+            | Field::AssignedTopic
+            | Field::AssignedPartition
+            | Field::Forgotten
+            | Field::Rack
+            | Field::PartitionMaxBytes => false,
             _ => self.groups || self.partitions,
         }
     }

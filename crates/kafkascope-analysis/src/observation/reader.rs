@@ -12,27 +12,26 @@ use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap,
 use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, batch_header, control_type};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_traffic::conversation::Message;
-use kafkascope_traffic::conversation::MessageKind;
 
 use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::FIELDS;
+use super::leaders::{LeaderReader, Validity};
 use super::symbols::UNNAMED;
 use super::values;
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
 use crate::bounded::Names;
+use crate::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 
 /// Bytes of a batch that are examined for text.
 const SAMPLE: usize = 1024;
-/// Size of a Metadata response with about a hundred partitions.
-const MAX_ROUTINE: usize = 4096;
 
 impl<'p> Observation<'p> {
     /// Whether its buffers are small enough to be kept for another message.
     pub(crate) fn is_reusable(&self) -> bool {
         const MAX_CAPACITY: usize = 32;
         let capacity = self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity());
-        capacity.max(self.values.len()) <= MAX_CAPACITY
+        capacity.max(self.values.len()) <= MAX_CAPACITY && self.leaders.is_none()
     }
 
     fn take_buffers(&mut self) -> (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>) {
@@ -50,7 +49,8 @@ pub struct ObservationReader<'p> {
     catalog: &'p Catalog,
     show_secrets: bool,
     needs: Needs,
-    selections: PlanMap<'p, (Selection<'p, Field>, Option<ScopeId>)>,
+    selections: PlanMap<'p, (Selection<'p, Field>, Option<Validity>)>,
+    leaders: LeaderReader,
     /// The oldest versions in Kafka 4, by API key.
     oldest: Vec<i16>,
     /// How keys and values are decoded, if they are verified.
@@ -61,7 +61,15 @@ impl<'p> ObservationReader<'p> {
     pub fn new(catalog: &'p Catalog, show_secrets: bool, needs: Needs) -> Self {
         let keys = 0..=catalog.apis().iter().map(|api| api.key.0).max().unwrap_or(0);
         let oldest = keys.map(|key| catalog.oldest_in_kafka_4(ApiKey(key)).unwrap_or(0)).collect();
-        Self { catalog, show_secrets, needs, selections: PlanMap::default(), oldest, verifying: None }
+        Self {
+            catalog,
+            show_secrets,
+            needs,
+            selections: PlanMap::default(),
+            leaders: LeaderReader::default(),
+            oldest,
+            verifying: None,
+        }
     }
 
     /// Also decodes the keys and values that have a schema or format, and notes those that don't fit.
@@ -100,7 +108,8 @@ impl<'p> ObservationReader<'p> {
             has_unknown_client: message.has_unknown_client(),
             is_replication: message.is_replication(),
             has_corrupt_batch: false,
-            is_abridged: false,
+            leaders: None,
+            fields: 0,
             answers: message.request,
             fault: None,
             is_match: true,
@@ -110,29 +119,21 @@ impl<'p> ObservationReader<'p> {
             batches,
             values: Vec::new(),
         };
-        let mut collector = Collector {
-            catalog: self.catalog,
-            needs: self.needs,
-            message,
-            names,
-            observation,
-            current: NONE,
-            optional: None,
-        };
+        let mut collector =
+            Collector { catalog: self.catalog, needs: self.needs, message, names, observation, current: NONE };
         match message.layout.body {
             Some(plan) => {
-                let (selection, optional) =
-                    self.selections.get_or_insert_with(plan, || select(plan, message.side(), self.needs));
-                // Findings do with the leaders in small responses, and in the first ones of a connection.
-                let is_early = matches!(message.kind, MessageKind::Api { correlation: Some(..=4), .. });
-                let is_spared = self.needs.findings && message.frame.len() > MAX_ROUTINE && !is_early;
-                collector.optional = optional.filter(|_| is_spared || !self.needs.leaders);
-                collector.observation.is_abridged = collector.optional.is_some();
+                let (selection, validity) = self.selections.get_or_insert_with(plan, || {
+                    (select(plan, message.side(), self.needs), Validity::of(plan).filter(|_| self.needs.leaders))
+                });
                 let mut selector = Selector::new(selection, message.frame, collector);
                 dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
                 if plan.has_records() && collector.observation.fault.is_some() {
                     collector.forget_invalid_topics();
+                }
+                if let Some(validity) = *validity {
+                    collector.read_leaders(&mut self.leaders, validity);
                 }
             }
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut collector)),
@@ -141,7 +142,7 @@ impl<'p> ObservationReader<'p> {
             enclosed::read(self.catalog, message, |field, member, found, span| {
                 let value = match found {
                     Found::Int(value) => FactValue::Int(value),
-                    Found::Name(name) if field == Field::Topic => {
+                    Found::Name(name) if matches!(field, Field::Subscribed | Field::AssignedTopic) => {
                         collector.topic(name, message.topics.generation(name, message.time))
                     }
                     Found::Name(name) => collector.name(name),
@@ -165,8 +166,7 @@ impl ObservationReader<'_> {
     }
 }
 
-/// Selects fields. Also returns the structs that are often not needed, see [`Collector::optional`].
-fn select(plan: &Plan, side: Side, needs: Needs) -> (Selection<'_, Field>, Option<ScopeId>) {
+fn select(plan: &Plan, side: Side, needs: Needs) -> Selection<'_, Field> {
     let mut selection = Selection::new(plan);
     for (message, path, field) in FIELDS {
         if (*message == &*plan.name || *message == side.as_str())
@@ -181,9 +181,7 @@ fn select(plan: &Plan, side: Side, needs: Needs) -> (Selection<'_, Field>, Optio
         Side::Request => {}
         Side::Response => select_errors(&mut selection),
     }
-    let optional = FieldPath::parse("topics").filter(|_| &*plan.name == "MetadataResponse");
-    let optional = optional.and_then(|(path, _)| selection.select_structs(ScopeId::TOP, &path));
-    (selection, optional)
+    selection
 }
 
 /// The key of a record follows its length, attributes, timestamp and offset.
@@ -248,21 +246,17 @@ struct Collector<'a, 'm, 'p> {
     names: &'a mut Names,
     observation: Observation<'p>,
     current: u32,
-    /// Structs that are only read for their errors: topics, unless brokers are in racks.
-    optional: Option<ScopeId>,
 }
 
 impl<'p> Collector<'_, '_, 'p> {
     fn add(&mut self, field: Field, member: Member<'p>, value: FactValue, span: Span) {
-        if field == Field::Rack {
-            (self.optional, self.observation.is_abridged) = (None, false);
-        }
-        let Observation { rows, facts, .. } = &mut self.observation;
+        let Observation { rows, facts, fields, .. } = &mut self.observation;
         if let Some(row) = rows.get_mut(self.current as usize)
             && facts.len() < MAX_FACTS
         {
             facts.push(Fact { field, value, schema: member.field(), span, row: self.current, previous: row.last });
             row.last = facts.len() as u32 - 1;
+            *fields |= 1 << field as u8;
         }
     }
 
@@ -276,10 +270,25 @@ impl<'p> Collector<'_, '_, 'p> {
         }
     }
 
+    fn read_leaders(&mut self, reader: &mut LeaderReader, validity: Validity) {
+        let Self { observation, message, .. } = self;
+        if validity != Validity::AsRedirection
+            || observation.error_among(&[NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH]).is_some()
+        {
+            let topics =
+                observation.top().get(Field::Topics).filter(|_| observation.fault.is_none() && observation.is_decoded);
+            let topics = topics.and_then(|topics| message.frame.get(topics.span.start as usize..));
+            observation.leaders = Some(reader.read(message, validity, topics));
+        }
+    }
+
     #[inline(never)]
     fn verify_values(&mut self, options: DecodeOptions<'p>) {
         let can_verify = |name: &[u8]| options.decoders.is_some_and(|decoders| decoders.can_verify(name));
-        let filled = self.observation.rows_with(Field::RecordBytes).filter(|(_, bytes)| bytes.int() > 0);
+        let filled = self
+            .observation
+            .rows_with(Field::Records)
+            .filter(|(row, _)| row.carried().is_some_and(|it| it.all.bytes > 0));
         let has_any = filled.filter_map(|(row, _)| self.names.get(row.name(Field::Topic)?.0).0).any(can_verify);
         if has_any {
             self.observation.values = values::read(self.message, options);
@@ -300,7 +309,7 @@ impl<'p> Collector<'_, '_, 'p> {
             let identity =
                 (self.needs.resends && self.observation.is_request()).then(|| BatchIdentity::of(records)).flatten();
             self.observation.carried.push(Carried { row: self.current, all: overview, selected: overview, identity });
-            if self.needs.batches {
+            if self.needs.batches || self.needs.findings && overview.control_batches != [0; 3] {
                 self.batches(records);
             }
         }
@@ -344,11 +353,7 @@ impl<'p> Collector<'_, '_, 'p> {
     /// Adds what findings need to know about records.
     fn examine(&mut self, member: Member<'p>, records: &[u8], span: Span, overview: &RecordsOverview) {
         let is_compressed = overview.codecs().any(|codec| codec != Codec::NONE);
-        let mut add = |field, value: u64| self.add(field, member, FactValue::Int(value.cast_signed()), span);
-        add(Field::Records, overview.records);
-        add(Field::RecordBytes, overview.bytes);
-        add(Field::Batches, overview.batches.into());
-        add(Field::Compressed, is_compressed.into());
+        self.add(Field::Records, member, FactValue::Int(overview.records.cast_signed()), span);
         let found = BatchInfo::verify(records, self.message.side());
         for (field, count) in [
             (Field::WrongCrcs, found.wrong_crcs),
@@ -388,7 +393,9 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
     fn field(&mut self, field: &Field, member: Member<'p>, value: FieldValue<'_>, span: Span) {
         let value = match value {
             FieldValue::Value(value) => value,
-            FieldValue::Array(Some(count)) if *field == Field::Assigned => Value::Int(count.into()),
+            FieldValue::Array(Some(count)) if matches!(field, Field::Assigned | Field::Topics) => {
+                Value::Int(count.into())
+            }
             FieldValue::Array(_) => return,
         };
         let value = match (field, value) {
@@ -435,10 +442,6 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
     // The same options as for summaries, so that both find the same faults.
     fn options(&self) -> Option<DecodeOptions<'p>> {
         Some(DecodeOptions { internal_only: true, ..DecodeOptions::new(self.catalog) })
-    }
-
-    fn interest(&self, scope: ScopeId, selected: Interest) -> Interest {
-        if self.optional == Some(scope) { selected.min(Interest::Errors) } else { selected }
     }
 
     fn fault(&mut self, fault: &Fault) {

@@ -21,6 +21,26 @@ pub enum Client {
     Address(IpAddr),
 }
 
+/// A client on one host. The replicas of a service often have the same client id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Instance {
+    pub id: Option<Symbol>,
+    pub host: IpAddr,
+}
+
+impl Instance {
+    pub fn client(self) -> Client {
+        self.id.map_or(Client::Address(self.host), Client::Id)
+    }
+}
+
+/// A topic that has no symbol yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TopicName {
+    pub(super) name: Box<[u8]>,
+    pub(super) tag: u32,
+}
+
 /// All names that don't fit.
 const OTHERS: Symbol = Symbol(u32::MAX);
 /// The tag of a topic id without a name. That of a topic's name is its generation.
@@ -37,19 +57,24 @@ pub struct Symbols {
     topics: TopicNames,
     /// Topics that occurred by id before their name was known, which happens with pipes and live traffic.
     late: HashMap<Symbol, Topic>,
+    pub(crate) has_overflowed: bool,
 }
 
 impl Symbols {
-    /// Adds the names of a part, and returns their new numbers. `None` if there are too many names.
-    pub fn add_all(&mut self, names: &Names) -> (Vec<Symbol>, bool) {
-        let mut is_limited = false;
-        let symbols = names.iter().map(|(name, tag)| {
-            let known = self.names.find(name, tag);
-            let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
-            is_limited |= is_full;
-            if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
-        });
-        (symbols.collect(), is_limited)
+    /// Adds the names of a part, and returns their new numbers.
+    pub fn add_all(&mut self, names: &Names) -> Vec<Symbol> {
+        names.iter().map(|(name, tag)| self.add(name, tag)).collect()
+    }
+
+    pub(crate) fn add_topic(&mut self, topic: &TopicName) -> Symbol {
+        self.add(Some(&topic.name), topic.tag)
+    }
+
+    fn add(&mut self, name: Option<&[u8]>, tag: u32) -> Symbol {
+        let known = self.names.find(name, tag);
+        let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
+        self.has_overflowed |= is_full;
+        if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
     }
 
     /// Gives names to the topic ids that occurred so far.

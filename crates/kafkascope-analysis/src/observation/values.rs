@@ -47,7 +47,7 @@ pub(crate) struct BatchValues {
 
 /// Numbers of keys or of values. Null is not counted.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Counts {
+pub struct Counts {
     pub decoded: u64,
     /// Eight bytes that may be a number, or a schema id with data.
     pub ambiguous: u64,
@@ -58,7 +58,7 @@ pub(crate) struct Counts {
 
 /// Whether the registry has the usual subject of a topic's keys or values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Subject {
+pub enum Subject {
     #[default]
     NotAsked,
     /// With the reason, escaped.
@@ -69,7 +69,7 @@ pub(crate) enum Subject {
 
 /// Why a deserializer would fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Defect {
+pub enum Defect {
     /// The data doesn't fit its schema or format.
     Misfit,
     /// It doesn't start with a schema id, which is only wrong if others do.
@@ -80,7 +80,7 @@ pub(crate) enum Defect {
 
 /// Why a key or value can't be judged.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Obstacle {
+pub enum Obstacle {
     /// The registry doesn't answer, or the schema is invalid. With the reason, escaped.
     NoSchema(String),
     /// One of the decoder's own limits.
@@ -89,7 +89,7 @@ pub(crate) enum Obstacle {
 
 /// A key or value with a defect. It has nothing of the contents, except for a schema id.
 #[derive(Debug, Clone)]
-pub(crate) struct BadValue {
+pub struct BadValue {
     pub part: RecordPart,
     pub detail: Detail,
     /// Index of the record in its batch, and its offset relative to the batch.
@@ -101,7 +101,7 @@ pub(crate) struct BadValue {
 
 /// What is known about a [`Defect`].
 #[derive(Debug, Clone)]
-pub(crate) enum Detail {
+pub enum Detail {
     Misfit(Box<Misfit>),
     /// It isn't a number or UUID of this format. With its size.
     NotScalar(Format, u32),
@@ -115,7 +115,7 @@ pub(crate) enum Detail {
 
 /// The first byte that doesn't fit. Texts are escaped.
 #[derive(Debug, Clone)]
-pub(crate) struct Misfit {
+pub struct Misfit {
     /// The id or type of the schema; `None` for plain JSON.
     pub schema: Option<String>,
     /// The schema is the user's, whichever one the record names.
@@ -128,11 +128,11 @@ pub(crate) struct Misfit {
 }
 
 impl Defect {
-    pub(crate) const ALL: [Self; 3] = [Self::Misfit, Self::Unframed, Self::UnknownSchema];
+    pub const ALL: [Self; 3] = [Self::Misfit, Self::Unframed, Self::UnknownSchema];
 }
 
 impl Detail {
-    pub(crate) fn defect(&self) -> Defect {
+    pub fn defect(&self) -> Defect {
         match self {
             Self::Misfit(_) | Self::NotScalar(..) => Defect::Misfit,
             Self::Empty | Self::NoId | Self::Apicurio | Self::UnknownGuid => Defect::Unframed,
@@ -142,7 +142,7 @@ impl Detail {
 }
 
 impl Counts {
-    pub(crate) fn with(&self, defect: Defect) -> u64 {
+    pub fn with(&self, defect: Defect) -> u64 {
         self.defects.get(defect as usize).copied().unwrap_or(0)
     }
 

@@ -8,7 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use crate::bounded::Recent;
-use crate::observation::{Client, Field, Observation, Row, Symbol};
+use crate::observation::{Client, Field, Instance, Observation, Row, Symbol};
 
 /// An application that takes part in a group. It stays the same when it is started again. Times are in nanoseconds.
 #[derive(Debug)]
@@ -55,6 +55,10 @@ pub(super) enum Presence {
 }
 
 impl Participant {
+    pub fn instance(&self) -> Instance {
+        Instance { id: if let Client::Id(id) = self.client { Some(id) } else { None }, host: self.address }
+    }
+
     pub fn is_member(&self) -> bool {
         self.presence == Presence::Member
     }

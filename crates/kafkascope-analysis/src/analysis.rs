@@ -1,0 +1,132 @@
+//! One pass over a capture: the models, and statistics if they are wanted. Commands and views only read the result.
+
+mod renderer;
+
+use std::io;
+use std::sync::Arc;
+
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::stream::Transport;
+
+pub use self::renderer::{AnalysisPart, AnalysisRenderer};
+use crate::filter::{Filter, RowBits};
+use crate::model::{Follower, Models};
+use crate::observation::Needs;
+use crate::pipeline::{Report, Unit};
+use crate::stats::{Intervals, Statistics};
+
+#[derive(Debug)]
+pub struct Analysis<'p> {
+    decoding: DecodeOptions<'p>,
+    needs: Needs,
+    filter: Option<Arc<Filter>>,
+    matches: Option<Arc<[u64]>>,
+    follower: Follower<'p>,
+    /// Of the messages that match the filter. Empty without [`Analysis::with_statistics`].
+    pub statistics: Statistics<'p>,
+    has_statistics: bool,
+}
+
+impl<'p> Analysis<'p> {
+    /// The models in `needs` also learn from the messages that don't match the filter.
+    pub fn new(decoding: DecodeOptions<'p>, needs: Needs, filter: Option<&Filter>) -> Self {
+        let selects_records = needs.partitions && filter.is_some_and(|filter| RowBits::new(filter).selects_records());
+        let needs = Needs { batches: needs.batches || selects_records, ..needs };
+        let mut follower = Follower::new(needs);
+        follower.models.coverage.is_filtered = filter.is_some();
+        follower.models.coverage.is_cut = filter.is_some_and(Filter::has_range);
+        let (filter, statistics) = (filter.cloned().map(Arc::new), Statistics::default());
+        Self { decoding, needs, filter, matches: None, follower, statistics, has_statistics: false }
+    }
+
+    #[must_use]
+    pub fn with_statistics(self, intervals: Intervals) -> Self {
+        Self { statistics: Statistics { intervals, ..self.statistics }, has_statistics: true, ..self }
+    }
+
+    /// For messages from an index, where the filter was applied before: the sorted numbers of those that match.
+    #[must_use]
+    pub fn with_matches(mut self, matches: Option<&[u64]>) -> Self {
+        self.follower.models.coverage.is_filtered |= matches.is_some();
+        Self { matches: matches.map(Into::into), ..self }
+    }
+
+    /// The numbers of the messages that it needs from an index with `count` of them. `None` stands for all, also later ones.
+    pub fn needed(&self, count: u64) -> Option<Vec<u64>> {
+        let matches = self.matches.as_ref()?;
+        Some(match matches.first().zip(matches.last()) {
+            Some((first, last)) if self.models().coverage.is_cut => (*first..=*last).collect(),
+            Some(_) => (1..=count).collect(),
+            None => Vec::new(),
+        })
+    }
+
+    /// How many of the messages of an index match, up to the one with this number.
+    pub fn matches_up_to(&self, number: u64) -> u64 {
+        self.matches.as_ref().map_or(number, |matches| matches.partition_point(|it| *it <= number) as u64)
+    }
+
+    pub fn filter(&self) -> Option<&Filter> {
+        self.filter.as_deref()
+    }
+
+    pub fn catalog(&self) -> &'p Catalog {
+        self.decoding.catalog
+    }
+
+    pub fn models(&self) -> &Models {
+        &self.follower.models
+    }
+
+    /// What there was too much of to keep track.
+    pub fn limits(&self) -> Vec<&'static str> {
+        self.follower.limits()
+    }
+}
+
+impl<'p> Report<'p> for Analysis<'p> {
+    type Renderer = AnalysisRenderer<'p>;
+
+    fn unit(&self) -> Unit {
+        let needs_history = self.filter.as_ref().is_some_and(|filter| RowBits::new(filter).needs_offsets());
+        let has_models = self.needs.groups || self.needs.partitions || self.needs.connections;
+        if has_models { Unit::Partitions { needs_history } } else { Unit::Messages }
+    }
+
+    fn renderer(&self) -> AnalysisRenderer<'p> {
+        let mut observer = self.follower.observer(self.decoding.catalog, self.decoding.show_secrets);
+        if self.needs.findings {
+            observer.verify_values(self.decoding);
+        }
+        AnalysisRenderer {
+            observer,
+            decoding: self.decoding,
+            needs: self.needs,
+            filter: self.filter.clone(),
+            matches: self.matches.clone(),
+            has_statistics: self.has_statistics,
+            interval: self.statistics.intervals.resolution(),
+        }
+    }
+
+    fn needs_transports(&self) -> bool {
+        self.needs.connections
+    }
+
+    fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
+        self.follower.transport(transport);
+        Ok(())
+    }
+
+    fn merge(&mut self, part: &mut AnalysisPart<'p>) -> io::Result<()> {
+        self.statistics.merge(&mut part.counts, self.decoding.catalog);
+        self.follower.merge(&mut part.observations, &mut ());
+        Ok(())
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.follower.unite_topics();
+        Ok(())
+    }
+}

@@ -1,0 +1,77 @@
+//! When clients were told to use a broker.
+
+use std::collections::VecDeque;
+
+use kafkascope_base::time::Time;
+
+#[derive(Debug, Default)]
+pub struct Duty {
+    /// When Metadata responses named it as a leader.
+    pub leading: Periods,
+    /// The first response that didn't after each period of leading.
+    pub relieved: Periods,
+    /// When responses didn't list it at all.
+    pub absent: Periods,
+    /// When it said that it no longer leads a partition.
+    pub declining: Periods,
+}
+
+impl Duty {
+    /// A shutdown takes at most this long after the partitions have moved.
+    pub const SHUTDOWN: i64 = 15 * Time::SECOND;
+
+    pub(super) fn lead(&mut self, time: Time) {
+        self.leading.add(time, |last| self.relieved.last() < Some(last) && time.since(last) < Time::SECOND);
+    }
+
+    pub(super) fn relieve(&mut self, time: Time) {
+        if self.relieved.last().is_none() || self.relieved.last() < self.leading.last() {
+            self.relieved.add(time, |_| false);
+        }
+    }
+
+    pub(super) fn miss(&mut self, time: Time) {
+        self.absent.add(time, |last| self.leading.last() < Some(last));
+        self.relieve(time);
+    }
+
+    pub(super) fn decline(&mut self, time: Time) {
+        self.declining.add(time, |last| time.since(last) < Self::SHUTDOWN);
+    }
+}
+
+const MAX_PERIODS: usize = 1024;
+
+/// The latest periods, in order.
+#[derive(Debug, Default)]
+pub struct Periods(VecDeque<(Time, Time)>);
+
+impl Periods {
+    /// The start of the first period that overlaps with a range of time.
+    pub fn first_in(&self, from: Time, to: Time) -> Option<Time> {
+        self.within(from, to).next().map(|(first, _)| *first)
+    }
+
+    /// The end of the last such period.
+    pub fn last_in(&self, from: Time, to: Time) -> Option<Time> {
+        self.within(from, to).next_back().map(|(_, last)| *last)
+    }
+
+    pub fn last(&self) -> Option<Time> {
+        self.0.back().map(|(_, last)| *last)
+    }
+
+    fn within(&self, from: Time, to: Time) -> impl DoubleEndedIterator<Item = &(Time, Time)> {
+        self.0.iter().filter(move |(first, last)| *last >= from && *first <= to)
+    }
+
+    fn add(&mut self, time: Time, continues: impl FnOnce(Time) -> bool) {
+        match self.0.back_mut() {
+            Some((_, last)) if continues(*last) => *last = time,
+            _ => self.0.push_back((time, time)),
+        }
+        if self.0.len() > MAX_PERIODS {
+            self.0.pop_front();
+        }
+    }
+}

@@ -1,0 +1,543 @@
+//! Topics and partitions: the offsets that were written, fetched and committed, and by whom.
+
+mod owners;
+mod positions;
+mod readers;
+mod sessions;
+mod trend;
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+
+use foldhash::fast::RandomState;
+use foldhash::{HashMap, HashSet};
+use indexmap::IndexMap;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::RecordsOverview;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
+
+pub use self::owners::{Owners, Tenure};
+use self::positions::LATEST;
+pub use self::positions::{Delivery, FirstStart, OutOfRange, Position, Positions, Repeats};
+pub use self::readers::Reader;
+use self::readers::Readers;
+pub use self::sessions::{Block, Sessions, Starved};
+pub use self::trend::{Growth, Trend};
+use super::producers::{Ending, Sign};
+use super::spread::Spread;
+use super::tally::Tally;
+use crate::bounded::{Links, Recent, Table};
+use crate::observation::{Batch, Field, Instance, Observation, Place, Row, Symbol};
+
+/// Why records were sent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Role {
+    #[default]
+    Produced,
+    Fetched,
+    /// Fetched by another broker.
+    Replicated,
+}
+
+impl Role {
+    /// The role of the records in a fetch, given its request or its response.
+    pub fn of_fetch(message: &Observation<'_>) -> Self {
+        if message.is_replication { Self::Replicated } else { Self::Fetched }
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Produced => "produced",
+            Self::Fetched => "fetched",
+            Self::Replicated => "replicated",
+        }
+    }
+}
+
+/// The records in the capture.
+#[derive(Debug, Default)]
+pub struct Volume {
+    pub produced: u64,
+    pub fetched: u64,
+    pub replicated: u64,
+    /// Sizes of the produced, fetched and replicated batches.
+    pub bytes: [u64; 3],
+    /// All of them.
+    pub total: RecordsOverview,
+}
+
+impl Volume {
+    fn add(&mut self, role: Role, records: &RecordsOverview) {
+        let [bytes_in, bytes_out, bytes_replicated] = &mut self.bytes;
+        let (count, bytes) = match role {
+            Role::Produced => (&mut self.produced, bytes_in),
+            Role::Fetched => (&mut self.fetched, bytes_out),
+            Role::Replicated => (&mut self.replicated, bytes_replicated),
+        };
+        *count = count.saturating_add(records.records);
+        *bytes = bytes.saturating_add(records.bytes);
+        self.total.add(records);
+    }
+
+    fn absorb(&mut self, other: &Self) {
+        let own = [&mut self.produced, &mut self.fetched, &mut self.replicated].into_iter().chain(&mut self.bytes);
+        for (own, more) in own.zip([other.produced, other.fetched, other.replicated].into_iter().chain(other.bytes)) {
+            *own = own.saturating_add(more);
+        }
+        self.total.add(&other.total);
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Topic {
+    pub volume: Volume,
+    /// Client ids, see [`Topic::client_id`].
+    pub producers: Links,
+    pub consumers: Links,
+}
+
+/// Stands for a missing client id.
+const ANONYMOUS: u32 = u32::MAX - 1;
+
+impl Topic {
+    /// The client id of an entry of [`Topic::producers`] or [`Topic::consumers`].
+    pub fn client_id(link: u32) -> Option<Symbol> {
+        (link != ANONYMOUS).then_some(Symbol(link))
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Partition {
+    /// A selected message reads it, writes it or commits an offset.
+    pub is_used: bool,
+    pub volume: Volume,
+    /// The broker that last accepted or returned its records.
+    pub broker: Option<SocketAddr>,
+    /// As last reported by a broker.
+    pub high_watermark: Option<i64>,
+    pub last_stable_offset: Option<i64>,
+    /// The offset after the last record that a broker has acknowledged.
+    acknowledged: Option<i64>,
+    readers: Readers,
+    /// From producing to fetching, for each record of which both was captured.
+    pub end_to_end: Spread,
+    /// Batches with their offsets, in order.
+    appended: VecDeque<Appended>,
+    /// The offsets that were dropped from it.
+    forgotten: Option<(i64, i64)>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Appended {
+    offset: i64,
+    records: u32,
+    time: Time,
+}
+
+impl Partition {
+    /// The offset after the last record that the capture knows of.
+    pub fn end(&self) -> Option<i64> {
+        self.high_watermark.max(self.acknowledged)
+    }
+
+    /// The number of records from an offset on. `None` if the end isn't known, or is older than the offset.
+    pub fn lag(&self, offset: i64) -> Option<i64> {
+        self.end()?.checked_sub(offset).filter(|lag| *lag >= 0)
+    }
+
+    /// Adds what was seen of the partition under another name.
+    fn absorb(&mut self, later: &Self) {
+        self.is_used |= later.is_used;
+        self.volume.absorb(&later.volume);
+        self.broker = later.broker.or(self.broker);
+        self.high_watermark = self.high_watermark.max(later.high_watermark);
+        self.last_stable_offset = self.last_stable_offset.max(later.last_stable_offset);
+        self.acknowledged = self.acknowledged.max(later.acknowledged);
+        self.readers.absorb(&later.readers);
+        self.end_to_end.absorb(&later.end_to_end);
+    }
+}
+
+/// The lag of a group, from its commits.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Lag {
+    /// The sum over the partitions whose end is known.
+    pub records: Option<i64>,
+    /// Partitions with a committed offset, and those of them whose end isn't known.
+    pub partitions: u64,
+    pub unknown: u64,
+}
+
+/// Batches and buckets of all partitions together.
+const MAX_APPENDED: usize = 1 << 20;
+const MAX_BUCKETS: usize = 1 << 20;
+/// Offsets that wait for the end of one transaction.
+const MAX_IN_TRANSACTION: usize = 1 << 10;
+
+#[derive(Debug, Default)]
+pub struct Ledger {
+    pub topics: Table<Symbol, Topic>,
+    pub partitions: Table<Place, Partition>,
+    /// Produce requests and their records, whatever the filter selects.
+    pub written: Table<Place, (Tally, u64)>,
+    pub sessions: Sessions,
+    pub positions: Positions,
+    /// The records after the committed offset, by connection. Consumers that prefetch have fetched more.
+    pub commit_lags: Table<(u64, Instance, Place), Trend>,
+    pub owners: Owners,
+    /// By group.
+    commits: Table<(Symbol, Place), i64, { 1 << 18 }>,
+    /// Offsets that were sent to a transaction, by producer id.
+    uncommitted: Recent<i64, IndexMap<(Symbol, Place), i64, RandomState>, { 1 << 9 }>,
+    /// Connections whose readers have left.
+    closed: Recent<u64, ()>,
+    /// When batches were sent, by checksum. Consumers may get them before the producer learns their offsets, if it does.
+    sent: Recent<(Place, u32), Time>,
+    /// A buffer for the offsets in a Produce response.
+    assigned: Vec<(Place, i64)>,
+    appended: usize,
+    buckets: usize,
+    has_lost_times: bool,
+    has_lost_commits: bool,
+}
+
+impl Ledger {
+    pub fn get(&self, place: Place) -> Option<&Partition> {
+        self.partitions.get(&place)
+    }
+
+    /// The lag of each group in each partition for which it has committed an offset.
+    pub fn lags(&self) -> impl Iterator<Item = (Symbol, Place, Option<i64>)> {
+        let lag = |place, offset| self.get(place)?.lag(offset);
+        self.commits.rows().map(move |((group, place), offset)| (*group, *place, lag(*place, *offset)))
+    }
+
+    /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
+    /// `may_have_left` is set.
+    pub fn slowest_reader(&self, partition: &Partition, may_have_left: bool) -> Option<(Reader, i64)> {
+        let readers = partition.readers.iter();
+        let readers = readers.filter(|reader| may_have_left || self.closed.get(&reader.connection).is_none());
+        readers.filter_map(|reader| Some((*reader, partition.lag(reader.position)?))).max_by_key(|(_, lag)| *lag)
+    }
+
+    pub fn group_lags(&self) -> HashMap<Symbol, Lag> {
+        let mut lags = HashMap::<Symbol, Lag>::default();
+        for (group, _, lag) in self.lags() {
+            let sum = lags.entry(group).or_default();
+            sum.partitions += 1;
+            match lag {
+                Some(lag) => sum.records = Some(sum.records.unwrap_or(0).saturating_add(lag)),
+                None => sum.unknown += 1,
+            }
+        }
+        lags
+    }
+
+    /// When a fetched batch was sent by its producer, if that was captured.
+    pub fn produced(&self, place: Place, batch: &Batch) -> Option<Time> {
+        let appended = &self.get(place)?.appended;
+        let before = appended.partition_point(|known| known.offset <= batch.offset).checked_sub(1);
+        let known = before.and_then(|at| appended.get(at));
+        let known = known.filter(|known| batch.offset.saturating_sub(known.offset) < known.records.into());
+        known.map(|known| known.time).or_else(|| self.sent.get(&(place, batch.crc?)).copied())
+    }
+
+    /// The offsets that a Produce response assigns to the first records of its partitions.
+    pub fn assigned_offsets(response: &Observation<'_>) -> impl Iterator<Item = (Place, i64)> {
+        let offsets = response.rows_with(Field::BaseOffset);
+        let offsets = offsets.filter(|(row, offset)| offset.int() >= 0 && row.get(Field::Error).is_none());
+        offsets.filter_map(|(row, offset)| Some((row.place()?, offset.int())))
+    }
+
+    pub(super) fn limit(&self) -> impl Iterator<Item = &'static str> {
+        let has_more_commits = self.commits.others().is_some() || self.uncommitted.has_forgotten;
+        let limits = [
+            (self.topics.others().is_some(), "topics"),
+            (self.partitions.others().is_some() || self.written.has_overflowed(), "partitions"),
+            (
+                self.sessions.has_overflowed()
+                    || self.positions.all.has_overflowed()
+                    || self.commit_lags.has_overflowed(),
+                "consumers of partitions",
+            ),
+            (self.owners.has_overflowed(), "assignments"),
+            (has_more_commits || self.has_lost_commits, "committed offsets"),
+            (self.has_lost_times, "batches between producers and consumers"),
+        ];
+        limits.into_iter().filter_map(|(is_reached, what)| is_reached.then_some(what))
+    }
+
+    /// Makes one topic of those that get the same symbol.
+    pub(super) fn unite(&mut self, united: impl Fn(Symbol) -> Symbol) {
+        let place = |(topic, number): Place| (united(topic), number);
+        self.topics.rekey(&united, |topic, later| {
+            topic.volume.absorb(&later.volume);
+            topic.producers.absorb(&later.producers);
+            topic.consumers.absorb(&later.consumers);
+        });
+        self.partitions.rekey(place, |partition, later| partition.absorb(&later));
+        self.written.rekey(place, |(requests, records), later| {
+            requests.append(&later.0);
+            *records += later.1;
+        });
+        self.commits.rekey(|(group, old)| (group, place(old)), |offset, other| *offset = other.max(*offset));
+    }
+
+    pub(super) fn connection(&mut self, event: &ConnectionEvent) {
+        if let (Some(connection), ConnectionEventKind::Closed { .. }) = (event.connection, event.kind) {
+            self.closed.insert(connection.0, ());
+        }
+    }
+
+    pub(super) fn request(&mut self, request: &Observation<'_>) {
+        match request.key {
+            Some(ApiKey::PRODUCE) if request.is_match && !request.has(Field::Partition) => {
+                for topic in request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()) {
+                    self.topics.row(topic).1.producers.add(request.client_id.map_or(ANONYMOUS, |id| id.0));
+                }
+            }
+            Some(ApiKey::PRODUCE) => {
+                for (row, place) in request.partitions() {
+                    self.count(request, row, place, Role::Produced);
+                    for crc in row.batches().iter().filter_map(|batch| batch.crc) {
+                        self.sent.insert((place, crc), request.time);
+                    }
+                }
+            }
+            Some(ApiKey::FETCH | ApiKey::SHARE_FETCH) => {
+                let role = Role::of_fetch(request);
+                for (row, place) in request.partitions() {
+                    self.count(request, row, place, role);
+                    if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
+                        self.advance(request, row, place, offset);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
+        match (response.key, request) {
+            (Some(ApiKey::PRODUCE), Some(request)) => self.acknowledge(request, response),
+            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch(response, Role::of_fetch(response)),
+            (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets(request, response),
+            (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT), Some(request)) if response.is_decoded => {
+                let failed: HashSet<Place> =
+                    response.rows_with(Field::Error).filter_map(|(row, _)| row.place()).collect();
+                let offsets = offsets(request, None).filter(|((_, place), _)| !failed.contains(place));
+                match request.top().int(Field::ProducerId) {
+                    Some(producer) => self.add_to_transaction(producer, offsets),
+                    None => offsets.for_each(|(key, offset)| self.commit(key, offset)),
+                }
+            }
+            (Some(ApiKey::OFFSET_FETCH), _) => {
+                let group = request.and_then(|request| request.top().name(Field::Group));
+                offsets(response, group).for_each(|(key, offset)| self.commit(key, offset));
+            }
+            _ => {}
+        }
+    }
+
+    /// Commits or drops the offsets of a transaction.
+    pub(super) fn end_transaction(&mut self, ending: Ending) {
+        // By the time that a marker is fetched, the offsets may be those of the next one.
+        if ending.sign != Sign::FetchedMarker
+            && let Some(offsets) = self.uncommitted.remove(&ending.producer).filter(|_| ending.is_commit)
+        {
+            for (key, offset) in offsets {
+                self.commit(key, offset);
+            }
+        }
+    }
+
+    /// Follows single clients, which statistics don't need.
+    pub(super) fn client_request(&mut self, request: &Observation<'_>) {
+        match request.key {
+            Some(ApiKey::PRODUCE) => {
+                for (row, place) in request.partitions() {
+                    let (requests, records) = self.written.row(place).1;
+                    requests.sample(request, row.get(Field::Partition));
+                    *records += row.carried().map_or(0, |carried| carried.all.records);
+                }
+            }
+            Some(ApiKey::FETCH) => {
+                self.sessions.request(request);
+                if !request.is_replication {
+                    self.positions.fetch(request);
+                }
+            }
+            Some(ApiKey::OFFSET_COMMIT) => self.positions.commit(request),
+            _ => {}
+        }
+    }
+
+    pub(super) fn client_response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
+        if response.key == Some(ApiKey::FETCH) && !response.is_replication {
+            self.positions.fetched(response, &self.sessions);
+        }
+        let Some(request) = request else { return };
+        match request.key {
+            Some(ApiKey::FETCH) => self.sessions.response(request, response),
+            Some(ApiKey::LIST_OFFSETS) => self.positions.offsets_listed(request, response),
+            _ if response.has(Field::Error) => {}
+            Some(ApiKey::OFFSET_FETCH) => self.positions.offsets_fetched(request, response),
+            Some(ApiKey::OFFSET_COMMIT) => {
+                for (row, offset) in request.rows_with(Field::CommittedOffset) {
+                    let Some(place) = row.place() else { continue };
+                    let partition = self.get(place).filter(|it| it.last_stable_offset != Some(offset.int()));
+                    if let Some(lag) = partition.and_then(|partition| partition.lag(offset.int())) {
+                        self.commit_lags
+                            .row((request.connection, request.instance(), place))
+                            .1
+                            .add(request, offset, lag);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Counts the records of a partition in a message, as far as they are selected.
+    fn count(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, role: Role) {
+        if !row.is_selected() {
+            return;
+        }
+        let (topic, partition) = (self.topics.row(place.0).1, self.partitions.row(place).1);
+        partition.is_used = true;
+        if let Some(carried) = row.carried() {
+            topic.volume.add(role, &carried.selected);
+            partition.volume.add(role, &carried.selected);
+        }
+        let client = message.client_id.map_or(ANONYMOUS, |id| id.0);
+        match role {
+            _ if message.has_unknown_client => {}
+            Role::Produced => topic.producers.add(client),
+            Role::Fetched => topic.consumers.add(client),
+            Role::Replicated => {}
+        }
+    }
+
+    fn advance(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, position: i64) {
+        if let Some(partition) = self.partitions.find(&place).filter(|_| row.is_selected()) {
+            let Observation { connection, client_id, index, .. } = *message;
+            partition.readers.advance(Reader { connection, client_id, position, message: index });
+        }
+    }
+
+    fn acknowledge(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let mut assigned = std::mem::take(&mut self.assigned);
+        assigned.clear();
+        assigned.extend(Self::assigned_offsets(response));
+        assigned.sort_unstable();
+        let base = |place: Place| assigned.get(assigned.binary_search_by_key(&place, |(place, _)| *place).ok()?);
+        for (row, place) in request.partitions() {
+            let (Some((_, base)), Some(carried)) = (base(place), row.carried()) else { continue };
+            let Some(partition) = self.partitions.entry(place) else { continue };
+            partition.broker = Some(response.broker);
+            partition.acknowledged =
+                partition.acknowledged.max(Some(base.saturating_add_unsigned(carried.all.records)));
+            for batch in row.batches() {
+                let offset = base.saturating_add(batch.offset);
+                // Responses on different connections can overtake each other.
+                let at = partition.appended.partition_point(|known| known.offset < offset);
+                let is_known = partition.appended.get(at).is_some_and(|known| known.offset == offset);
+                if !is_known && partition.appended.len() - at < 1024 {
+                    partition.appended.insert(at, Appended { offset, records: batch.records, time: request.time });
+                    self.appended += 1;
+                }
+                if let Some(crc) = batch.crc {
+                    self.sent.remove(&(place, crc));
+                }
+                if self.appended > MAX_APPENDED
+                    && let Some(oldest) = partition.appended.pop_front()
+                {
+                    self.appended -= 1;
+                    partition.forgotten =
+                        Some((partition.forgotten.map_or(oldest.offset, |(first, _)| first), oldest.offset));
+                }
+            }
+        }
+        self.assigned = assigned;
+    }
+
+    fn fetch(&mut self, response: &Observation<'_>, role: Role) {
+        for (row, place) in response.partitions() {
+            self.count(response, row, place, role);
+            let Some(partition) = self.partitions.entry(place).filter(|_| row.get(Field::Error).is_none()) else {
+                continue;
+            };
+            let offset = |field| row.int(field).filter(|offset| *offset >= 0);
+            partition.broker = Some(response.broker);
+            partition.high_watermark = offset(Field::HighWatermark).or(partition.high_watermark);
+            partition.last_stable_offset = offset(Field::LastStableOffset).or(partition.last_stable_offset);
+            if role == Role::Replicated || !row.is_selected() {
+                continue;
+            }
+            if let Some((_, last)) = row.carried().and_then(|carried| carried.all.offsets)
+                && response.key == Some(ApiKey::FETCH)
+            {
+                self.advance(response, row, place, last.saturating_add(1));
+            }
+            for batch in row.batches().iter().filter(|batch| batch.selected > 0) {
+                let produced = self.produced(place, batch);
+                let Some(partition) = self.partitions.find(&place) else { continue };
+                match produced {
+                    Some(time) if self.buckets < MAX_BUCKETS => {
+                        self.buckets +=
+                            usize::from(partition.end_to_end.add(response.time.since(time), batch.selected.into()));
+                    }
+                    Some(_) => self.has_lost_times = true,
+                    None => {
+                        let was_known = |(first, last)| (first..=last).contains(&batch.offset);
+                        self.has_lost_times |= partition.forgotten.is_some_and(was_known);
+                    }
+                }
+            }
+        }
+    }
+
+    fn list_offsets(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        // Replicas get the end of the log instead.
+        if request.is_replication {
+            return;
+        }
+        let latest = request.rows_with(Field::Timestamp).filter(|(_, time)| time.int() == LATEST);
+        let latest: HashSet<Place> = latest.filter_map(|(row, _)| row.place()).collect();
+        let is_read_committed = request.top().int(Field::IsolationLevel) == Some(1);
+        for (row, offset) in response.rows_with(Field::Offset).filter(|(_, offset)| offset.int() >= 0) {
+            let place = row.place().filter(|place| latest.contains(place));
+            if let Some(partition) = place.and_then(|place| self.partitions.entry(place)) {
+                let known =
+                    if is_read_committed { &mut partition.last_stable_offset } else { &mut partition.high_watermark };
+                *known = Some(offset.int());
+            }
+        }
+    }
+
+    fn add_to_transaction(&mut self, producer: i64, offsets: impl Iterator<Item = ((Symbol, Place), i64)>) {
+        let mut known = self.uncommitted.remove(&producer).unwrap_or_default();
+        for (key, offset) in offsets {
+            if known.len() < MAX_IN_TRANSACTION {
+                known.insert(key, offset);
+            } else {
+                self.has_lost_commits = true;
+            }
+        }
+        self.uncommitted.insert(producer, known);
+    }
+
+    fn commit(&mut self, key: (Symbol, Place), offset: i64) {
+        self.topics.row(key.1.0);
+        self.partitions.row(key.1).1.is_used = true;
+        *self.commits.row(key).1 = offset;
+    }
+}
+
+/// The selected committed offsets in a message, by group and partition.
+fn offsets(message: &Observation<'_>, group: Option<Symbol>) -> impl Iterator<Item = ((Symbol, Place), i64)> {
+    let offsets =
+        message.rows_with(Field::CommittedOffset).filter(|(row, offset)| row.is_selected() && offset.int() >= 0);
+    offsets.filter_map(move |(row, offset)| Some(((row.name(Field::Group).or(group)?, row.place()?), offset.int())))
+}

@@ -1,0 +1,194 @@
+//! Where each instance is in a partition: where it began, what it got and committed last, and where it was reset.
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::Codec;
+
+use super::sessions::Sessions;
+use crate::bounded::Table;
+use crate::codes::OFFSET_OUT_OF_RANGE;
+use crate::model::tally::Tally;
+use crate::observation::{Fact, Field, Instance, Observation, Place, Row, Symbol};
+
+/// Timestamps in a `ListOffsets` request.
+pub(super) const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+
+#[derive(Debug, Default)]
+pub struct Positions {
+    pub all: Table<(Instance, Place), Position>,
+}
+
+#[derive(Debug, Default)]
+pub struct Position {
+    pub delivered: Option<Delivery>,
+    /// Fetches that returned the same records as the one before.
+    pub refetches: Repeats,
+    /// Commits of the last committed offset, although later records had been delivered.
+    pub recommits: Repeats,
+    /// The last delivery had a codec that earlier ones didn't, and nothing of it was committed.
+    pub new_codec: Option<Box<(Codec, Tally)>>,
+    /// As a bit set.
+    codecs: u8,
+    pub first_start: Option<Box<FirstStart>>,
+    pub out_of_range: Option<Box<OutOfRange>>,
+}
+
+/// The latest records that a consumer got.
+#[derive(Debug, Clone, Copy)]
+pub struct Delivery {
+    pub first: i64,
+    end: i64,
+    pub time: Time,
+}
+
+#[derive(Debug, Default)]
+pub struct Repeats {
+    pub offset: i64,
+    pub messages: Tally,
+}
+
+/// How a consumer began whose group had no committed offset.
+#[derive(Debug, Default)]
+pub struct FirstStart {
+    pub group: Option<Symbol>,
+    pub responses: Tally,
+    pub log_start: i64,
+    /// The end of the log, if it was looked up before the first fetch.
+    pub latest: Option<i64>,
+    pub fetched: Option<i64>,
+}
+
+/// A consumer asked for an offset that isn't in the log.
+#[derive(Debug, Default)]
+pub struct OutOfRange {
+    pub responses: Tally,
+    /// Where the first error occurred. Other consumers may have the same client id.
+    connection: u64,
+    pub requested: Option<i64>,
+    /// It asked another broker for the same offset, so it was only ahead of a follower.
+    pub is_ahead: bool,
+    /// The offset that it asked for next.
+    pub next: Option<i64>,
+    /// The log's first offset, and the one after the last.
+    pub log: Option<(i64, i64)>,
+}
+
+impl Repeats {
+    fn at(&mut self, offset: i64) -> &mut Tally {
+        if std::mem::replace(&mut self.offset, offset) != offset {
+            self.messages = Tally::default();
+        }
+        &mut self.messages
+    }
+}
+
+impl Positions {
+    fn find(&mut self, message: &Observation<'_>, row: Row<'_, '_>) -> Option<&mut Position> {
+        self.all.find(&(message.instance(), row.place()?))
+    }
+
+    pub(super) fn fetch(&mut self, request: &Observation<'_>) {
+        for (row, offset) in request.rows_with(Field::FetchOffset) {
+            let (Some(position), offset) = (self.find(request, row), offset.int()) else { continue };
+            if let Some(start) = &mut position.first_start {
+                start.fetched.get_or_insert(offset);
+            }
+            match &mut position.out_of_range {
+                Some(it) if it.requested == Some(offset) => it.is_ahead |= it.connection != request.connection,
+                Some(it) if it.connection == request.connection => it.next = it.next.or(Some(offset)),
+                _ => {}
+            }
+        }
+    }
+
+    pub(super) fn fetched(&mut self, response: &Observation<'_>, sessions: &Sessions) {
+        for (row, place) in response.partitions() {
+            let Some(position) = self.all.entry((response.instance(), place)) else { continue };
+            if let Some(error) = row.get(Field::Error).filter(|error| error.int() == OFFSET_OUT_OF_RANGE) {
+                let (connection, requested) = (response.connection, sessions.offset(response.connection, place));
+                let new = || Box::new(OutOfRange { connection, requested, ..OutOfRange::default() });
+                let out_of_range = position.out_of_range.get_or_insert_with(new);
+                out_of_range.responses.add(response, Some(error));
+                out_of_range.is_ahead = false;
+            }
+            let offset = |field| row.int(field).filter(|offset| *offset >= 0);
+            if let Some(out_of_range) = &mut position.out_of_range {
+                out_of_range.log = out_of_range.log.or(offset(Field::LogStartOffset).zip(offset(Field::HighWatermark)));
+            }
+            if let Some(start) = &mut position.first_start {
+                start.log_start = start.log_start.max(offset(Field::LogStartOffset).unwrap_or(0));
+            }
+            if response.answers.is_some() {
+                position.deliver(response, row);
+            }
+        }
+    }
+
+    pub(super) fn commit(&mut self, request: &Observation<'_>) {
+        for (row, offset) in request.rows_with(Field::CommittedOffset) {
+            self.find(request, row).into_iter().for_each(|position| position.commit(request, offset));
+        }
+    }
+
+    pub(super) fn offsets_fetched(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let group = request.single(Field::Group);
+        for (row, offset) in response.rows_with(Field::CommittedOffset).filter(|(_, offset)| offset.int() < 0) {
+            let Some(position) = row.place().and_then(|place| self.all.entry((response.instance(), place))) else {
+                continue;
+            };
+            position.first_start.get_or_insert_with(|| {
+                let (group, responses) = (row.name(Field::Group).or(group), Tally::of(response, Some(offset)));
+                Box::new(FirstStart { group, responses, ..FirstStart::default() })
+            });
+        }
+    }
+
+    pub(super) fn offsets_listed(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let times = request.rows_with(Field::Timestamp);
+        let times: HashMap<Option<Place>, i64> = times.map(|(row, time)| (row.place(), time.int())).collect();
+        for (row, offset) in response.rows_with(Field::Offset) {
+            let Some(start) = self.find(response, row).and_then(|position| position.first_start.as_mut()) else {
+                continue;
+            };
+            match times.get(&row.place()).copied() {
+                Some(LATEST) if start.fetched.is_none() => {
+                    start.latest = Some(offset.int());
+                    start.responses.add(response, Some(offset));
+                }
+                Some(EARLIEST) => start.log_start = offset.int().max(0),
+                _ => {}
+            }
+        }
+    }
+}
+
+impl Position {
+    fn deliver<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>) {
+        let Some(records) = row.carried().map(|carried| carried.all).filter(|all| all.records > 0) else { return };
+        let Some((first, last)) = records.offsets else { return };
+        // Some consumers don't commit past a transaction marker at the end.
+        let end = last.saturating_add((records.control_batches == [0; 3]).into());
+        let refetches = self.refetches.at(first);
+        if self
+            .delivered
+            .replace(Delivery { first, end, time: response.time })
+            .is_some_and(|known| known.first == first)
+        {
+            refetches.add(response, row.get(Field::Records));
+        }
+        let is_new = |codec: &Codec| *codec != Codec::NONE && self.codecs != 0 && self.codecs & 1 << codec.0 == 0;
+        self.new_codec =
+            records.codecs().find(is_new).map(|it| Box::new((it, Tally::of(response, row.get(Field::Records)))));
+        self.codecs = records.codecs().fold(self.codecs, |all, codec| all | 1 << codec.0);
+    }
+
+    fn commit<'p>(&mut self, request: &Observation<'p>, offset: &Fact<'p>) {
+        let Some(Delivery { first, end, .. }) = self.delivered else { return };
+        let recommits = self.recommits.at(offset.int());
+        if offset.int() < end {
+            recommits.add(request, Some(offset));
+        }
+        self.new_codec.take_if(|_| offset.int() > first);
+    }
+}

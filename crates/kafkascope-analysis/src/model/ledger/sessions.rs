@@ -1,0 +1,216 @@
+//! What the fetches on each connection ask for, and what holds them back.
+//!
+//! Requests and responses of a fetch session only name the partitions that have news (KIP-227). A fetch without a session
+//! is like the first one of a session.
+
+use kafkascope_base::time::Time;
+
+use super::trend::Trend;
+use crate::bounded::Table;
+use crate::model::tally::Tally;
+use crate::observation::{Fact, Field, Instance, Observation, Place};
+
+#[derive(Debug, Default)]
+pub struct Sessions {
+    /// By connection.
+    sessions: Table<u64, Session>,
+    partitions: Table<(u64, Place), Fetched>,
+}
+
+#[derive(Debug, Default)]
+struct Session {
+    instance: Option<Instance>,
+    /// Number of the last request that named all partitions; 0 if none was captured.
+    start: u64,
+    /// The partitions that were named since then, as rows of [`Sessions::partitions`].
+    rows: Vec<u32>,
+    /// The most that a response can have for them, in bytes.
+    capacity: i64,
+    /// Time of the last response.
+    answered: Time,
+    starved: Option<Box<Starved>>,
+}
+
+/// Fetches that had records, but waited in vain for more than their partitions can return.
+#[derive(Debug, Default)]
+pub struct Starved {
+    pub requests: Tally,
+    /// As in the last one. The wait is in nanoseconds.
+    pub min_bytes: i64,
+    pub max_wait: i64,
+    pub partitions: u64,
+    pub capacity: i64,
+}
+
+/// A partition in a session.
+#[derive(Debug, Default)]
+struct Fetched {
+    /// [`Session::start`] when a request last named it.
+    start: Option<u64>,
+    offset: Option<i64>,
+    lag: Trend,
+    block: Option<Box<Block>>,
+    longest_block: Option<Box<Block>>,
+}
+
+/// A period in which a consumer of committed records asked for those after the last stable offset.
+#[derive(Debug, Default)]
+pub struct Block {
+    pub responses: Tally,
+    pub stable_offset: i64,
+    pub high_watermark: i64,
+    /// It lasts until the last response of the session, because the partition is still part of that.
+    is_open: bool,
+}
+
+/// Clients leave partitions out of their fetches for moments, and pause between fetches.
+const MAX_PAUSE: i64 = 2 * Time::SECOND;
+
+impl Fetched {
+    /// The consumer hasn't asked for the partition since `time`.
+    fn leave(&mut self, time: Time) {
+        if let Some(block) = self.block.as_mut().filter(|block| block.is_open) {
+            block.responses.extend_to(time);
+            block.is_open = false;
+        }
+    }
+
+    /// `asked_until` is the end of a block that this response doesn't continue.
+    fn settle<'p>(&mut self, response: &Observation<'p>, stable: &Fact<'p>, watermark: i64, asked_until: Time) {
+        let is_blocked = (0..watermark).contains(&stable.int()) && self.offset.is_none_or(|it| it >= stable.int());
+        let sent = response.time.after(response.answers.map_or(0, |request| request.latency.saturating_neg()));
+        let continues = |block: &Block| {
+            let is_asked = block.is_open || block.responses.last().is_some_and(|last| sent.since(last) <= MAX_PAUSE);
+            is_blocked && is_asked && block.stable_offset == stable.int()
+        };
+        if self.block.as_ref().is_some_and(|block| !continues(block)) {
+            self.leave(asked_until);
+            let both = self.block.take().into_iter().chain(self.longest_block.take());
+            self.longest_block = both.max_by_key(|block| block.responses.duration());
+        }
+        if is_blocked {
+            let block = self.block.get_or_insert_default();
+            (block.stable_offset, block.high_watermark, block.is_open) = (stable.int(), watermark, true);
+            block.responses.add(response, Some(stable));
+        }
+    }
+}
+
+impl Sessions {
+    /// The records between what consumers have fetched and the high watermark.
+    pub fn lags(&self) -> impl Iterator<Item = (Instance, Place, &Trend)> {
+        self.all().map(|(instance, place, _, fetched)| (instance, place, &fetched.lag))
+    }
+
+    /// The last block of each partition and the longest earlier one, with their periods.
+    pub fn blocks(&self) -> impl Iterator<Item = (Instance, Place, &Block, (Time, Time))> {
+        self.all().flat_map(|(instance, place, session, fetched)| {
+            fetched.block.iter().chain(&fetched.longest_block).filter_map(move |block| {
+                let (start, end) = block.responses.times?;
+                Some((instance, place, &**block, (start, if block.is_open { session.answered } else { end })))
+            })
+        })
+    }
+
+    pub fn starved(&self) -> impl Iterator<Item = (Instance, &Starved)> {
+        self.sessions.rows().filter_map(|(_, session)| session.instance.zip(session.starved.as_deref()))
+    }
+
+    fn all(&self) -> impl Iterator<Item = (Instance, Place, &Session, &Fetched)> {
+        self.partitions.rows().filter_map(|((connection, place), fetched)| {
+            let session = self.sessions.get(connection)?;
+            Some((session.instance?, *place, session, fetched))
+        })
+    }
+
+    /// The offset that the fetches on a connection ask for.
+    pub(super) fn offset(&self, connection: u64, place: Place) -> Option<i64> {
+        self.partitions.get(&(connection, place))?.offset
+    }
+
+    pub(super) fn has_overflowed(&self) -> bool {
+        self.sessions.has_overflowed() || self.partitions.has_overflowed()
+    }
+
+    pub(super) fn request(&mut self, request: &Observation<'_>) {
+        let top = request.top();
+        // Followers are many, and can only be starved.
+        if request.is_replication && top.int(Field::MinBytes) <= Some(1) {
+            return;
+        }
+        let Some(session) = self.sessions.entry(request.connection) else { return };
+        session.instance = Some(request.instance());
+        let mut earlier = 0;
+        if request.is_decoded && top.int(Field::SessionEpoch).is_none_or(|epoch| epoch <= 0) {
+            (session.start, session.capacity, earlier) = (request.index, 0, session.rows.len());
+        }
+        for (row, place) in request.partitions() {
+            let Some((number, fetched)) = self.partitions.numbered_entry((request.connection, place)) else { continue };
+            fetched.offset = row.int(Field::FetchOffset).or(fetched.offset);
+            if fetched.start.replace(session.start) != Some(session.start) {
+                session.rows.push(number);
+                session.capacity =
+                    session.capacity.saturating_add(row.int(Field::PartitionMaxBytes).unwrap_or(0).max(0));
+            }
+        }
+        for number in session.rows.drain(..earlier) {
+            let fetched = self.partitions.at(number);
+            if fetched.start != Some(session.start) {
+                fetched.leave(session.answered);
+            }
+        }
+        for place in request.places(Field::Topic, Field::Forgotten) {
+            self.partitions.find(&(request.connection, place)).into_iter().for_each(|it| it.leave(session.answered));
+        }
+    }
+
+    pub(super) fn response(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let Some(session) = self.sessions.find(&response.connection) else { return };
+        session.starve(request, response);
+        let previous = std::mem::replace(&mut session.answered, response.time);
+        // After a pause, it isn't known when a transaction ended.
+        let asked_until = if request.time.since(previous) > MAX_PAUSE { previous } else { response.time };
+        let is_read_committed = request.top().int(Field::IsolationLevel) == Some(1);
+        for (row, watermark) in response.rows_with(Field::HighWatermark).filter(|_| !response.is_replication) {
+            let entry = row.place().and_then(|place| self.partitions.numbered_entry((response.connection, place)));
+            let Some((number, fetched)) = entry else { continue };
+            if fetched.start.is_none() {
+                // It was added to the session before the capture began.
+                fetched.start = Some(session.start);
+                session.rows.push(number);
+            }
+            let stable = row.get(Field::LastStableOffset);
+            if let Some(stable) = stable.filter(|_| is_read_committed) {
+                fetched.settle(response, stable, watermark.int(), asked_until);
+            }
+            // Errors have no high watermark.
+            if let Some(offset) = fetched.offset.filter(|_| watermark.int() >= 0) {
+                let behind =
+                    watermark.int().saturating_sub(offset).saturating_sub(row.int(Field::Records).unwrap_or(0));
+                // Consumers of committed records can't read further than that.
+                let is_blocked = stable.is_some_and(|stable| stable.int() == offset);
+                fetched.lag.add(response, watermark, if is_blocked { 0 } else { behind.max(0) });
+            }
+        }
+    }
+}
+
+impl Session {
+    fn starve(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+        let top = request.top();
+        let Some(min_bytes) = top.get(Field::MinBytes).filter(|_| self.start > 0 && !request.is_incomplete) else {
+            return;
+        };
+        // Brokers wait for at most as much as the whole response can have.
+        let wanted = min_bytes.int().min(top.int(Field::MaxBytes).unwrap_or(i64::MAX));
+        let max_wait = top.get(Field::MaxWait).map_or(0, Fact::nanoseconds);
+        // Clocks aren't exact.
+        let has_waited = max_wait > 0 && response.answers.is_some_and(|it| it.latency >= max_wait - Time::MILLISECOND);
+        if (1..wanted).contains(&self.capacity) && has_waited && response.has_records() {
+            let starved = self.starved.get_or_insert_default();
+            starved.requests.add(request, Some(min_bytes));
+            (starved.min_bytes, starved.max_wait) = (min_bytes.int(), max_wait);
+            (starved.partitions, starved.capacity) = (self.rows.len() as u64, self.capacity);
+        }
+    }
+}

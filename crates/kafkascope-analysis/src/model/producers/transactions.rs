@@ -1,0 +1,273 @@
+//! Transactional ids: who holds them, and for how long their transactions are open.
+
+use arrayvec::ArrayVec;
+use foldhash::HashSet;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
+
+use super::endings::{Ending, Sign};
+use crate::bounded::{Recent, SmallTable};
+use crate::codes::{
+    CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, PRODUCER_FENCED,
+};
+use crate::exchange::Exchange;
+use crate::model::subject::Subject;
+use crate::model::tally::Tally;
+use crate::model::timeline::{EventKind, Timeline};
+use crate::observation::{Fact, Field, Instance, Observation, Place, Symbol};
+
+#[derive(Debug, Default)]
+pub struct Transactions {
+    pub ids: SmallTable<Symbol, TransactionalId>,
+    pub fenced: SmallTable<(Instance, Symbol), Fenced>,
+    by_producer: Recent<i64, Symbol>,
+    by_connection: Recent<u64, Symbol>,
+}
+
+#[derive(Debug, Default)]
+pub struct TransactionalId {
+    pub open: Option<Transaction>,
+    /// Of those that have ended.
+    pub longest: Option<Transaction>,
+    /// Number of its connections that the client hasn't closed.
+    pub connections: u64,
+    /// Its coordinator was captured, so the end of a transaction would be too.
+    pub has_coordinator: bool,
+    /// The latest producer, and the connection on which it registered.
+    holder: Option<(Instance, u64)>,
+    /// `transaction.timeout.ms` in nanoseconds.
+    timeout: Option<i64>,
+    /// Number of the message that ended the last transaction.
+    ended: u64,
+    /// A request to end one is under way. Its markers may come before its response.
+    is_ending: bool,
+}
+
+#[derive(Debug)]
+pub struct Transaction {
+    pub instance: Instance,
+    /// The producer's id and epoch.
+    pub producer: Option<(i64, i64)>,
+    /// The request that began it, and the one that ended it.
+    pub requests: Tally,
+    /// The first ones that it has written to.
+    pub topics: ArrayVec<Symbol, 16>,
+    /// `None` while nothing says that it has ended.
+    pub end: Option<TransactionEnd>,
+    timeout: Option<i64>,
+}
+
+/// What shows that a transaction has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TransactionEnd {
+    /// A request of its producer or coordinator at this time.
+    At(Time),
+    /// It ended at this time, unless it had timed out: a successor registered, or a request was refused.
+    By(Time),
+    /// Later messages show that its end wasn't captured.
+    Unseen,
+}
+
+/// Errors that shut a producer out.
+#[derive(Debug, Default)]
+pub struct Fenced {
+    pub responses: Tally,
+    /// The first one.
+    pub code: i64,
+    /// The producer that took over.
+    pub successor: Option<Instance>,
+}
+
+impl Transaction {
+    /// For how many nanoseconds it was open as far as the capture shows, and whether its timeout had passed by then.
+    pub fn duration(&self, now: Time) -> (i64, bool) {
+        let (age, active) =
+            (|time: Time| self.requests.first().map_or(0, |start| time.since(start)), self.requests.duration());
+        let age = match self.end {
+            Some(TransactionEnd::At(end)) => return (age(end), false),
+            Some(TransactionEnd::Unseen) => return (active, false),
+            Some(TransactionEnd::By(end)) => age(end),
+            None => age(now),
+        };
+        // The coordinator aborts it some time after its timeout, without telling the producer.
+        self.timeout.filter(|timeout| *timeout < age).map_or((age, false), |timeout| (timeout.max(active), true))
+    }
+
+    fn began_before(&self, message: &Observation<'_>) -> bool {
+        self.requests.citations.first().is_some_and(|first| first.message < message.index)
+    }
+}
+
+impl TransactionalId {
+    fn close(&mut self, end: TransactionEnd, message: &Observation<'_>, is_cited: bool) -> bool {
+        self.ended = self.ended.max(message.index);
+        let Some(mut ended) = self.open.take_if(|open| open.began_before(message)) else { return false };
+        ended.end = Some(end);
+        if is_cited {
+            let active = ended.requests.times;
+            ended.requests.add(message, None);
+            ended.requests.times = active;
+        }
+        if self.longest.as_ref().is_none_or(|longest| longest.duration(message.time) < ended.duration(message.time)) {
+            self.longest = Some(ended);
+        }
+        true
+    }
+
+    /// Adds a request that belongs to a transaction, and wasn't refused.
+    fn extend(&mut self, request: &Observation<'_>, producer: Option<(i64, i64)>) {
+        if self.open.as_ref().and_then(|open| open.producer).is_some_and(|known| Some(known) < producer) {
+            self.close(TransactionEnd::Unseen, request, false);
+        }
+        // That a request has no response may become apparent long after the end of its transaction.
+        if request.index < self.ended {
+            return;
+        }
+        let open = self.open.get_or_insert_with(|| Transaction {
+            instance: request.instance(),
+            producer,
+            requests: Tally::of(request, None),
+            topics: ArrayVec::new(),
+            end: None,
+            timeout: self.timeout,
+        });
+        open.requests.extend_to(request.time);
+        open.requests.is_selected |= request.is_match;
+        for topic in request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()) {
+            open.topics.extend((!open.topics.is_full() && !open.topics.contains(&topic)).then_some(topic));
+        }
+    }
+}
+
+impl Transactions {
+    pub(super) fn has_overflowed(&self) -> bool {
+        self.ids.has_overflowed()
+            || self.fenced.has_overflowed()
+            || self.by_producer.has_forgotten
+            || self.by_connection.has_forgotten
+    }
+
+    pub(in crate::model) fn connection(&mut self, event: &ConnectionEvent) {
+        let name = event.connection.and_then(|connection| self.by_connection.remove(&connection.0));
+        // Producers connect again if a broker closes the connection.
+        if let ConnectionEventKind::Closed { by: Some(Side::Request), .. } = event.kind
+            && let Some(id) = name.and_then(|name| self.ids.find(&name))
+        {
+            id.connections = id.connections.saturating_sub(1);
+        }
+    }
+
+    /// Ends a transaction by a marker in `message`.
+    pub(in crate::model) fn end(&mut self, ending: Ending, message: &Observation<'_>, timeline: &mut Timeline) {
+        let Some(name) = self.by_producer.get(&ending.producer).copied() else { return };
+        let Some(id) = self.ids.find(&name) else { return };
+        let own = id.open.as_ref().and_then(|open| open.producer);
+        // A marker with its own epoch may be that of the transaction before.
+        if !own.is_some_and(|(producer, epoch)| producer == ending.producer && epoch < ending.epoch) {
+            return;
+        }
+        let end = match ending.sign {
+            Sign::Marker => TransactionEnd::At(message.time),
+            Sign::FetchedMarker => TransactionEnd::By(message.time),
+            Sign::Request | Sign::NewEpoch => return,
+        };
+        if !id.is_ending && id.close(end, message, false) && id.has_coordinator && !ending.is_commit {
+            timeline.add(Subject::ALL.transaction(name), EventKind::Abort, message.reference());
+        }
+    }
+
+    pub(in crate::model) fn request(&mut self, request: &Observation<'_>) {
+        let Some(name) = transactional_id(request) else { return };
+        let Some(id) = self.ids.entry(name) else { return };
+        // Clients may use a connection for several transactional ids. It then counts for all but the last one forever.
+        id.connections += u64::from(self.by_connection.insert(request.connection, name) != Some(name));
+        id.is_ending |= request.key == Some(ApiKey::END_TXN);
+        if request.is_incomplete {
+            // The end of the transaction may be missing, too.
+            id.open = None;
+        }
+    }
+
+    pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>, timeline: &mut Timeline) {
+        let Some((request, name)) = exchange.request().and_then(|it| Some((it, transactional_id(it)?))) else { return };
+        let (Some(id), response) = (self.ids.find(&name), exchange.response()) else { return };
+        let producer = request.rows_with(Field::ProducerId).next().filter(|(_, id)| id.int() >= 0);
+        let producer = producer.and_then(|(row, id)| Some((id.int(), row.int(Field::ProducerEpoch)?)));
+        let refusal = response.and_then(|response| refusal(request, response));
+        id.is_ending &= request.key != Some(ApiKey::END_TXN);
+        id.has_coordinator |=
+            refusal.is_none() && !matches!(request.key, Some(ApiKey::PRODUCE | ApiKey::TXN_OFFSET_COMMIT));
+        let mut is_aborted = false;
+        match (request.key, refusal) {
+            // The coordinator first aborts the transaction of the predecessor, and has the request repeated.
+            (Some(ApiKey::INIT_PRODUCER_ID), None | Some(CONCURRENT_TRANSACTIONS)) => {
+                is_aborted = id.close(TransactionEnd::By(request.time), request, true);
+                id.timeout = request.top().get(Field::TransactionTimeout).map(Fact::nanoseconds).filter(|it| *it > 0);
+                // Producers with an id only ask for a new epoch.
+                if producer.is_none() && refusal.is_none() && response.is_some() {
+                    id.holder = Some((request.instance(), request.connection));
+                }
+            }
+            (Some(ApiKey::END_TXN), None) => {
+                // Coordinators accept an abort also if they have aborted the transaction themselves.
+                let is_commit = request.top().int(Field::Committed) == Some(1);
+                id.close(if is_commit { TransactionEnd::At } else { TransactionEnd::By }(request.time), request, true);
+            }
+            (Some(ApiKey::TXN_OFFSET_COMMIT), None) => {}
+            (_, None) => {
+                id.extend(request, producer);
+                if let Some((producer, _)) = producer {
+                    self.by_producer.insert(producer, name);
+                }
+            }
+            (_, Some(PRODUCER_FENCED | INVALID_PRODUCER_EPOCH | INVALID_PRODUCER_ID_MAPPING))
+            | (Some(ApiKey::END_TXN), Some(INVALID_TXN_STATE))
+                // Otherwise the open transaction is that of its successor.
+                if id.open.as_ref().is_some_and(|open| open.producer == producer) =>
+            {
+                let end = id.timeout.map_or(TransactionEnd::Unseen, |_| TransactionEnd::By(request.time));
+                is_aborted = id.close(end, request, true);
+            }
+            _ => {}
+        }
+        if is_aborted {
+            timeline.add(Subject::ALL.transaction(name), EventKind::Abort, request.reference());
+        }
+        if let Some(response) = response {
+            self.fence(name, response);
+        }
+    }
+
+    fn fence(&mut self, name: Symbol, response: &Observation<'_>) {
+        let Some(error) = response.error_among(&[PRODUCER_FENCED, INVALID_PRODUCER_EPOCH]) else { return };
+        let fenced = self.fenced.row((response.instance(), name)).1;
+        if fenced.responses.count == 0 {
+            // Producers register before they open other connections for transactions.
+            let holder = self.ids.get(&name).and_then(|id| id.holder).filter(|(_, since)| *since > response.connection);
+            (fenced.code, fenced.successor) = (error.int(), holder.map(|(instance, _)| instance));
+        }
+        fenced.responses.add(response, Some(error));
+    }
+}
+
+/// That of a producer's request.
+fn transactional_id(request: &Observation<'_>) -> Option<Symbol> {
+    match request.key? {
+        ApiKey::PRODUCE
+        | ApiKey::INIT_PRODUCER_ID
+        | ApiKey::ADD_PARTITIONS_TO_TXN
+        | ApiKey::ADD_OFFSETS_TO_TXN
+        | ApiKey::TXN_OFFSET_COMMIT
+        | ApiKey::END_TXN => request.top().name(Field::Transaction),
+        _ => None,
+    }
+}
+
+/// The error of a request that had no effect. Only the partitions of a Produce request succeed or fail one by one.
+fn refusal(request: &Observation<'_>, response: &Observation<'_>) -> Option<i64> {
+    let error = response.error()?;
+    let failed: HashSet<Place> = response.rows_with(Field::Error).filter_map(|(row, _)| row.place()).collect();
+    let is_partial = request.key == Some(ApiKey::PRODUCE) && request.partitions().any(|(_, it)| !failed.contains(&it));
+    (!is_partial).then_some(error)
+}

@@ -1,0 +1,149 @@
+//! The connections to brokers, arranged once for all rules, and what they say about the coverage of the capture.
+
+mod attempts;
+
+use std::net::IpAddr;
+
+use foldhash::fast::RandomState;
+use foldhash::{HashMap, HashSet};
+use indexmap::IndexMap;
+use kafkascope_base::time::Time;
+use kafkascope_base::units::counted;
+use kafkascope_traffic::stream::{Stage, Start, Transport};
+
+pub use self::attempts::Attempts;
+use crate::model::{Brokers, Connection, Library, Models, Path, Progress, RefusedLogin, Trouble};
+use crate::observation::{Client, Symbol};
+
+#[derive(Debug)]
+pub struct Survey<'m> {
+    pub models: &'m Models,
+    pub brokers: Brokers<'m>,
+    /// In the order in which they were opened.
+    all: Vec<&'m Connection>,
+    /// The same for each path.
+    pub paths: IndexMap<Path, Vec<&'m Connection>, RandomState>,
+    /// Time of the last packet of any connection.
+    pub end: Time,
+    pub attempts: Vec<Attempts>,
+    /// The furthest that each client, and any client of each host, has got.
+    progress: HashMap<(IpAddr, Option<Client>), Progress>,
+    /// By host and client id, either of which may be any. `None` if they differ.
+    libraries: HashMap<(Option<IpAddr>, Option<Symbol>), Option<Library>>,
+}
+
+impl<'m> Survey<'m> {
+    pub fn new(models: &'m Models) -> Self {
+        let Models { connections, names, .. } = models;
+        let last = connections.all().iter().filter_map(|known| Some(known.transport.as_ref()?.last));
+        let mut survey = Self {
+            models,
+            brokers: connections.brokers(&models.cluster, names),
+            // Connections whose messages are all outside of the range would look as if they had none.
+            all: models.kafka_connections(models.coverage.is_cut),
+            attempts: Vec::new(),
+            paths: IndexMap::default(),
+            end: last.max().unwrap_or_default(),
+            progress: HashMap::default(),
+            libraries: HashMap::default(),
+        };
+        for connection in &survey.all {
+            let (host, id) = (connection.client.ip(), connection.client_id);
+            survey.paths.entry((host, connection.broker)).or_default().push(connection);
+            for client in [None, Some(connection.instance().client())] {
+                let known = survey.progress.entry((host, client)).or_insert(Progress::None);
+                *known = progress(connection).max(*known);
+            }
+            let Some(library) = connection.client_library(names) else { continue };
+            for key in [(Some(host), id), (Some(host), None), (None, id), (None, None)] {
+                survey.libraries.entry(key).or_insert(Some(library)).take_if(|known| *known != library);
+            }
+        }
+        survey.attempts = attempts::all(&survey.paths, survey.end);
+        survey
+    }
+
+    pub fn connections(&self) -> impl Iterator<Item = &'m Connection> {
+        self.all.iter().copied()
+    }
+
+    pub fn troubles(&self) -> impl Iterator<Item = (&'m Connection, &'m Trouble)> {
+        self.connections().filter_map(|known| Some((known, known.trouble.as_deref()?)))
+    }
+
+    pub fn refused_logins(&self) -> impl Iterator<Item = (&'m Connection, &'m RefusedLogin)> {
+        self.troubles().filter_map(|(known, trouble)| Some((known, trouble.refused_login.as_ref()?)))
+    }
+
+    /// The furthest that a client, or any client, of a host has got with any broker.
+    pub fn progress(&self, host: IpAddr, client: Option<Client>) -> Progress {
+        self.progress.get(&(host, client)).copied().unwrap_or(Progress::None)
+    }
+
+    /// The library of the clients with this host and id, if it is known and the same for all.
+    pub fn library(&self, host: Option<IpAddr>, id: Option<Symbol>) -> Option<Library> {
+        *self.libraries.get(&(host, id))?
+    }
+
+    /// What the capture can't show, as objects of a sentence.
+    pub fn blind_spots(&self) -> Vec<String> {
+        let Models { connections, groups, .. } = self.models;
+        let captured = self.connections().filter(|known| !known.has_failed()).map(|known| known.broker);
+        let brokers =
+            self.models.cluster.advertised.rows().len().saturating_sub(captured.collect::<HashSet<_>>().len());
+        let late =
+            self.connections().filter(|known| known.transport.as_ref().is_some_and(|it| it.start == Start::Missed));
+        let absent = groups.groups.rows().filter_map(|(_, group)| {
+            let rebalance = group.last_rebalance?;
+            Some(rebalance.size?.saturating_sub(rebalance.joined))
+        });
+        let foreign = connections.all().iter().filter(|known| {
+            known.tls().is_some_and(|tls| !tls.has_application_protocols) && !self.brokers.serves(known)
+        });
+        let counts = [
+            (brokers as u64, "", "other broker", "other brokers", " that the cluster names"),
+            (absent.sum(), "", "other member", "other members", " of groups"),
+            (late.count() as u64, "how ", "connection", "connections", " began"),
+            (
+                foreign.count() as u64,
+                "whether ",
+                "TLS connection to another port is",
+                "TLS connections to other ports are",
+                " Kafka (see --port)",
+            ),
+        ];
+        let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
+        let mut spots: Vec<String> = counts
+            .map(|(count, before, one, many, after)| format!("{before}{}{after}", counted(count, one, many)))
+            .collect();
+        if self.models.coverage.is_filtered {
+            spots.insert(0, "what the filter leaves out, such as clients that never get to their work".to_owned());
+        }
+        if self.connections().any(is_generated) {
+            spots.push("the network and TLS between the proxy and the brokers".to_owned());
+        }
+        spots.push("what happens inside applications and brokers, or at other times".to_owned());
+        spots
+    }
+}
+
+/// Whether the packets of a connection are those of `kafkascope proxy`.
+pub fn is_generated(connection: &Connection) -> bool {
+    connection.transport.as_ref().is_some_and(|it| it.is_generated)
+}
+
+/// Without keys, any response in TLS counts as work.
+pub fn progress(connection: &Connection) -> Progress {
+    let is_answered = match connection.tls() {
+        Some(tls) => tls.stage == Stage::Answered || tls.is_incomplete,
+        None => {
+            connection.transport.as_ref().is_some_and(|it| it.start == Start::Missed && it.server.sent.segments > 0)
+        }
+    };
+    if connection.first.is_none() && is_answered { Progress::Working } else { connection.progress }
+}
+
+/// Those of some connections that have been reported.
+pub fn transports<'m>(connections: &[&'m Connection]) -> impl Iterator<Item = (&'m Connection, &'m Transport)> {
+    connections.iter().filter_map(|connection| Some((*connection, connection.transport.as_deref()?)))
+}

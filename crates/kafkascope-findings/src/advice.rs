@@ -1,0 +1,143 @@
+//! Fits advice to the client's library.
+//!
+//! A sentence is a template. `{linger.ms}` is a setting of the client by its name in Java; `settings.tsv` has the names in
+//! the other libraries. If one setting of Java serves several purposes, a key names the one that is meant:
+//! `{auto.offset.reset:start}`. Without a row of its own, it has the names of the setting. Rows with `yes` are
+//! mechanisms that have no setting.
+//!
+//! A sentence is left out if the library has no such setting, or if it starts with a condition that isn't met:
+//! `[with linger.ms]`, `[without linger.ms]`, `[Java, kafka-python]` or `[not KafkaJS]`. It is followed by what
+//! `constraints.tsv` has for its keys: what else the library needs for the change to work.
+
+use kafkascope_analysis::model::Library;
+
+/// Checked against kafka-clients 4.1, librdkafka 2.15, kafka-python 3.0, KafkaJS 2.2, Sarama 1.62 and franz-go 1.22.
+const SETTINGS: &str = include_str!("settings.tsv");
+/// Key, library and sentence.
+const CONSTRAINTS: &str = include_str!("constraints.tsv");
+
+/// The name of a setting in a library. `None` if the library doesn't have it.
+pub fn setting(key: &str, library: Library) -> Option<&'static str> {
+    let row = |key| SETTINGS.lines().find(|row| row.split('\t').next() == Some(key));
+    let row = row(key).or_else(|| row(without_purpose(key)))?;
+    row.split('\t').nth(library as usize).map(without_purpose).filter(|name| *name != "-")
+}
+
+fn without_purpose(key: &str) -> &str {
+    key.split_once(':').map_or(key, |(name, _)| name)
+}
+
+/// The keys of the settings in a template.
+fn settings(template: &str) -> impl Iterator<Item = &str> {
+    template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
+}
+
+/// What to do, as templates of sentences.
+#[derive(Debug, Clone, Default)]
+pub struct Advice(pub(crate) Vec<String>);
+
+impl Advice {
+    /// The keys of its settings.
+    pub fn settings(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flat_map(|template| settings(template))
+    }
+
+    pub fn text(&self, library: Library) -> String {
+        self.sentences(library).collect::<Vec<_>>().join(" ")
+    }
+
+    pub(crate) fn sentences(&self, library: Library) -> impl Iterator<Item = String> {
+        self.0.iter().filter_map(move |template| sentence(template, library)).flatten()
+    }
+}
+
+/// The sentence and its constraints.
+fn sentence(template: &str, library: Library) -> Option<Vec<String>> {
+    let template = match template.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
+        Some((condition, rest)) => is_met(condition, library).then_some(rest)?,
+        None => template,
+    };
+    let (mut text, mut constraints) = (template.to_owned(), Vec::new());
+    for key in settings(template) {
+        text = text.replace(&format!("{{{key}}}"), setting(key, library)?);
+        let start = format!("{key}\t{}\t", library.name());
+        constraints.extend(CONSTRAINTS.lines().filter_map(|row| row.strip_prefix(&start)).map(|it| format!("{it}.")));
+    }
+    Some([vec![text], constraints].concat())
+}
+
+fn is_met(condition: &str, library: Library) -> bool {
+    let is_listed = |names: &str| names.split(", ").any(|name| name == library.name());
+    match condition.split_once(' ') {
+        Some(("with", key)) => setting(key, library).is_some(),
+        Some(("without", key)) => setting(key, library).is_none(),
+        Some(("not", names)) => !is_listed(names),
+        _ => is_listed(condition),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::infos;
+
+    #[test]
+    fn columns_are_in_the_order_of_libraries() {
+        assert_eq!(SETTINGS.lines().next().unwrap(), Library::ALL.map(Library::name).join("\t"));
+        assert!(SETTINGS.lines().all(|row| row.split('\t').count() == Library::ALL.len()));
+    }
+
+    #[test]
+    fn sentences_fit_the_library() {
+        let templates =
+            ["Lower {max.poll.records}.", "Raise {fetch.max.wait.ms}.", "[KafkaJS, Sarama] Wait.", "[not Java] Stop."];
+        let advice = Advice(templates.map(str::to_owned).into());
+        assert_eq!(advice.text(Library::Java), "Lower max.poll.records. Raise fetch.max.wait.ms.");
+        assert_eq!(advice.text(Library::Librdkafka), "Raise fetch.wait.max.ms. Stop.");
+        assert_eq!(advice.text(Library::KafkaJs), "Raise maxWaitTimeInMs. Wait. Stop.");
+    }
+
+    /// The expected settings are those that the source of each library reads for the purpose.
+    #[test]
+    fn remedies_name_what_works_in_the_library() {
+        for (name, library, expected, wrong) in [
+            ("skipped-records", Library::FranzGo, "set ConsumeStartOffset to", "ConsumeResetOffset"),
+            ("skipped-records", Library::Java, "set auto.offset.reset to", ":start"),
+            ("offset-out-of-range", Library::FranzGo, "ConsumeResetOffset", "offsets.retention.minutes"),
+            ("sasl-mismatch", Library::Sarama, "Net.SASL.Enable", "Net.TLS"),
+            ("commit-rejected", Library::FranzGo, "Commit more often", "PollRecords"),
+            ("slow-rebalance", Library::Sarama, "Rebalance.Timeout in all members", "poll"),
+            ("slow-rebalance", Library::Librdkafka, "can't be below session.timeout.ms", "max.poll.records"),
+            ("unknown-topic", Library::FranzGo, "Producers need it too", "allow.auto"),
+            ("uncompressed-text", Library::KafkaPython, "package zstandard", "GZIP"),
+            ("dropped-idle-connection", Library::Sarama, "Net.KeepAlive", "connections.max"),
+        ] {
+            let text = infos().iter().find(|info| info.name == name).unwrap().general_advice().text(library);
+            assert!(text.contains(expected) && !text.contains(wrong), "{name} for {library:?}: {text}");
+        }
+    }
+
+    /// A name that isn't in the table would silently drop its sentence.
+    #[test]
+    fn all_remedies_have_known_settings_and_something_for_each_library() {
+        let mut used = Vec::new();
+        for (rule, (_, advice)) in infos().iter().flat_map(|info| info.advice.iter().map(|advice| (info.name, advice)))
+        {
+            let conditions = advice.0.iter().filter_map(|it| it.strip_prefix("[with")?.split([' ', ']']).nth(1));
+            for name in advice.settings().chain(conditions) {
+                assert!(setting(name, Library::Java).is_some(), "{name} in {rule}");
+                let has_row = |table: &str| table.lines().any(|row| row.split('\t').next() == Some(name));
+                assert!(!name.contains(':') || has_row(SETTINGS) || has_row(CONSTRAINTS), "{name} in {rule}");
+                used.push(name);
+            }
+            for library in Library::ALL {
+                let text = advice.text(library);
+                assert!(text.len() > 20 && !text.contains(['{', '[']), "{rule} for {library:?}: {text}");
+            }
+        }
+        for row in CONSTRAINTS.lines() {
+            let [key, library, _] = row.split('\t').collect::<Vec<_>>()[..] else { panic!("{row}") };
+            assert!(used.contains(&key) && Library::ALL.map(Library::name).contains(&library), "{row}");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! What rules return.
+
+use std::borrow::Cow;
+use std::net::{IpAddr, SocketAddr};
+
+use kafkascope_analysis::model::{Subject, Tally};
+use kafkascope_analysis::observation::{Client, Symbol};
+
+use crate::info::{Info, Severity};
+
+/// The cases of one rule.
+#[derive(Debug)]
+pub(crate) struct Cases {
+    pub info: &'static Info,
+    pub all: Vec<Case>,
+}
+
+/// One occurrence of a problem, not yet in words.
+#[derive(Debug)]
+pub(crate) struct Case {
+    pub info: &'static Info,
+    pub subject: Subject,
+    pub tally: Tally,
+    pub severity: Severity,
+    pub count: u64,
+    pub figures: Vec<(&'static str, Figure)>,
+    pub variant: Cow<'static, str>,
+    pub conditions: String,
+    pub also: Subject,
+    pub rank: Option<i64>,
+    /// Tells apart findings with the same name and filter.
+    pub kind: Option<&'static str>,
+    /// The members of its group that are to blame, and the topics that it affects. Causes are linked by them.
+    pub members: Vec<Client>,
+    pub topics: Vec<Symbol>,
+}
+
+impl Cases {
+    pub(crate) fn add(&mut self, subject: Subject, tally: &Tally) -> &mut Case {
+        self.all.push_mut(Case {
+            info: self.info,
+            subject,
+            tally: tally.clone(),
+            severity: self.info.severity,
+            count: tally.count,
+            figures: Vec::new(),
+            variant: Cow::Borrowed(""),
+            conditions: String::new(),
+            also: Subject::ALL,
+            rank: None,
+            kind: None,
+            members: Vec::from_iter(subject.client),
+            topics: Vec::new(),
+        })
+    }
+}
+
+impl Case {
+    /// Adds a figure for the templates of the page.
+    pub(crate) fn with(&mut self, name: &'static str, figure: impl Into<Figure>) -> &mut Self {
+        self.figures.push((name, figure.into()));
+        self
+    }
+
+    /// Narrows the subject's filter down to the messages concerned. Baselines have the result, so it must not change.
+    pub(crate) fn filter(&mut self, conditions: impl Into<String>) -> &mut Self {
+        self.conditions = conditions.into();
+        self
+    }
+
+    /// Names what else it is about, but isn't in its filter. A client here is the one who gets the advice.
+    pub(crate) fn also(&mut self, subject: Subject) -> &mut Self {
+        self.also = subject;
+        self
+    }
+
+    /// Chooses the summary and the advice with this name, as far as the page has them.
+    pub(crate) fn variant(&mut self, name: impl Into<Cow<'static, str>>) -> &mut Self {
+        self.variant = name.into();
+        self
+    }
+
+    pub(crate) fn variant_if(&mut self, applies: bool, name: &'static str) -> &mut Self {
+        if applies { self.variant(name) } else { self }
+    }
+
+    /// Replaces the severity on the page.
+    pub(crate) fn severity(&mut self, severity: Severity) -> &mut Self {
+        self.severity = severity;
+        self
+    }
+
+    pub(crate) fn severity_if(&mut self, applies: bool, severity: Severity) -> &mut Self {
+        if applies { self.severity(severity) } else { self }
+    }
+
+    /// Replaces the count of the tally.
+    pub(crate) fn count(&mut self, count: u64) -> &mut Self {
+        self.count = count;
+        self
+    }
+
+    /// Of the ranked cases with the same subject, only the first with the highest rank is reported.
+    pub(crate) fn rank(&mut self, rank: impl TryInto<i64>) -> &mut Self {
+        self.rank = Some(rank.try_into().unwrap_or(i64::MAX));
+        self
+    }
+}
+
+/// A value in a summary.
+#[derive(Debug, Clone)]
+pub(crate) enum Figure {
+    /// `None` or `false`. The optional parts of a template that name it are left out.
+    Missing,
+    Number(i128),
+    Duration(Duration),
+    Name(Symbol),
+    /// Escaped. Empty for `true`.
+    Text(String),
+}
+
+/// In nanoseconds.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Duration(pub i64);
+
+macro_rules! figures {
+    ($(|$value:ident: $type:ty| $figure:expr;)*) => {
+        $(impl From<$type> for Figure {
+            fn from($value: $type) -> Self {
+                $figure
+            }
+        })*
+    };
+}
+
+figures! {
+    |flag: bool| flag.then_some("").into();
+    |number: u32| Self::Number(number.into());
+    |number: u64| Self::Number(number.into());
+    |number: i64| Self::Number(number.into());
+    |duration: Duration| Self::Duration(duration);
+    |name: Symbol| Self::Name(name);
+    |text: String| Self::Text(text);
+    |text: &str| Self::Text(text.to_owned());
+    |address: IpAddr| Self::Text(address.to_string());
+    |address: SocketAddr| Self::Text(address.to_string());
+    |client: Client| match client {
+        Client::Id(id) => id.into(),
+        Client::Address(address) => address.into(),
+    };
+}
+
+impl<T: Into<Self>> From<Option<T>> for Figure {
+    fn from(figure: Option<T>) -> Self {
+        figure.map_or(Self::Missing, Into::into)
+    }
+}

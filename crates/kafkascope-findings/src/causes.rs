@@ -1,0 +1,121 @@
+//! Decides which cases follow from others. The page of a rule lists its possible causes.
+
+use std::net::{IpAddr, SocketAddr};
+
+use foldhash::{HashMap, HashSet};
+use kafkascope_analysis::model::Peers;
+use kafkascope_analysis::observation::{Client, Symbol};
+use kafkascope_base::time::Time;
+
+use crate::case::Case;
+use crate::info::{Link, Severity};
+
+/// Consequences may show this much earlier than their cause does, or later.
+const BEFORE: i64 = 5 * Time::SECOND;
+const AFTER: i64 = 120 * Time::SECOND;
+/// Further cases of a rule with the same subject aren't considered as causes, so that the work stays linear.
+const MAX_CAUSES: usize = 256;
+
+/// The cause of a case.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cause {
+    pub position: usize,
+    /// The cause says it all, so the case isn't reported.
+    pub replaces: bool,
+}
+
+/// What a cause and its consequence can have in common.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Key {
+    Host(IpAddr),
+    Broker(SocketAddr),
+    Topic(Symbol),
+    Member(Symbol, Client),
+}
+
+/// The cause of each case: the first one on its page that fits.
+pub(crate) fn link(cases: &[Case]) -> Vec<Option<Cause>> {
+    let mut index = HashMap::<(&str, Key), Vec<usize>>::default();
+    for (position, case) in cases.iter().enumerate().filter(|(_, case)| case.severity > Severity::Note) {
+        let all = [Link::HostOrBroker, Link::Topic, Link::Member].into_iter().flat_map(|link| keys(case, link));
+        all.collect::<HashSet<_>>()
+            .into_iter()
+            .for_each(|key| index.entry((case.info.name, key)).or_default().push(position));
+    }
+    let mut causes: Vec<Option<Cause>> = vec![None; cases.len()];
+    // A case that is replaced can't be named as a cause.
+    for replaces in [true, false] {
+        let earlier = causes.clone();
+        let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
+        for (case, cause) in cases.iter().zip(&mut causes).filter(|(_, cause)| cause.is_none()) {
+            let mut possible = case.info.causes.iter().filter(|(_, link)| (*link == Link::Member) == replaces);
+            *cause = possible.find_map(|(name, link)| {
+                let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
+                let candidates = candidates.copied().take(MAX_CAUSES).filter(is_reported);
+                explain(case, *link, candidates.filter_map(|position| Some((position, cases.get(position)?))))
+                    .map(|position| Cause { position, replaces })
+            });
+        }
+    }
+    causes
+}
+
+fn keys(case: &Case, link: Link) -> Vec<Key> {
+    let peers = || case.tally.peers.iter().map(|(peers, _)| peers);
+    let (hosts, brokers) = (peers().map(|it| Key::Host(it.instance.host)), peers().map(|it| Key::Broker(it.broker)));
+    match link {
+        Link::Client | Link::Path => hosts.collect(),
+        Link::Broker => brokers.collect(),
+        Link::HostOrBroker => brokers.chain(hosts).collect(),
+        Link::Topic => case.topics.iter().chain(&case.subject.topic).map(|topic| Key::Topic(*topic)).collect(),
+        Link::Member => case.members.iter().filter_map(|it| Some(Key::Member(case.subject.group?, *it))).collect(),
+    }
+}
+
+/// The first candidate that concerns a case, if they account for at least half of its messages together.
+fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize, &'c Case)>) -> Option<usize> {
+    let mut candidates = candidates.filter(|(_, cause)| match link {
+        Link::Member => cause.severity == Severity::Error,
+        _ => {
+            is_near(cause, case)
+                && may_be(cause.subject.topic, case.subject.topic)
+                && may_be(cause.subject.group, case.subject.group)
+        }
+    });
+    if matches!(link, Link::Topic | Link::Member) {
+        return candidates.next().map(|(position, _)| position);
+    }
+    let sum = |peers: &[(Peers, u64)]| peers.iter().map(|(_, count)| count).sum::<u64>();
+    let (mut open, mut first) = (case.tally.peers.clone(), None);
+    for (position, cause) in candidates {
+        // What several clients of a host have met with can hit its other clients too.
+        let is_of_host = cause.subject.group.is_none() && cause.tally.common(|peers| peers.instance.id).is_none();
+        let before = open.len();
+        open.retain(|(peers, _)| !cause.tally.peers.iter().any(|(own, _)| reaches(link, own, peers, is_of_host)));
+        first = first.or((open.len() < before).then_some(position));
+        if sum(&open) * 2 <= sum(&case.tally.peers) {
+            return first;
+        }
+    }
+    None
+}
+
+fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> bool {
+    let (is_host, is_broker) = (cause.instance.host == consequence.instance.host, cause.broker == consequence.broker);
+    let is_client = is_host && (is_of_host || may_be(cause.instance.id, consequence.instance.id));
+    match link {
+        Link::Path => is_client && is_broker,
+        Link::Broker => is_broker,
+        Link::HostOrBroker => is_host || is_broker,
+        Link::Client | Link::Topic | Link::Member => is_client,
+    }
+}
+
+fn may_be(one: Option<Symbol>, other: Option<Symbol>) -> bool {
+    one.zip(other).is_none_or(|(one, other)| one == other)
+}
+
+fn is_near(cause: &Case, consequence: &Case) -> bool {
+    let times = cause.tally.times.zip(consequence.tally.times);
+    times.is_none_or(|((start, end), (first, last))| start.since(last) <= BEFORE && first.since(end) <= AFTER)
+}

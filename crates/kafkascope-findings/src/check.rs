@@ -1,0 +1,111 @@
+//! From an analysis to findings: applies the rules, links causes, selects, folds and sorts.
+
+use std::cmp::Reverse;
+use std::iter::successors;
+
+use foldhash::{HashMap, HashSet};
+use indexmap::map::Entry;
+use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::model::{Connection, Peers};
+use kafkascope_analysis::survey::{Survey, is_generated};
+
+use crate::case::{Case, Cases};
+use crate::causes::{self, Cause};
+use crate::context::Context;
+use crate::finding::Finding;
+use crate::folding;
+use crate::info::Severity;
+use crate::prelude::Ordered;
+use crate::rules::{self, RULES, Rule, Unexamined};
+use crate::thresholds::Thresholds;
+
+/// What the rules say about an analysis.
+#[derive(Debug)]
+pub struct Checked {
+    /// The most serious first, each followed by its consequences.
+    pub findings: Vec<Finding>,
+    pub unexamined: Unexamined,
+    /// What the capture can't show.
+    pub blind_spots: Vec<String>,
+    /// Number of selected connections and attempts to connect whose TCP and TLS could be examined.
+    pub connections: u64,
+}
+
+/// The analysis must have [`Needs::FINDINGS`](kafkascope_analysis::observation::Needs::FINDINGS).
+pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
+    let survey = &Survey::new(analysis.models());
+    let cx = &Context {
+        survey,
+        catalog: analysis.catalog(),
+        rule: "",
+        thresholds: &|rule, name| thresholds.get(rule, name),
+    };
+    let cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
+    let causes = causes::link(&cases);
+    let connections = cx.kafka_connections(true);
+    let reported = select(cx, &cases, &causes, &connections);
+    let cause_of = |position: usize| causes.get(position).copied().flatten().map(|cause| cause.position);
+    let cause_name = |position| Some(cases.get(cause_of(position)?)?.info.name);
+    let reported = cases.iter().enumerate().filter(|(position, _)| reported.contains(position));
+    let (mut findings, mut folded_into) = (Ordered::default(), HashMap::default());
+    for family in folding::fold(reported.map(|(position, case)| (position, case, cause_name(position))), &cx.names) {
+        let Some(((first, worst), others)) = family.split_first() else { continue };
+        let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
+        findings.insert(*first, Finding::new(cx, worst, &others, cause_name(*first)));
+        folded_into.extend(family.iter().map(|(position, _)| (*position, *first)));
+    }
+    Checked {
+        findings: arrange(findings, |position| folded_into.get(&cause_of(*position)?).copied()),
+        unexamined: rules::unexamined(cx),
+        blind_spots: survey.blind_spots(),
+        connections: connections.iter().filter(|known| !is_generated(known)).count() as u64,
+    }
+}
+
+/// The cases of a rule, the worst first.
+fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
+    let mut cases = Cases { info: &rule.info, all: Vec::new() };
+    (rule.find)(&Context { rule: rule.info.name, ..*cx }, &mut cases);
+    let mut kept = Ordered::<_, Case>::default();
+    for (position, case) in cases.all.into_iter().enumerate() {
+        let rank = |case: &Case| (case.tally.is_selected, case.rank);
+        match kept.entry(case.rank.map(|_| case.subject).ok_or(position)) {
+            Entry::Occupied(known) if rank(known.get()) >= rank(&case) => {}
+            entry => drop(entry.insert_entry(case)),
+        }
+    }
+    let mut cases: Vec<Case> = kept.into_values().collect();
+    cases.sort_by_key(|case| Reverse((case.severity, case.count)));
+    cases
+}
+
+/// The positions of the cases that the filter selects and of their causes, without those that are replaced.
+fn select(cx: &Context<'_>, cases: &[Case], causes: &[Option<Cause>], connections: &[&Connection]) -> HashSet<usize> {
+    let peers: HashSet<Peers> = connections.iter().map(|known| known.peers()).collect();
+    let is_selected = |Case { tally, .. }: &Case| {
+        let is_of_connections = !tally.packets.is_empty() || tally.citations.is_empty();
+        let is_in_time = !cx.coverage.is_cut || tally.times.is_none_or(|times| cx.coverage.selected.overlaps(times));
+        let has_connection = is_of_connections && is_in_time && tally.peers.iter().any(|(own, _)| peers.contains(own));
+        !cx.coverage.is_filtered || tally.is_selected || has_connection
+    };
+    let cause = |position: &usize| causes.get(*position).copied().flatten();
+    let selected = cases.iter().enumerate().filter(|(_, case)| is_selected(case));
+    let all = selected.flat_map(|(position, _)| successors(Some(position), |it| Some(cause(it)?.position)));
+    all.filter(|position| !cause(position).is_some_and(|cause| cause.replaces)).collect()
+}
+
+/// Sorts findings by the worst of what has the same first cause, and otherwise by the order of the rules.
+fn arrange(mut findings: Ordered<usize, Finding>, cause: impl Fn(&usize) -> Option<usize>) -> Vec<Finding> {
+    let root = |position: usize| successors(Some(position), &cause).enumerate().last().unwrap_or((0, position));
+    let mut worst = HashMap::<usize, (Severity, bool)>::default();
+    for (position, finding) in &findings {
+        let (severity, _) = worst.entry(root(*position).1).or_insert((finding.severity, false));
+        *severity = finding.severity.max(*severity);
+        worst.entry(*position).and_modify(|(_, is_prominent)| *is_prominent = finding.may_be_the_problem());
+    }
+    findings.sort_by_cached_key(|position, finding| {
+        let (steps, root) = root(*position);
+        (Reverse(worst.get(&root)), root, steps, Reverse(finding.severity), *position)
+    });
+    findings.into_values().collect()
+}

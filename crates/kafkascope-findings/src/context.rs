@@ -1,0 +1,87 @@
+//! What a rule can read.
+
+use std::ops::Deref;
+
+use kafkascope_analysis::model::{Library, Models, Tally};
+use kafkascope_analysis::observation::Symbol;
+use kafkascope_analysis::survey::Survey;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use crate::advice;
+
+/// The models, and the thresholds of one rule.
+#[derive(Clone, Copy)]
+pub(crate) struct Context<'a> {
+    pub survey: &'a Survey<'a>,
+    pub catalog: &'a Catalog,
+    pub rule: &'static str,
+    /// By the names of a rule and its threshold.
+    pub thresholds: &'a dyn Fn(&str, &str) -> i64,
+}
+
+impl Deref for Context<'_> {
+    type Target = Models;
+
+    fn deref(&self) -> &Models {
+        self.survey.models
+    }
+}
+
+impl Context<'_> {
+    /// By its name on the rule's page.
+    pub(crate) fn threshold(&self, name: &str) -> u64 {
+        (self.thresholds)(self.rule, name).max(0).unsigned_abs()
+    }
+
+    /// The threshold `seconds`, in nanoseconds.
+    pub(crate) fn seconds(&self) -> i64 {
+        self.threshold("seconds").cast_signed().saturating_mul(Time::SECOND)
+    }
+
+    /// The threshold `milliseconds`, in nanoseconds.
+    pub(crate) fn milliseconds(&self) -> i64 {
+        self.threshold("milliseconds").cast_signed().saturating_mul(Time::MILLISECOND)
+    }
+
+    /// Whether a burst reaches the thresholds `count` and `per-second`.
+    pub(crate) fn is_storm(&self, burst: &Tally) -> bool {
+        burst.count >= self.threshold("count").max(1)
+            && burst.per_second(Time::SECOND / 10) >= self.threshold("per-second")
+    }
+
+    /// A name from the wire; empty if there is none.
+    pub(crate) fn bytes(&self, name: impl Into<Option<Symbol>>) -> &[u8] {
+        name.into().map_or(b"", |name| self.names.bytes(name))
+    }
+
+    pub(crate) fn assignor(&self, group: Symbol) -> &[u8] {
+        self.bytes(self.groups.groups.get(&group).and_then(|group| group.assignor))
+    }
+
+    pub(crate) fn api(&self, key: ApiKey) -> String {
+        self.catalog.api(key).map_or_else(|| format!("API {}", key.0), |api| api.name.clone())
+    }
+
+    /// `Produce, Fetch`.
+    pub(crate) fn apis<'k>(&self, keys: impl IntoIterator<Item = &'k ApiKey>) -> String {
+        keys.into_iter().map(|key| self.api(*key)).collect::<Vec<_>>().join(", ")
+    }
+
+    pub(crate) fn error(&self, code: i64) -> String {
+        let errors = self.catalog.enumerations().by_name("ErrorCode");
+        errors.and_then(|errors| errors.label(code)).map_or_else(|| code.to_string(), ToOwned::to_owned)
+    }
+
+    /// The library of the clients in a tally, if it is known and the same for all.
+    pub(crate) fn library(&self, tally: &Tally) -> Option<Library> {
+        self.survey.library(tally.common(|peers| Some(peers.instance.host)), tally.common(|peers| peers.instance.id))
+    }
+
+    /// Whether that library has a setting or mechanism of `settings.tsv`, or isn't known. The assignor of their group
+    /// may tell it.
+    pub(crate) fn may_have(&self, tally: &Tally, group: Option<Symbol>, key: &str) -> bool {
+        let library = self.library(tally).or_else(|| Library::of_assignor(self.assignor(group?)));
+        library.is_none_or(|library| advice::setting(key, library).is_some())
+    }
+}

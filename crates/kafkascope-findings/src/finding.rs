@@ -1,0 +1,160 @@
+//! Cases in words.
+
+use kafkascope_analysis::model::{Citation, Library, Subject};
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_traffic::stream::Mark;
+
+use crate::case::{Case, Duration, Figure};
+use crate::context::Context;
+use crate::folding::{Family, filter, pattern};
+use crate::info::{Area, Info, Severity};
+use crate::{advice, template};
+
+/// Something worth reporting.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    pub info: &'static Info,
+    pub severity: Severity,
+    /// One sentence with the figures of this case. Escaped.
+    pub summary: String,
+    /// What to do in this case, as sentences.
+    pub advice: Vec<String>,
+    /// The advice has Java's names of settings, because the client's library isn't known.
+    pub assumes_java: bool,
+    /// The name of the finding that this one follows from.
+    pub caused_by: Option<&'static str>,
+    /// The client that it is about, if it is a single one. Escaped.
+    pub client: Option<String>,
+    /// Selects the messages that it is about.
+    pub filter: String,
+    /// Tells apart findings with the same name and filter.
+    pub kind: Option<&'static str>,
+    pub evidence: Vec<Citation>,
+    /// Number of messages or connections concerned.
+    pub count: u64,
+    /// Evidence that is no message.
+    pub packets: Vec<Mark>,
+    /// When it began and ended.
+    pub times: Option<(Time, Time)>,
+    /// One for each instance that has the problem. The summary is about the first.
+    pub cases: Vec<Identity>,
+}
+
+/// How a case is recognized in the findings of another capture, which may be about more or fewer instances.
+#[derive(Debug, Clone)]
+pub struct Identity {
+    /// The filter of a finding about it alone, and of one about its whole family.
+    pub filters: [String; 2],
+    pub severity: Severity,
+}
+
+impl Finding {
+    /// The numbers of the cited messages. Evidence can cite several fields of one.
+    pub fn messages(&self) -> Vec<u64> {
+        let mut numbers: Vec<u64> = self.evidence.iter().map(|evidence| evidence.message).collect();
+        numbers.dedup();
+        numbers
+    }
+
+    pub fn remedy(&self) -> String {
+        self.advice.join(" ")
+    }
+
+    /// Whether it is a note that may be intended, or else is what the user is looking for.
+    pub fn may_be_the_problem(&self) -> bool {
+        self.severity == Severity::Note && self.info.is_prominent
+    }
+
+    /// Words the worst case of a family, and counts the others.
+    pub(crate) fn new(cx: &Context<'_>, case: &Case, others: &[&Case], caused_by: Option<&'static str>) -> Self {
+        let (info, names, all) = (case.info, &cx.names, || [case].into_iter().chain(others.iter().copied()));
+        let library =
+            case.also.client_id().map_or_else(|| cx.library(&case.tally), |id| cx.survey.library(None, Some(id)));
+        let fill = |template: &str| {
+            let text = template::fill(template, &|name| figure(cx, case, library, name));
+            debug_assert!(text.is_some(), "{} lacks a figure of: {template}", info.name);
+            text.unwrap_or_else(|| info.title.to_owned())
+        };
+        let family = Family::of(case, names);
+        let has_one_name = others
+            .iter()
+            .all(|other| other.subject.client_id().is_some() && other.subject.client == case.subject.client);
+        let family_filter =
+            family.map_or_else(|| filter(case.subject, case, names), |family| family.filter(case, names));
+        let mut summary = fill(info.summary(&case.variant));
+        if let Some((family, host)) = family.zip(case.subject.host).filter(|_| !others.is_empty()) {
+            let count = others.len() + 1;
+            summary = match family {
+                Family::Hosts => format!("{summary} (one of {count} hosts with this problem)"),
+                Family::Numbered(stem) if !has_one_name => {
+                    format!("{summary} (one of {count} clients named {} with this problem)", pattern(stem))
+                }
+                _ => format!("{summary} (at {host}, one of {count} instances with this problem)"),
+            };
+        }
+        let mut tally = case.tally.clone();
+        others.iter().for_each(|other| tally.append(&other.tally));
+        tally.packets.sort_unstable();
+        if cx.coverage.is_cut && info.area == Area::Network && tally.citations.is_empty() {
+            summary.push_str(" (in whole connections, regardless of the filter)");
+        }
+        let advice = info.advice(&case.variant);
+        let first_step = (!info.first_step.is_empty()).then(|| fill(&info.first_step));
+        let identity = |case: &Case| Identity {
+            filters: [filter(case.subject, case, names), family_filter.clone()],
+            severity: case.severity,
+        };
+        Self {
+            info,
+            severity: case.severity,
+            summary,
+            advice: match caused_by {
+                Some(cause) => vec![format!("This follows from {cause}.")],
+                None => first_step.into_iter().chain(advice.sentences(library.unwrap_or(Library::Java))).collect(),
+            },
+            assumes_java: library.is_none() && advice.settings().next().is_some(),
+            caused_by,
+            client: case.subject.client.filter(|_| has_one_name).map(|client| names.client(client)),
+            cases: all().map(identity).collect(),
+            filter: if has_one_name { filter(case.subject, case, names) } else { family_filter },
+            kind: case.kind,
+            count: all().map(|case| case.count).fold(0, u64::saturating_add),
+            evidence: tally.citations,
+            packets: tally.packets,
+            times: tally.times,
+        }
+    }
+}
+
+/// A figure of the rule, or one that every case has.
+fn figure(cx: &Context<'_>, case: &Case, library: Option<Library>, name: &str) -> Option<String> {
+    let Case { subject, also, count, .. } = *case;
+    let duration = case.tally.duration();
+    let own = case.figures.iter().find(|(own, _)| *own == name).map(|(_, figure)| figure.clone());
+    let figure = own.unwrap_or_else(|| match name {
+        "client" => subject.client.or(also.client).into(),
+        "host" => subject.host.into(),
+        "broker" => subject.broker.or(also.broker).into(),
+        "group" => subject.group.or(also.group).into(),
+        "transaction" => subject.transaction.into(),
+        "topic" => subject.topic.or(also.topic).into(),
+        "partition" => Subject { partition: subject.partition.or(also.partition), ..subject }.name(&cx.names).into(),
+        "count" => count.into(),
+        "is_single" => (count == 1).into(),
+        "duration" => Duration(duration).into(),
+        "times" => units::times(count, duration).into(),
+        "repeatedly" => (count != 1).then(|| units::times(count, duration)).into(),
+        _ => {
+            debug_assert!(name.contains('.'), "{} has no figure {name}", case.info.name);
+            library.and_then(|library| advice::setting(name, library)).unwrap_or(name).into()
+        }
+    });
+    match figure {
+        Figure::Missing => None,
+        Figure::Number(number) => Some(number.to_string()),
+        Figure::Duration(Duration(nanoseconds)) => Some(units::duration(nanoseconds)),
+        Figure::Name(name) => Some(cx.names.text(name)),
+        Figure::Text(text) => Some(text),
+    }
+}

@@ -1,0 +1,175 @@
+//! What the page of a rule says.
+
+use kafkascope_analysis::model::Groups;
+use kafkascope_protocol::protocol::ApiKey;
+
+use crate::advice::Advice;
+
+/// How serious a finding is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Severity {
+    /// Worth knowing, but nothing is wrong.
+    Note,
+    /// Something is slow, wasteful or about to fail.
+    Warning,
+    /// Requests fail or data is at risk.
+    Error,
+}
+
+impl Severity {
+    pub const ALL: [Self; 3] = [Self::Note, Self::Warning, Self::Error];
+
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|level| level.name() == name)
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Note => "note",
+            Self::Warning => "warning",
+            Self::Error => "error",
+        }
+    }
+}
+
+/// What a finding is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Area {
+    Errors,
+    Groups,
+    Producing,
+    Fetching,
+    Connections,
+    Network,
+}
+
+impl Area {
+    /// The area that an API belongs to.
+    pub fn of(api: ApiKey) -> Option<Self> {
+        match api {
+            ApiKey::PRODUCE
+            | ApiKey::INIT_PRODUCER_ID
+            | ApiKey::ADD_PARTITIONS_TO_TXN
+            | ApiKey::ADD_OFFSETS_TO_TXN
+            | ApiKey::END_TXN => Some(Self::Producing),
+            ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE => Some(Self::Fetching),
+            _ if Groups::is_coordinator_api(api) => Some(Self::Groups),
+            _ => None,
+        }
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Errors => "errors",
+            Self::Groups => "groups",
+            Self::Producing => "producing",
+            Self::Fetching => "fetching",
+            Self::Connections => "connections",
+            Self::Network => "network",
+        }
+    }
+}
+
+/// What a cause has in common with its consequence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Link {
+    Client,
+    Broker,
+    Path,
+    HostOrBroker,
+    Topic,
+    /// A client in a group. The cause must be an error, and is reported instead of the consequence.
+    Member,
+}
+
+impl Link {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        Some(match name {
+            "client" => Self::Client,
+            "broker" => Self::Broker,
+            "client and broker" => Self::Path,
+            "host or broker" => Self::HostOrBroker,
+            "topic" => Self::Topic,
+            "member; replaces this finding" => Self::Member,
+            _ => return None,
+        })
+    }
+}
+
+/// Describes a kind of finding.
+#[derive(Debug)]
+pub struct Info {
+    /// Stable name: `rebalance-loop`.
+    pub name: &'static str,
+    pub severity: Severity,
+    pub area: Area,
+    /// What it means, as a short phrase.
+    pub title: &'static str,
+    /// Why it matters.
+    pub why: String,
+    /// The KIP or documentation that this is based on.
+    pub source: &'static str,
+    /// Thresholds that users can change.
+    pub thresholds: Vec<Threshold>,
+    /// Even a note may be what the user is looking for.
+    pub(crate) is_prominent: bool,
+    /// Templates by variant. The general one has an empty name.
+    pub(crate) summaries: Vec<(&'static str, String)>,
+    pub(crate) advice: Vec<(&'static str, Advice)>,
+    /// The name of a rule whose variants of advice also apply, or empty.
+    pub(crate) more_advice: &'static str,
+    /// A template for a sentence with figures before the advice, or empty.
+    pub(crate) first_step: String,
+    /// The names of its possible causes, the likeliest first.
+    pub(crate) causes: Vec<(&'static str, Link)>,
+}
+
+/// A number that decides whether something is reported.
+#[derive(Debug)]
+pub struct Threshold {
+    /// Without the name of the finding: `per-second`.
+    pub name: &'static str,
+    pub default: i64,
+    /// What the number means, with its unit.
+    pub about: &'static str,
+}
+
+impl Info {
+    pub(crate) fn new(area: Area) -> Self {
+        Self {
+            name: "",
+            severity: Severity::Note,
+            area,
+            title: "",
+            why: String::new(),
+            source: "",
+            thresholds: Vec::new(),
+            is_prominent: false,
+            summaries: Vec::new(),
+            advice: Vec::new(),
+            more_advice: "",
+            first_step: String::new(),
+            causes: Vec::new(),
+        }
+    }
+
+    /// What to do if nothing more is known.
+    pub fn general_advice(&self) -> &Advice {
+        self.advice("")
+    }
+
+    pub(crate) fn advice(&self, name: &str) -> &Advice {
+        static NONE: Advice = Advice(Vec::new());
+        variant(&self.advice, name).unwrap_or(&NONE)
+    }
+
+    pub(crate) fn summary(&self, name: &str) -> &str {
+        variant(&self.summaries, name).map_or(self.title, String::as_str)
+    }
+}
+
+/// A section can be for several variants: `## Advice: expired, premature`.
+fn variant<'v, T>(variants: &'v [(&str, T)], name: &str) -> Option<&'v T> {
+    let find = |name| variants.iter().find(|(names, _)| names.split(", ").any(|own| own == name));
+    find(name).or_else(|| find("")).map(|(_, variant)| variant)
+}

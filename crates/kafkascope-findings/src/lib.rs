@@ -1,0 +1,30 @@
+//! Judges an [`Analysis`](kafkascope_analysis::analysis::Analysis).
+//!
+//! A rule is a function without state that returns cases: a subject, named figures and citations. Everything that is said
+//! about them is on the Markdown page beside it. [`check()`] links the cases of all rules to their causes, and words them.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+
+mod advice;
+mod case;
+mod causes;
+mod check;
+mod context;
+mod finding;
+mod folding;
+mod info;
+mod page;
+mod prelude;
+mod rules;
+mod template;
+#[cfg(test)]
+mod tests;
+mod thresholds;
+
+pub use self::advice::{Advice, setting};
+pub use self::check::{Checked, check};
+pub use self::finding::{Finding, Identity};
+pub use self::info::{Area, Info, Severity};
+pub use self::rules::{Unexamined, infos};
+pub use self::thresholds::Thresholds;

@@ -1,0 +1,67 @@
+//! Reads the Markdown page of a rule. `rules/README.md` describes its sections.
+
+use crate::advice::Advice;
+use crate::info::{Area, Info, Link, Severity, Threshold};
+
+/// What isn't understood is left out, and returned for the tests.
+pub(crate) fn parse(page: &'static str, area: Area) -> (Info, Vec<&'static str>) {
+    let (mut info, mut heading, mut ignored) = (Info::new(area), "", Vec::new());
+    let mut rows = 0;
+    for line in page.lines().filter(|line| !line.is_empty()) {
+        rows = if line.starts_with('|') { rows + 1 } else { 0 };
+        if let Some(next) = line.strip_prefix("## ") {
+            heading = next;
+        } else if !matches!(rows, 1 | 2) && !line.starts_with("```") && read(&mut info, heading, line).is_none() {
+            ignored.push(line);
+        }
+    }
+    (info, ignored)
+}
+
+fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()> {
+    let (section, variant) = heading.split_once(": ").unwrap_or((heading, ""));
+    let mut cells = line.split('|').skip(1).map(str::trim);
+    match section {
+        "" => match line.split_once(": ") {
+            Some(("- Severity", name)) => info.severity = Severity::from_name(name)?,
+            Some(("- As a note", "shown in full if nothing is worse")) => info.is_prominent = true,
+            Some(("- More advice", link)) => info.more_advice = link_text(link)?,
+            Some(("- Source", link)) => info.source = link.strip_prefix('<')?.strip_suffix('>')?,
+            _ => (info.name, info.title) = line.strip_prefix("# ")?.split_once(": ")?,
+        },
+        "Why it matters" => continue_text(&mut info.why, line),
+        "Summary" => continue_text(entry(&mut info.summaries, variant)?, line),
+        "First step" => continue_text(&mut info.first_step, line),
+        "Advice" => {
+            let Advice(sentences) = entry(&mut info.advice, variant)?;
+            match line.strip_prefix("- ") {
+                Some(start) => sentences.push(start.to_owned()),
+                None => continue_text(sentences.last_mut()?, line),
+            }
+        }
+        "Thresholds" => {
+            let (name, default, about) = (cells.next()?, cells.next()?.parse().ok()?, cells.next()?);
+            info.thresholds.push(Threshold { name, default, about });
+        }
+        "Follows from" => info.causes.push((link_text(cells.next()?)?, Link::from_name(cells.next()?)?)),
+        // Only for readers of the page.
+        "Details" => {}
+        _ => return None,
+    }
+    Some(())
+}
+
+fn link_text(link: &str) -> Option<&str> {
+    Some(link.strip_prefix('[')?.split_once(']')?.0)
+}
+
+fn entry<'v, T: Default>(variants: &'v mut Vec<(&'static str, T)>, name: &'static str) -> Option<&'v mut T> {
+    if variants.last().is_none_or(|(last, _)| *last != name) {
+        variants.push((name, T::default()));
+    }
+    variants.last_mut().map(|(_, entry)| entry)
+}
+
+fn continue_text(text: &mut String, line: &str) {
+    text.extend([if text.is_empty() { "" } else { " " }, line.trim_start()]);
+}

@@ -1,0 +1,16 @@
+//! What most rules use.
+
+pub(crate) use foldhash::{HashMap, HashSet};
+pub(crate) use kafkascope_analysis::codes::*;
+pub(crate) use kafkascope_analysis::model::{Connection, Progress, Subject, Tally};
+pub(crate) use kafkascope_analysis::observation::{Client, Instance};
+pub(crate) use kafkascope_analysis::survey::{is_generated, progress, transports};
+pub(crate) use kafkascope_base::time::Time;
+pub(crate) use kafkascope_protocol::protocol::ApiKey;
+
+pub(crate) use crate::case::{Case, Cases, Duration};
+pub(crate) use crate::context::Context;
+pub(crate) use crate::info::Severity;
+
+/// A map in the order of its first insertions, so that findings don't depend on hashes.
+pub(crate) type Ordered<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;

@@ -1,0 +1,73 @@
+//! All rules. `rules/README.md` lists their pages, and says how to write one.
+
+mod connections;
+mod errors;
+mod fetching;
+mod groups;
+mod network;
+mod producing;
+
+use std::sync::LazyLock;
+
+pub use self::producing::undecodable_record::Unexamined;
+pub(crate) use self::producing::undecodable_record::unexamined;
+use crate::case::Cases;
+use crate::context::Context;
+use crate::info::{Area, Info};
+use crate::page;
+
+type Find = fn(&Context<'_>, &mut Cases);
+
+pub(crate) struct Rule {
+    pub info: Info,
+    pub find: Find,
+}
+
+macro_rules! sources {
+    ($($area:ident in $folder:ident: $($rule:ident),*;)*) => {
+        &[$($((
+            Area::$area,
+            include_str!(concat!("rules/", stringify!($folder), "/", stringify!($rule), ".md")),
+            $folder::$rule::find,
+        )),*),*]
+    };
+}
+
+/// Each rule with its page. Of findings with the same severity, those of earlier rules are shown first.
+pub(crate) const SOURCES: &[(Area, &str, Find)] = sources! {
+    Network in network: tls_failure, mtu_black_hole, dropped_idle_connection, stalled_receiver, packet_loss, stall;
+    Connections in connections: sasl_failure, not_kafka, sasl_mismatch, advertised_address, broker_outage,
+        unreachable_broker, slow_broker, no_progress, unanswered_requests, throttling, connection_storm, metadata_storm,
+        short_sasl_session, idle_disconnect, removed_versions, mixed_brokers;
+    Errors in errors: corrupt_batch, message_too_large, authorization_failed, rejected_request, offset_out_of_range,
+        unknown_topic, repeated_errors, malformed_request;
+    Groups in groups: poll_timeout, fenced_member, heartbeat_gap, commit_rejected, slow_rebalance, rebalance_loop,
+        cooperative_churn, foreign_assignment, stuck_consumer, growing_lag, idle_consumers, skipped_records,
+        classic_protocol;
+    Producing in producing: fenced_producer, out_of_order_sequence, stale_leader, undecodable_record, resent_batches,
+        open_transaction, split_keys, weaker_acks, producer_per_record, single_records, small_batches, hot_partition,
+        uncompressed_text;
+    Fetching in fetching: blocked_consumer, unfillable_fetch, tight_polling, lost_fetch_session, distant_replica;
+};
+
+pub(crate) static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
+    let infos: Vec<Info> = SOURCES.iter().map(|(area, text, _)| page::parse(text, *area).0).collect();
+    let more_advice =
+        |info: &Info| infos.iter().find(|other| other.name == info.more_advice).map(|it| it.advice.clone());
+    let more: Vec<_> = infos.iter().map(more_advice).collect();
+    let rules = infos.into_iter().zip(more).zip(SOURCES).map(|((mut info, more), (.., find))| {
+        info.advice.extend(more.into_iter().flatten());
+        Rule { info, find: *find }
+    });
+    rules.collect()
+});
+
+/// All kinds of findings, by area.
+pub fn infos() -> &'static [&'static Info] {
+    static INFOS: LazyLock<Vec<&Info>> = LazyLock::new(|| {
+        let mut infos: Vec<_> = RULES.iter().map(|rule| &rule.info).collect();
+        infos.sort_by_key(|info| info.area);
+        infos
+    });
+    &INFOS
+}

@@ -1,0 +1,51 @@
+//! `idle-disconnect`: brokers close connections that clients still need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::prelude::*;
+
+/// Brokers close connections for other reasons, too.
+const MIN_IDLE: i64 = 3 * Time::SECOND;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    // A broker that refuses a connection, or closes one that isn't idle, is stopping.
+    let (mut stops, mut idle_ends) = (BTreeSet::new(), HashMap::<_, BTreeMap<Time, i64>>::default());
+    for connection in cx.survey.connections() {
+        stops.extend(connection.has_failed().then(|| (connection.broker, connection.opened())));
+        let Some(closed) = connection.closed_by_broker() else { continue };
+        if closed.since(connection.last) < MIN_IDLE {
+            stops.insert((connection.broker, closed));
+        } else if connection.first_use.is_some() {
+            idle_ends.entry(connection.peers()).or_default().insert(closed, closed.since(connection.last));
+        }
+    }
+    let mut reconnects = Ordered::default();
+    for (peers, request) in cx.survey.connections().filter_map(|known| Some((known.peers(), known.first_use?))) {
+        let Some(ends) = idle_ends.get_mut(&peers) else { continue };
+        if let Some((closed, idle)) = ends.extract_if(..=request.time, |_, _| true).last()
+            && stops.range((peers.broker, closed.after(-MIN_IDLE))..=(peers.broker, request.time)).next().is_none()
+        {
+            let (tally, shortest) = reconnects.entry(peers).or_insert((Tally::default(), idle));
+            tally.add_reference(request, peers);
+            *shortest = idle.min(*shortest);
+        }
+    }
+    for (peers, (tally, idle)) in reconnects {
+        cases.add(Subject::of(peers.instance).broker(peers.broker), &tally).with("idle", Duration(idle));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::tests::{check_file, summaries};
+
+    #[test]
+    fn reports_connections_that_are_needed_again() {
+        let findings = check_file("idle-disconnect.pcap");
+        let expected = "meter had to connect to 127.0.0.1:9092 again 2 times in 12 s, because the broker closed idle \
+                        connections after 4.2 s";
+        assert_eq!(summaries(&findings, "idle-disconnect"), [expected]);
+        assert_eq!(findings[0].evidence[0].message, 21);
+        assert!(check_file("idle-disconnect.near.pcap").is_empty());
+    }
+}

@@ -1,0 +1,61 @@
+//! `not-kafka`: client and server expect different protocols.
+
+use kafkascope_traffic::conversation::TLS;
+
+use crate::prelude::*;
+
+/// The default port of brokers.
+const KAFKA_PORT: u16 = 9092;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let mut mismatches = Ordered::<_, Tally>::default();
+    for connection in cx.connections.all() {
+        let path @ (_, server) = (connection.client.ip(), connection.broker);
+        let is_broker =
+            || server.port() == KAFKA_PORT || cx.survey.brokers.has(server) || cx.survey.paths.contains_key(&path);
+        let sent = connection.other_protocol.filter(|_| connection.is_turned_away && is_broker());
+        let Some(protocol) = connection.other_server.or(sent) else { continue };
+        let tally = mismatches.entry((path, protocol, connection.other_server.is_some())).or_default();
+        tally.add_packets(connection.peers(), []);
+        tally.extend_to(connection.opened());
+        tally.is_selected |= connection.is_selected;
+        connection.trouble.iter().for_each(|trouble| tally.cite_also(&trouble.overdue.tally));
+    }
+    for ((path, protocol, is_of_server), tally) in mismatches {
+        let case = cases.add(Subject::path(path), &tally).variant_if(is_of_server, "server");
+        case.with("protocol", protocol).with("is_tls", protocol == TLS);
+        case.severity_if(!is_of_server && protocol != TLS, Severity::Warning);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::{ApiKey, Side};
+
+    use crate::tests::{Link, Scenario, check_file, summaries};
+
+    #[test]
+    fn recognizes_clients_with_other_protocols() {
+        let expected = [
+            "127.0.0.1 connected to 127.0.0.1:9092 5 times in 1 s and uses TLS, but the broker's port is for \
+             connections without it",
+            "127.0.0.1 connected to 127.0.0.1:9092 3 times in 1 ms and sends HTTP to a Kafka port",
+        ];
+        assert_eq!(summaries(&check_file("not-kafka.pcap"), "not-kafka"), expected);
+    }
+
+    #[test]
+    fn recognizes_servers_with_tls() {
+        let mut scenario = Scenario::new();
+        let link = Link("shop", 1, 1);
+        scenario.request(link, ApiKey::API_VERSIONS, 3, &[]);
+        // Alert: unexpected message.
+        scenario.segment(link, Side::Response, 0x18, &[21, 3, 3, 0, 2, 2, 10]);
+        scenario.close(link, Side::Response);
+        let findings = scenario.findings();
+        let expected = "10.0.0.200 connected to 10.0.0.1:9092 and doesn't use TLS, but the server expects it";
+        assert_eq!(summaries(&findings, "not-kafka"), [expected]);
+        assert_eq!(findings[0].evidence[0].message, 1);
+        assert!(findings[1..].iter().all(|finding| finding.caused_by == Some("not-kafka")));
+    }
+}

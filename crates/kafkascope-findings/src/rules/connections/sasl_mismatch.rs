@@ -1,0 +1,35 @@
+//! `sasl-mismatch`: only one of client and listener uses SASL.
+
+use kafkascope_traffic::stream::Direction;
+
+use crate::prelude::*;
+
+/// Brokers close at once, or after connection.failed.authentication.delay.ms.
+const MAX_DELAY: i64 = 2 * Time::SECOND;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let (mut needless, mut missing) = (Ordered::<_, Tally>::default(), Ordered::<_, Tally>::default());
+    for (connection, login) in cx.survey.refused_logins().filter(|(_, login)| login.is_needless) {
+        needless.entry(connection.peers()).or_default().append(&login.responses);
+    }
+    for (peers, tally) in needless {
+        let case = cases.add(Subject::of(peers.instance), &tally).also(Subject::ALL.broker(peers.broker));
+        case.filter("error=ILLEGAL_SASL_STATE").variant("needless");
+    }
+    let anonymous = || cx.survey.connections().filter(|known| known.has_start() && known.mechanism.is_none());
+    // These listeners answer without a login.
+    let open: HashSet<_> = anonymous().filter(|it| it.progress > Progress::Greeted).map(|it| it.broker).collect();
+    for connection in anonymous().filter(|known| !open.contains(&known.broker) && !cx.coverage.is_cut) {
+        if let Some(request) = connection.trouble.as_ref().and_then(|trouble| trouble.first_lost)
+            && let Some(closed) = connection.transport.as_ref().and_then(|it| it.closed_by(Direction::Backward))
+            && Progress::of(request.key) > Progress::Greeted
+            && (0..=MAX_DELAY).contains(&closed.since(request.time))
+        {
+            missing.entry(connection.peers()).or_default().add_reference(request, connection.peers());
+        }
+    }
+    // A single one may have met a shutdown.
+    for (peers, tally) in missing.iter().filter(|(_, tally)| tally.count > 1) {
+        cases.add(Subject::of(peers.instance).broker(peers.broker), tally);
+    }
+}

@@ -1,0 +1,55 @@
+//! `slow-broker`: a broker takes long to answer, although the network is fine.
+
+use kafkascope_analysis::model::{Delays, Spread};
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let (min, all) =
+        (cx.milliseconds(), || cx.cluster.servers.rows().map(|(broker, server)| (*broker, &server.delays)));
+    let fastest_produce = all().filter_map(|(_, delays)| percentile(&delays.produce, 95)).min();
+    let fastest_other = all().filter_map(|(_, delays)| percentile(&delays.other, 95)).min();
+    for (broker, delays) in all() {
+        let slow = delays.worst.iter().filter_map(|slow| Some((slow, cx.connections.get(slow.connection)?)));
+        let mut slow: Vec<_> =
+            slow.filter(|(it, on)| it.delay >= min / 5 && !is_due_to_network(it.delay, on)).collect();
+        let Some(&(worst, _)) = slow.first() else { continue };
+        let (own, fastest, often) = match worst.response.key {
+            Some(ApiKey::PRODUCE) => (&delays.produce, fastest_produce, 3),
+            // Coordinators take a moment for the first requests of each group.
+            _ => (&delays.other, fastest_other, 10),
+        };
+        let p95 = percentile(own, 95).filter(|own| *own >= min / 5 && Some(own / 10) >= fastest);
+        let median = percentile(own, 50).filter(|median| *median >= min / 5);
+        let very_slow = slow.iter().filter(|(slow, _)| slow.delay >= min).count();
+        if (p95.or(median).is_none() || slow.len() < often) && very_slow < 3 && worst.delay / 5 < min {
+            continue;
+        }
+        slow.retain(|(slow, _)| slow.delay >= min.min(worst.delay / 2));
+        slow.sort_by_key(|(slow, _)| slow.response.message);
+        let mut tally = Tally { is_selected: delays.worst_selected >= min / 5, ..Tally::default() };
+        for (slow, connection) in &slow {
+            tally.add_reference(slow.response, connection.peers());
+            tally.extend_to(slow.response.time.after(-slow.delay));
+        }
+        let case = cases.add(Subject::ALL.broker(broker), &tally).with("threshold", Duration(min));
+        case.filter(format!("delay>={}ms", min / 5 / Time::MILLISECOND));
+        case.variant_if(p95.is_none() && slow.iter().all(|(slow, _)| slow.is_replicated), "replication");
+        case.with("worst", Duration(worst.delay)).with("api", cx.apis(&worst.response.key));
+        case.with("p95", p95.map(Duration)).with("fastest", fastest.map(Duration)).with("median", median.map(Duration));
+        case.with("very_slow", (very_slow > 1).then_some(very_slow as u64));
+        case.with("are_more", very_slow >= Delays::MAX_WORST);
+        case.with("is_proxied", slow.iter().any(|(_, connection)| is_generated(connection)));
+    }
+}
+
+/// Percentiles of few requests mean little.
+fn percentile(delays: &Spread, percent: u8) -> Option<i64> {
+    delays.percentile(percent).filter(|_| delays.count() >= 20)
+}
+
+/// Whether TCP was held up on a connection for a good part of a delay.
+fn is_due_to_network(delay: i64, connection: &Connection) -> bool {
+    let stalls = connection.transport.iter().flat_map(|it| [&it.client.sent, &it.server.sent]);
+    stalls.filter_map(|sent| sent.longest_stall).any(|stall| stall.duration >= delay / 3)
+}

@@ -1,0 +1,96 @@
+//! `unreachable-broker`: clients can't connect to a broker.
+
+use kafkascope_analysis::model::address_of;
+use kafkascope_analysis::survey::Attempts;
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    // The address of a name isn't known, but its port is.
+    let (mut listed, mut reported) = (HashMap::default(), HashSet::default());
+    for ((host, port), responses) in cx.cluster.advertised.rows() {
+        let (name, _) = listed.entry((address_of(cx.bytes(*host)), *port)).or_insert((Some(*host), responses));
+        name.take_if(|name| name != host);
+    }
+    let reached = cx.survey.connections().filter(|known| !known.has_failed());
+    let reached: HashSet<_> = reached.map(|known| (known.client.is_ipv6(), known.broker.port())).collect();
+    for attempts in &cx.survey.attempts {
+        let Attempts { path: (host, broker), lost, back, syns, is_blocked, is_refused, .. } = *attempts;
+        let by_address = listed.get(&(Some(broker.ip()), broker.port().into()));
+        let listing = by_address.or_else(|| listed.get(&(None, broker.port().into())));
+        let (are_many, progress) = (syns >= cx.threshold("count"), cx.survey.progress(host, None));
+        let (variant, applies) = match (lost.or(back), listing) {
+            _ if is_blocked => ("blocked", are_many),
+            (Some(_), _) => ("stopped", are_many && attempts.connections.duration() >= cx.seconds()),
+            // Clients try all addresses of a name.
+            _ if by_address.is_none() && reached.contains(&(!host.is_ipv6(), broker.port())) => continue,
+            (None, Some(_)) => ("", are_many || progress < Progress::Working),
+            (None, None) => ("bootstrap", progress == Progress::None),
+        };
+        if applies && reported.insert(attempts.path) {
+            let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections).count(syns);
+            case.also(Subject::ALL.broker(broker)).filter("api=Metadata type=response").variant(variant);
+            listing.into_iter().for_each(|(_, responses)| case.tally.cite_also(responses));
+            case.with("name", listing.filter(|_| by_address.is_none()).and_then(|(name, _)| *name));
+            case.with("is_refused", is_refused).with("is_blocked", is_blocked);
+            case.with("is_back", back.is_some()).with("is_lost", lost.is_some());
+            // `broker-outage` says whether that was a problem.
+            case.severity_if(variant == "stopped", Severity::Note);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::Side;
+
+    use super::*;
+    use crate::tests::{Link, Scenario, check_file, int, summaries, text};
+
+    #[test]
+    fn compares_attempts_with_metadata() {
+        let findings = check_file("unreachable-broker.pcap");
+        let expected =
+            "127.0.0.1 tried 21 times in 6.9 s to connect to the broker 127.0.0.1:9099, but the connection was refused";
+        assert_eq!(summaries(&findings, "unreachable-broker"), [expected]);
+        let evidence = &findings[0].evidence[0];
+        assert_eq!((evidence.message, &*evidence.field.as_ref().unwrap().path), (5, "brokers[0].host"));
+    }
+
+    #[test]
+    fn does_not_blame_a_broker_that_answers_on_other_connections() {
+        let mut scenario = Scenario::new();
+        for second in 0..20 {
+            scenario.exchange(Link("shop", 1, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+            scenario.segment(Link("shop", 10 + second, 1), Side::Request, 0x02, &[]);
+            scenario.wait(1000);
+        }
+        let findings = scenario.findings();
+        assert_eq!((findings.len(), findings[0].severity), (1, Severity::Error));
+        assert!(findings[0].summary.ends_with("nothing answered, although it worked on other connections"));
+    }
+
+    #[test]
+    fn reports_outages() {
+        for (seconds, is_back, expected) in
+            [(9, false, None), (10, false, Some(Severity::Note)), (10, true, Some(Severity::Note))]
+        {
+            let mut scenario = Scenario::new();
+            let brokers = [("brokers[0].host", text("10.0.0.1")), ("brokers[0].port", int(9092))];
+            scenario.exchange(Link("shop", 1, 1), ApiKey::METADATA, 9, &[], &brokers);
+            for second in 0..=seconds {
+                scenario.wait(1000);
+                // SYN and RST.
+                scenario.segment(Link("shop", 10 + second, 1), Side::Request, 0x02, &[]);
+                scenario.segment(Link("shop", 10 + second, 1), Side::Response, 0x14, &[]);
+            }
+            if is_back {
+                scenario.exchange(Link("shop", 2, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+                scenario.segment(Link("shop", 3, 1), Side::Request, 0x02, &[]);
+                scenario.segment(Link("shop", 3, 1), Side::Response, 0x14, &[]);
+            }
+            let found = scenario.findings().into_iter().find(|finding| finding.info.name == "unreachable-broker");
+            assert_eq!(found.map(|finding| finding.severity), expected, "{seconds} {is_back}");
+        }
+    }
+}

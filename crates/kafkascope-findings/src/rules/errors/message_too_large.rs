@@ -1,0 +1,90 @@
+//! `message-too-large`: a broker refuses batches because of their size.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for ((instance, topic), oversized) in cx.producers.oversized.rows() {
+        let (tally, (size, records)) = (&oversized.responses, oversized.smallest.unzip());
+        // Other libraries fail all records of the batch.
+        let divides =
+            cx.may_have(tally, None, "divides-batches") && (oversized.has_recovered || cx.library(tally).is_some());
+        let case = cases.add(Subject::of(*instance).topic(*topic), tally);
+        case.filter("api=Produce error in {MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE}");
+        case.with("size", size).with("records", records.filter(|records| *records > 0));
+        case.variant_if(oversized.has_single_record, "record").variant_if(oversized.exceeds_segment, "segment");
+        case.severity_if(divides && records > Some(1) && !oversized.has_single_record, Severity::Warning);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::Finding;
+    use crate::Severity;
+    use crate::tests::{Link, Scenario, int, summaries, text};
+    use kafkascope_analysis::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
+
+    /// Sends a batch with this many records of 1000 bytes.
+    fn send(records: usize, error: i64) -> Vec<Finding> {
+        send_as("shop", records, error)
+    }
+
+    fn send_as(client: &'static str, records: usize, error: i64) -> Vec<Finding> {
+        let record = Record { value: Some(vec![b'x'; 1000]), ..Record::default() };
+        let batch = RecordBatch::new(0, 0, vec![record; records]).encode();
+        let mut scenario = Scenario::new();
+        let request = [
+            ("acks", int(-1)),
+            ("topicData[0].name", text("small")),
+            ("topicData[0].partitionData[0].index", int(3)),
+            ("topicData[0].partitionData[0].records", Datum::Records(Some(batch))),
+        ];
+        let response = [
+            ("responses[0].name", text("small")),
+            ("responses[0].partitionResponses[0].index", int(3)),
+            ("responses[0].partitionResponses[0].errorCode", int(error)),
+        ];
+        scenario.exchange(Link(client, 1, 1), ApiKey::PRODUCE, 9, &request, &response);
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_size() {
+        let findings = send(1, MESSAGE_TOO_LARGE);
+        // Header of 61 bytes; length (2 bytes), attributes, deltas, key length, value length (2 bytes), header count.
+        let expected = "shop sent a batch of 1070 bytes (1 record) that is too large for topic small";
+        assert_eq!(summaries(&findings, "message-too-large"), [expected]);
+        assert_eq!(findings[0].severity, Severity::Error);
+    }
+
+    #[test]
+    fn only_warns_if_the_library_divides_the_batch() {
+        let severity = |client| send_as(client, 2, MESSAGE_TOO_LARGE)[0].severity;
+        assert_eq!(
+            ["kafka-python-producer-1", "rdkafka", "shop"].map(severity),
+            [Severity::Warning, Severity::Error, Severity::Error]
+        );
+    }
+
+    /// In Java's `RecordAccumulator`, only `batch.size` limits a batch. `UnifiedLog` compares with `segment.bytes`.
+    #[test]
+    fn names_the_setting_that_limits_what_was_refused() {
+        for (client, records, error, expected, wrong) in [
+            ("shop", 2, MESSAGE_TOO_LARGE, "set batch.size", "max.request.size"),
+            ("shop", 1, MESSAGE_TOO_LARGE, "make the records smaller", "batch.size"),
+            ("shop", 2, RECORD_LIST_TOO_LARGE, "segment.bytes", "max.message.bytes"),
+            ("kafka-python-producer-1", 2, MESSAGE_TOO_LARGE, "set batch_size", "max_request_size"),
+            ("kafkajs", 2, MESSAGE_TOO_LARGE, "fewer messages", "batch.size"),
+        ] {
+            let remedy = send_as(client, records, error).remove(0).remedy();
+            assert!(remedy.contains(expected) && !remedy.contains(wrong), "{remedy}");
+        }
+    }
+
+    #[test]
+    fn ignores_accepted_batches() {
+        assert!(summaries(&send(1, 0), "message-too-large").is_empty());
+    }
+}

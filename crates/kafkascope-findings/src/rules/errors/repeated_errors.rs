@@ -1,0 +1,136 @@
+//! `repeated-errors`: a client gets the same error again and again.
+
+use kafkascope_analysis::model::ErrorCount;
+
+use crate::info::Area;
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for (key @ (_, code), errors) in cx.clients.errors.counts.rows().filter(|((_, code), _)| is_general(*code)) {
+        let burst = errors.bursts.longest();
+        if burst.count >= cx.threshold("count") && (is_final(cx, *code, errors) || burst.duration() >= cx.seconds()) {
+            add(cx, cases, *key, errors, burst);
+        }
+    }
+}
+
+/// Adds a case about an error code. Its name is the variant.
+pub(super) fn add(
+    cx: &Context<'_>,
+    cases: &mut Cases,
+    (subject, code): (Subject, i64),
+    all: &ErrorCount,
+    tally: &Tally,
+) {
+    let case = cases.add(subject, tally).filter(format!("error={}", cx.error(code))).variant(cx.error(code));
+    case.with("error", cx.error(code)).with("meaning", meaning(cx, code)).with("apis", cx.apis(&all.apis));
+    // Someone sees that a tool fails.
+    case.severity_if(!is_of_application(all), Severity::Warning);
+}
+
+/// Whether an application can't recover by repeating its request.
+pub(super) fn is_final(cx: &Context<'_>, code: i64, errors: &ErrorCount) -> bool {
+    let codes = cx.catalog.enumerations().by_name("ErrorCode");
+    is_of_application(errors) && codes.and_then(|codes| codes.code(code)?.retriable) != Some(true)
+}
+
+fn is_of_application(errors: &ErrorCount) -> bool {
+    errors.apis.iter().any(|api| match *api {
+        ApiKey::METADATA | ApiKey::FIND_COORDINATOR => true,
+        api => api != ApiKey::LEAVE_GROUP && Area::of(api).is_some(),
+    })
+}
+
+/// What an error means, for the end of a sentence: `no coordinator available`.
+fn meaning(cx: &Context<'_>, code: i64) -> String {
+    let codes = cx.catalog.enumerations().by_name("ErrorCode");
+    let about = codes.and_then(|codes| codes.code(code)).map_or("unknown error", |error| &error.about);
+    // What follows is advice for clients.
+    let meaning = about.split(';').next().unwrap_or(about);
+    match meaning.split_at_checked(1) {
+        Some((first, rest)) if !rest.starts_with(char::is_uppercase) => first.to_lowercase() + rest,
+        _ => meaning.to_owned(),
+    }
+}
+
+pub(super) const AUTHORIZATION: [i64; 5] = [
+    TOPIC_AUTHORIZATION_FAILED,
+    GROUP_AUTHORIZATION_FAILED,
+    CLUSTER_AUTHORIZATION_FAILED,
+    TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+];
+
+/// Whether an error is neither part of normal operation nor the matter of another rule.
+pub(super) fn is_general(code: i64) -> bool {
+    const SPECIFIC: &[&[i64]] = &[
+        &AUTHORIZATION,
+        &[SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE],
+        &[UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH],
+        &[MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, PRODUCER_FENCED, INVALID_PRODUCER_EPOCH],
+        &[OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID],
+        &[ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, FENCED_MEMBER_EPOCH, STALE_MEMBER_EPOCH],
+        &[FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID],
+        &[OFFSET_OUT_OF_RANGE, FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR],
+        // Clients open a new session, wait or start over.
+        &[SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, THROTTLING_QUOTA_EXCEEDED, REBOOTSTRAP_REQUIRED],
+    ];
+    !SPECIFIC.iter().any(|codes| codes.contains(&code))
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::Finding;
+    use crate::tests::{Link, Scenario, int, summaries, text};
+    use kafkascope_analysis::codes::COORDINATOR_NOT_AVAILABLE;
+
+    /// Looks for a coordinator every second, with a pause of a minute after the first 4 seconds.
+    fn look_up(seconds: u32) -> Vec<Finding> {
+        let mut scenario = Scenario::new();
+        for second in 0..=seconds {
+            let error = [("errorCode", int(COORDINATOR_NOT_AVAILABLE))];
+            scenario.exchange(Link("audit-1", 1, 1), ApiKey::FIND_COORDINATOR, 3, &[("key", text("audit"))], &error);
+            scenario.wait(if second == 4 { 59_999 } else { 999 });
+        }
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_persistent_errors() {
+        let findings = look_up(10);
+        let expected = "audit-1 got COORDINATOR_NOT_AVAILABLE from FindCoordinator for group audit 6 times in 5 s: no \
+                        coordinator available";
+        assert_eq!(summaries(&findings, "repeated-errors"), [expected]);
+        assert_eq!(findings[0].filter, "client_id=audit-1 group=audit error=COORDINATOR_NOT_AVAILABLE");
+    }
+
+    #[test]
+    fn counts_final_errors_at_once() {
+        const INVALID_RECORD: i64 = 87;
+        const UNSUPPORTED_VERSION: i64 = 35;
+        for (count, code, name, remedy) in [
+            (4, INVALID_RECORD, "rejected-request", "a key"),
+            (5, INVALID_RECORD, "repeated-errors", "a key"),
+            (5, UNSUPPORTED_VERSION, "repeated-errors", "Upgrade"),
+        ] {
+            let mut scenario = Scenario::new();
+            for _ in 0..count {
+                let error = [
+                    ("responses[0].name", text("orders")),
+                    ("responses[0].partitionResponses[0].errorCode", int(code)),
+                ];
+                scenario.exchange(Link("shop", 1, 1), ApiKey::PRODUCE, 9, &[("acks", int(-1))], &error);
+            }
+            let findings = scenario.findings();
+            assert_eq!(findings.iter().map(|finding| finding.info.name).collect::<Vec<_>>(), [name]);
+            assert!(findings[0].remedy().contains(remedy));
+        }
+    }
+
+    #[test]
+    fn ignores_restarts() {
+        assert!(look_up(9).is_empty());
+    }
+}

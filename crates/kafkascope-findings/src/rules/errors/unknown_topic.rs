@@ -1,0 +1,48 @@
+//! `unknown-topic`: a client keeps asking for a topic that doesn't exist.
+
+use super::repeated_errors::add;
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for (key @ (_, code), errors) in cx.clients.errors.counts.rows() {
+        let (tally, is_unknown) = (&errors.responses, matches!(*code, UNKNOWN_TOPIC_OR_PARTITION | UNKNOWN_TOPIC_ID));
+        if is_unknown && tally.count >= cx.threshold("count") && tally.duration() >= cx.seconds() {
+            add(cx, cases, *key, errors, tally);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::tests::{Link, Scenario, int, summaries, text};
+    use kafkascope_analysis::codes::UNKNOWN_TOPIC_OR_PARTITION;
+
+    fn ask(times: usize) -> Vec<crate::Finding> {
+        let mut scenario = Scenario::new();
+        for _ in 0..times {
+            let request = [("topics[0].name", text("orderz"))];
+            let response =
+                [("topics[0].name", text("orderz")), ("topics[0].errorCode", int(UNKNOWN_TOPIC_OR_PARTITION))];
+            scenario.exchange(Link("shop", 1, 1), ApiKey::METADATA, 7, &request, &response);
+            scenario.wait(249);
+        }
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_loops() {
+        let findings = ask(5);
+        let expected = "shop got UNKNOWN_TOPIC_OR_PARTITION from Metadata for topic orderz 5 times in 1 s";
+        assert_eq!(summaries(&findings, "unknown-topic"), [expected]);
+        let evidence = &findings[0].evidence[0];
+        assert_eq!((evidence.message, &*evidence.field.as_ref().unwrap().path), (2, "topics[0].errorCode"));
+        assert_eq!(findings[0].filter, "client_id=shop topic=orderz error=UNKNOWN_TOPIC_OR_PARTITION");
+    }
+
+    #[test]
+    fn ignores_topics_that_are_created() {
+        assert!(ask(4).is_empty());
+    }
+}

@@ -1,0 +1,7 @@
+//! Rules about fetching.
+
+pub(super) mod blocked_consumer;
+pub(super) mod distant_replica;
+pub(super) mod lost_fetch_session;
+pub(super) mod tight_polling;
+pub(super) mod unfillable_fetch;

@@ -1,0 +1,48 @@
+//! `lost-fetch-session`: brokers forget fetch sessions again and again.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for (instance, lost) in cx.clients.fetching.lost_sessions.rows() {
+        let (percent, error) = (lost.responses.count * 100 / lost.fetches.max(1), cx.error(lost.code));
+        if lost.responses.count >= cx.threshold("count") && percent >= cx.threshold("percent") {
+            let case = cases.add(Subject::of(*instance), &lost.responses).filter(format!("api=Fetch error={error}"));
+            case.with("error", error).with("percent", percent);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::Finding;
+    use crate::tests::{Link, Scenario, int, summaries};
+    use kafkascope_analysis::codes::FETCH_SESSION_ID_NOT_FOUND;
+
+    /// Fetches 100 times, and loses the session after each series of successful fetches.
+    fn fetch(successful: u32) -> Vec<Finding> {
+        let mut scenario = Scenario::new();
+        for number in 1..=100 {
+            let error = if number % (successful + 1) == 0 { FETCH_SESSION_ID_NOT_FOUND } else { 0 };
+            let session = [("sessionId", int(7)), ("maxWaitMs", int(500))];
+            scenario.exchange(Link("audit-1", 1, 1), ApiKey::FETCH, 11, &session, &[("errorCode", int(error))]);
+            scenario.wait(499);
+        }
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_loops() {
+        let findings = fetch(9);
+        let expected =
+            "audit-1 lost its fetch session 10 times in 45 s: FETCH_SESSION_ID_NOT_FOUND for 10% of its fetches";
+        assert_eq!(summaries(&findings, "lost-fetch-session"), [expected]);
+        assert_eq!(findings[0].filter, "client_id=audit-1 api=Fetch error=FETCH_SESSION_ID_NOT_FOUND");
+    }
+
+    #[test]
+    fn ignores_restarts() {
+        assert!(fetch(24).is_empty());
+    }
+}

@@ -1,0 +1,67 @@
+//! `growing-lag`: a consumer is slower than the producers of a topic.
+
+use kafkascope_analysis::model::Growth;
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let fetched = cx.ledger.sessions.lags().map(|lag| (lag, "api=Fetch"));
+    let committed = cx.ledger.commit_lags.rows().map(|((_, instance, place), trend)| (*instance, *place, trend));
+    let (mut topics, min) = (Ordered::default(), cx.seconds());
+    for ((instance, place, trend), filter) in fetched.chain(committed.map(|lag| (lag, "api in {Fetch, OffsetCommit}")))
+    {
+        let Some(growth) = trend.growth().filter(|growth| growth.duration >= min) else { continue };
+        let topic = topics.entry((Subject::of(instance).topic(place.0), filter));
+        let (tally, partitions, sum) = topic.or_insert_with(|| (trend.messages.clone(), 0_u64, Growth::default()));
+        (sum.from, sum.to) = (sum.from.saturating_add(growth.from), sum.to.saturating_add(growth.to));
+        (sum.duration, *partitions) = (sum.duration.max(growth.duration), *partitions + 1);
+        tally.is_selected |= trend.messages.is_selected;
+    }
+    for ((subject, filter), (tally, partitions, Growth { from, to, duration })) in topics {
+        if to.abs_diff(from) >= cx.threshold("records") {
+            let case = cases.add(subject, &tally).filter(filter).rank(0).with("partitions", partitions);
+            case.with("from", from).with("to", to).with("duration", Duration(duration));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::tests::{Link, Scenario, int, summaries, text};
+
+    /// 100 records are produced each second, and the consumer reads some of them.
+    fn consume(per_second: i64, has_open_transaction: bool) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        for second in 0..30 {
+            let request = [
+                ("topics[0].topic", text("orders")),
+                ("topics[0].partitions[0].fetchOffset", int(second * per_second)),
+                ("replicaId", int(-1)),
+            ];
+            let stable = if has_open_transaction { 0 } else { (second + 1) * 100 };
+            let response = [
+                ("responses[0].topic", text("orders")),
+                ("responses[0].partitions[0].highWatermark", int((second + 1) * 100)),
+                ("responses[0].partitions[0].lastStableOffset", int(stable)),
+            ];
+            scenario.exchange(Link("billing-1", 1, 1), ApiKey::FETCH, 11, &request, &response);
+            scenario.wait(999);
+        }
+        summaries(&scenario.findings(), "growing-lag")
+    }
+
+    #[test]
+    fn reports_slow_consumers() {
+        let expected = "billing-1 falls behind on topic orders: its lag in 1 partition grew from 100 to 2060 records \
+                        in 28 s";
+        assert_eq!(consume(30, false), [expected]);
+        assert!(consume(100, false).is_empty());
+    }
+
+    #[test]
+    fn ignores_consumers_that_wait_for_transactions() {
+        assert!(consume(0, true).is_empty());
+    }
+}

@@ -1,0 +1,60 @@
+//! `heartbeat-gap`: a consumer sends heartbeats too late.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for ((group, instance), silences) in cx.members.silences.rows() {
+        let min = (silences.timeout.unwrap_or(0) / 100).saturating_mul(cx.threshold("percent").cast_signed());
+        if silences.longest >= min {
+            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages);
+            case.with("longest", Duration(silences.longest)).with("timeout", silences.timeout.map(Duration));
+            if silences.removals > 0 {
+                case.severity(Severity::Error).with("removals", Some(silences.removals).filter(|count| *count > 1));
+                case.variant(if silences.is_set_by_broker { "broker-timeout" } else { "removed" });
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::Member;
+    use crate::tests::{Link, Scenario, summaries};
+    use kafkascope_analysis::codes::UNKNOWN_MEMBER_ID;
+
+    /// Pauses of 3 s, and a longer one.
+    fn pause(milliseconds: u64, error: i64) -> Vec<crate::Finding> {
+        let mut scenario = Scenario::new();
+        let member = Member { link: Link("billing-1", 1, 1), id: "a" };
+        member.join(&mut scenario, 1, "range");
+        for _ in 0..3 {
+            scenario.wait(3000);
+            member.heartbeat(&mut scenario, 0);
+        }
+        scenario.wait(milliseconds);
+        member.heartbeat(&mut scenario, error);
+        // This commit fails because of the same pause.
+        (0..3).for_each(|_| member.commit(&mut scenario, error));
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_pauses_before_members_are_removed() {
+        let findings = pause(30_000, 0);
+        let expected = "billing-1 sent no heartbeat to group billing for 30 s; after 45 s (session.timeout.ms) it \
+                        would have been removed";
+        assert_eq!(summaries(&findings, "heartbeat-gap"), [expected]);
+        assert_eq!(findings[0].severity, Severity::Warning);
+        assert!(pause(25_000, 0).is_empty());
+    }
+
+    #[test]
+    fn reports_removed_members_once() {
+        let findings = pause(50_000, UNKNOWN_MEMBER_ID);
+        let expected = "billing-1 was removed from group billing because it sent no heartbeat for 50 s \
+                        (session.timeout.ms is 45 s)";
+        assert_eq!(findings.iter().map(|finding| &*finding.summary).collect::<Vec<_>>(), [expected]);
+        assert_eq!(findings[0].severity, Severity::Error);
+    }
+}

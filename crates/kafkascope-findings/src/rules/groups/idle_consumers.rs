@@ -1,0 +1,24 @@
+//! `idle-consumers`: members of a group get no partitions.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let mut idle: Vec<_> =
+        cx.members.assignments.rows().filter(|(_, it)| it.longest_idle >= cx.seconds().max(1)).collect();
+    idle.sort_by_key(|(_, assignments)| assignments.empty.first());
+    let mut groups = Ordered::<_, (Tally, u64, i64)>::default();
+    for (number, assignments) in idle {
+        let Some(participant) = cx.groups.participants().get(*number) else { continue };
+        let (tally, members, longest) = groups.entry(participant.group).or_default();
+        tally.append(&assignments.empty);
+        (*members, *longest) = (*members + 1, assignments.longest_idle.max(*longest));
+    }
+    for (group, (tally, members, longest)) in groups {
+        // The assignments of Connect and others have no partitions.
+        if matches!(cx.bytes(cx.groups.groups.get(&group).and_then(|group| group.protocol_type)), b"consumer" | b"") {
+            let case = cases.add(Subject::ALL.group(group), &tally);
+            case.filter("api in {SyncGroup, ConsumerGroupHeartbeat, ShareGroupHeartbeat, StreamsGroupHeartbeat}");
+            case.with("members", members).with("longest", Duration(longest));
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! `rebalance-loop`: a group rebalances again and again.
+
+use kafkascope_analysis::model::{GroupProtocol, Rebalance};
+
+use crate::prelude::*;
+
+/// Rebalances for members outside the capture that count as expected.
+const MAX_UNSEEN: u64 = 10;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    find_among(cx, cases, false);
+}
+
+/// Rebalances are normal when members start or stop. What remains after subtracting those is a problem.
+pub(super) fn find_among(cx: &Context<'_>, cases: &mut Cases, are_cooperative: bool) {
+    let mut listed = HashMap::<_, Vec<&Rebalance>>::default();
+    cx.groups.rebalances.iter().for_each(|rebalance| listed.entry(rebalance.group).or_default().push(rebalance));
+    for (group, churn) in cx.churn.rows() {
+        let (series, assignor) = (churn.series.longest(), cx.assignor(*group));
+        let is_connect = matches!(assignor, b"compatible" | b"sessioned");
+        let is_cooperative = is_connect || assignor == b"stream" || assignor.starts_with(b"cooperative");
+        let (resized, unknown) = by_others(listed.get(group).map_or(&[], Vec::as_slice), &series.rebalances);
+        let expected = (series.turnover + resized) * if is_cooperative { 2 } else { 1 } + unknown.min(MAX_UNSEEN);
+        let (returner, returns) = series.returner.unzip();
+        // Connect rebalances for each change of a connector. In a rolling restart, each client comes back once.
+        let is_normal = returns.map_or(is_connect, |returns| returns == 1) || series.rebalances.count == 0;
+        let unexpected = series.rebalances.count.saturating_sub(expected);
+        if is_cooperative == are_cooperative && !is_normal && unexpected >= cx.threshold("count") {
+            let case = cases.add(Subject::ALL.group(*group), &series.rebalances);
+            case.filter("api in {JoinGroup, ConsumerGroupHeartbeat, ShareGroupHeartbeat, StreamsGroupHeartbeat}");
+            case.with("stopped", (series.stopped > 0).then_some(Duration(series.stopped)));
+            case.with("reason", series.reason.filter(|reason| !blames_others(cx.bytes(*reason))));
+            case.with("returner", returner).with("returns", returns).members.extend(returner);
+            // Share consumers refuse to start with a `group.instance.id`.
+            case.variant_if(cx.groups.groups.get(group).is_some_and(|it| it.protocol == GroupProtocol::Share), "share");
+        }
+    }
+}
+
+/// Counts the rebalances of a series that no captured member has caused: those that make the group larger than ever or
+/// shrink it steadily, and those of which nothing is known.
+fn by_others(rebalances: &[&Rebalance], series: &Tally) -> (u64, u64) {
+    let (mut resized, mut unknown, mut range) = (0, 0, None::<(u64, u64)>);
+    for rebalance in rebalances.iter().filter(|it| Some(it.end) >= series.first() && Some(it.start) <= series.last()) {
+        let is_other = rebalance.client.is_none();
+        match (rebalance.size, range) {
+            (Some(size), Some((least, most))) => {
+                resized += u64::from(is_other && (size > most || size < least));
+                range = Some(if size > most { (size, size) } else { (least.min(size), most) });
+            }
+            (Some(size), None) => range = Some((size, size)),
+            (None, _) => unknown += u64::from(is_other),
+        }
+    }
+    (resized, unknown)
+}
+
+fn blames_others(reason: &[u8]) -> bool {
+    reason == b"group is already rebalancing" || reason.starts_with(b"need to re-join with the given member-id")
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Finding;
+    use crate::tests::Member;
+    use crate::tests::{Link, Scenario, summaries};
+
+    const STABLE: Member = Member { link: Link("billing-1", 1, 1), id: "stable" };
+
+    /// One member stays; another one stops and starts again, under a new port and member id.
+    fn restart(ids: &[&'static str], assignor: &str, follow_ups: i64) -> Vec<Finding> {
+        let mut scenario = Scenario::new();
+        let mut generation = 1;
+        STABLE.join(&mut scenario, generation, assignor);
+        for (id, port) in ids.iter().zip(2..) {
+            let member = Member { link: Link("billing-2", port, 1), id };
+            scenario.wait(10_000);
+            for _ in 0..=follow_ups {
+                generation += 1;
+                member.join(&mut scenario, generation, assignor);
+                STABLE.join(&mut scenario, generation, assignor);
+            }
+            scenario.wait(10_000);
+            member.leave(&mut scenario, "the consumer is being closed");
+            generation += 1;
+            STABLE.join(&mut scenario, generation, assignor);
+        }
+        scenario.findings()
+    }
+
+    #[test]
+    fn reports_members_that_come_and_go() {
+        // Joining takes 2 ms, 13 times.
+        let findings = restart(&["a", "b", "c", "d"], "range", 0);
+        let expected = "group billing rebalanced 9 times in 1 min 20 s and stopped consuming for 26 ms of it; \
+                        billing-2 went away and came back 3 times";
+        assert_eq!(summaries(&findings, "rebalance-loop"), [expected]);
+        assert_eq!(findings.len(), 1);
+        assert!(restart(&["a", "b"], "range", 0).is_empty());
+    }
+
+    /// One member has sessions one after the other: `(is_classic, generation)`. Returns the reported rebalances.
+    fn count_sessions(sessions: &[(bool, i64)]) -> String {
+        let mut scenario = Scenario::new();
+        for (&(is_classic, generation), (id, port)) in sessions.iter().zip("a b c d e f g h".split(' ').zip(1..)) {
+            let member = Member { link: Link("billing-1", port, 1), id };
+            if is_classic {
+                member.join(&mut scenario, generation, "range");
+                member.leave(&mut scenario, "the consumer is being closed");
+            } else {
+                member.beat(&mut scenario, 0, Ok(generation));
+                member.beat(&mut scenario, -1, Ok(-1));
+            }
+            scenario.wait(1000);
+        }
+        summaries(&scenario.findings(), "rebalance-loop").concat()
+    }
+
+    /// Kafka deletes an empty group when a member of the other protocol joins, and then counts from the start.
+    #[test]
+    fn counts_across_new_groups_of_the_same_name() {
+        for (before, after) in [(true, false), (false, true), (true, true), (false, false)] {
+            for generations in [[51, 53, 55, 57, 2, 4, 6, 8], [3, 5, 7, 9, 1, 3, 5, 7], [1; 8]] {
+                let sessions: Vec<_> = (0..).map(|at| if at < 4 { before } else { after }).zip(generations).collect();
+                let summary = count_sessions(&sessions);
+                assert!(summary.contains("rebalanced 8 times"), "{sessions:?}: {summary}");
+            }
+        }
+    }
+
+    /// While a group migrates, a classic member rejoins with its own epoch, which may be lower than the group epoch.
+    #[test]
+    fn a_member_that_lags_is_no_new_group() {
+        let (mut scenario, newer) = (Scenario::new(), Member { link: Link("billing-2", 2, 1), id: "newer" });
+        STABLE.join(&mut scenario, 5, "range");
+        newer.beat(&mut scenario, 0, Ok(6));
+        for _ in 0..10 {
+            STABLE.join(&mut scenario, 5, "range");
+            newer.beat(&mut scenario, 6, Ok(6));
+        }
+        assert!(summaries(&scenario.findings(), "rebalance-loop").is_empty());
+    }
+
+    #[test]
+    fn a_fenced_epoch_is_a_removal() {
+        const FENCED_MEMBER_EPOCH: i64 = 110;
+        let mut scenario = Scenario::new();
+        STABLE.beat(&mut scenario, 0, Ok(1));
+        scenario.wait(60_000);
+        STABLE.beat(&mut scenario, 1, Err(FENCED_MEMBER_EPOCH));
+        STABLE.beat(&mut scenario, 0, Ok(3));
+        let summary = summaries(&scenario.findings(), "heartbeat-gap").concat();
+        assert!(summary.starts_with("billing-1 was removed from group billing"), "{summary}");
+    }
+
+    #[test]
+    fn expects_cooperative_rebalances_in_pairs() {
+        let findings = restart(&["a", "b", "c", "d"], "cooperative-sticky", 1);
+        let expected = "group billing rebalanced 13 times in 1 min 20 s; billing-2 went away and came back 3 times";
+        assert_eq!(summaries(&findings, "cooperative-churn"), [expected]);
+        assert_eq!(findings.len(), 1);
+        assert!(restart(&["a", "b"], "cooperative-sticky", 1).is_empty());
+    }
+
+    #[test]
+    fn ignores_members_that_start_and_stop() {
+        let mut scenario = Scenario::new();
+        let ids = ["a", "b", "c", "d", "e", "f", "g", "h"];
+        let members: Vec<_> =
+            ids.iter().zip(1..).map(|(id, port)| Member { link: Link("billing", port, 1), id }).collect();
+        for (count, generation) in (1..=members.len()).zip(1..) {
+            members[..count].iter().for_each(|member| member.join(&mut scenario, generation, "range"));
+        }
+        for (left, generation) in (1..members.len()).zip(9..) {
+            members[left - 1].leave(&mut scenario, "the consumer is being closed");
+            members[left..].iter().for_each(|member| member.join(&mut scenario, generation, "range"));
+        }
+        assert!(scenario.findings().is_empty());
+    }
+}

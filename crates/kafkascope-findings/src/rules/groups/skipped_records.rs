@@ -1,0 +1,20 @@
+//! `skipped-records`: a group without offsets starts after the existing records.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let mut topics = Ordered::<_, (Tally, i64, u64)>::default();
+    for ((_, (topic, _)), position) in cx.ledger.positions.all.rows() {
+        if let Some(start) = position.first_start.as_ref().filter(|start| start.fetched == start.latest)
+            && let Some((group, latest)) = start.group.zip(start.latest.filter(|latest| *latest > start.log_start))
+        {
+            let (tally, records, count) = topics.entry((group, *topic)).or_insert((start.responses.clone(), 0, 0));
+            (*records, *count) = (records.saturating_add(latest - start.log_start), *count + 1);
+            tally.is_selected |= start.responses.is_selected;
+        }
+    }
+    for ((group, topic), (tally, records, partitions)) in topics {
+        let case = cases.add(Subject::ALL.topic(topic), &tally).also(Subject::ALL.group(group));
+        case.filter("api in {OffsetFetch, ListOffsets}").with("records", records).with("partitions", partitions);
+    }
+}

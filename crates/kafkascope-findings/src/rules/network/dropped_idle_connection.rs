@@ -1,0 +1,34 @@
+//! `dropped-idle-connection`: something on the path has forgotten a connection.
+
+use kafkascope_traffic::stream::Stall;
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for (path, connections) in &cx.survey.paths {
+        let (mut tally, mut stalls) = (Tally::default(), Vec::new());
+        for (connection, it) in transports(connections) {
+            let is_dropped = |stall: &Stall| {
+                let is_open = it.closed.is_none_or(|closed| closed.time > stall.start.time);
+                stall.idle >= cx.seconds() && is_open && !stall.is_heard && (stall.repeats >= 2 || stall.is_reset)
+            };
+            let mut last = it.client.sent.last_stall.into_iter().chain(it.server.sent.last_stall);
+            let Some(stall) = last.find(is_dropped) else { continue };
+            // If the next attempt fails too, the broker is gone.
+            let next = connections.get(connections.partition_point(|known| known.opened() <= stall.start.time));
+            if next.is_none_or(|next| !next.has_failed()) {
+                let reset = it.server.sent.closed.filter(|_| stall.is_reset);
+                tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat).chain(reset));
+                tally.extend_to(it.last);
+                stalls.push((stall, next.is_some()));
+            }
+        }
+        if let Some((worst, has_reconnected)) = stalls.iter().rev().max_by_key(|(it, _)| (it.size > 0, it.duration)) {
+            let case = cases.add(Subject::path(*path), &tally).with("has_reconnected", *has_reconnected);
+            case.with("idle", stalls.iter().map(|(stall, _)| stall.idle).min().map(Duration));
+            case.with("has_data", worst.size > 0).with("waited", Duration(worst.duration));
+            case.with("is_reset", worst.is_reset && worst.repeats == 0);
+            case.severity_if(stalls.iter().all(|(stall, _)| stall.size == 0 || stall.is_reset), Severity::Warning);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! `mtu-black-hole`: small packets arrive, but full-size ones never do.
+
+use kafkascope_traffic::stream::{Sent, Stall, Transport};
+
+use crate::prelude::*;
+
+/// Practically every path carries segments of this size.
+const SMALL: u32 = 1200;
+/// Time for three retransmissions.
+const MIN_STALL: i64 = 3 * Time::SECOND / 2;
+/// After a longer pause, a firewall may have forgotten the connection.
+const MIN_IDLE: i64 = 30 * Time::SECOND;
+/// Room for timestamps, by which full segments are smaller than the maximum.
+const OPTIONS: u32 = 12;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for ((path, connections), is_from_client) in cx.survey.paths.iter().flat_map(|path| [(path, true), (path, false)]) {
+        let sent: fn(&Transport) -> &Sent = if is_from_client { |it| &it.client.sent } else { |it| &it.server.sent };
+        let reconnected = connections.iter().filter(|known| known.has_start()).map(|known| known.opened()).max();
+        let delivered = transports(connections).map(|(_, it)| sent(it).largest_delivered).max().unwrap_or(0);
+        let (mut tally, mut longest) = (Tally::default(), Stall::default());
+        for (connection, it) in transports(connections) {
+            // A sender that probes the MTU gets through in the end, as one that has just lost a few packets does.
+            let ended = sent(it).longest_stall.filter(|stall| stall.repeats >= 4 && stall.is_heard);
+            let mut stalls = sent(it).last_stall.into_iter().chain(ended);
+            if let Some(stall) = stalls.find(|stall| is_stuck(stall, it, delivered, reconnected)) {
+                tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat));
+                tally.extend_to(it.last);
+                longest = if stall.duration >= longest.duration { stall } else { longest };
+            }
+        }
+        if tally.count > 0 {
+            let case = cases.add(Subject::path(*path), &tally).with("is_from_client", is_from_client);
+            case.with("delivered", delivered).with("size", longest.size).with("is_unseen", longest.is_unseen);
+            case.with("longest", (longest.duration >= MIN_STALL).then_some(Duration(longest.duration)));
+        }
+    }
+}
+
+fn is_stuck(stall: &Stall, transport: &Transport, delivered: u32, reconnected: Option<Time>) -> bool {
+    let max = [&transport.client, &transport.server].iter().filter_map(|side| side.sent.max_segment_size).min();
+    let full = max.map_or(if stall.is_unseen { SMALL } else { u32::MAX }, |max| u32::from(max).saturating_sub(OPTIONS));
+    // Otherwise the other side may just be gone.
+    let is_alive = stall.is_heard || reconnected > Some(stall.start.time);
+    // The receiver's side shows no retransmissions, and maybe nothing else after the loss.
+    let is_missing = stall.is_unseen && transport.is_final && stall.size / 2 >= full;
+    (is_missing || stall.is_proven() && stall.duration >= MIN_STALL && is_alive)
+        && stall.size >= SMALL
+        && delivered < stall.size.min(full)
+        && (stall.is_heard || stall.idle < MIN_IDLE)
+}

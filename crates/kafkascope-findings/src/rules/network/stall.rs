@@ -1,0 +1,41 @@
+//! `stall`: data is under way for a long time, for no known reason.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let min = cx.seconds();
+    for (path, connections) in &cx.survey.paths {
+        let (mut tally, mut stalls) = (Tally::default(), Vec::new());
+        for (connection, it) in transports(connections) {
+            for (_, sender, receiver) in it.directions() {
+                for (stall, has_ended) in [(sender.sent.longest_stall, true), (sender.sent.last_stall, false)] {
+                    // The last FIN of a connection may go unanswered without harm.
+                    let stall = stall.filter(|stall| it.closed.is_none_or(|closed| closed.time > stall.start.time));
+                    let Some(stall) = stall.filter(|stall| stall.is_proven() && stall.duration >= min) else {
+                        continue;
+                    };
+                    tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat));
+                    tally.extend_to(stall.start.time.after(stall.duration));
+                    stalls.push((stall, sender.address, receiver.address, has_ended));
+                }
+            }
+        }
+        let transfers = connections.iter().filter_map(|known| Some((known, known.trouble.as_ref()?.slowest_transfer?)));
+        if let Some((stall, from, to, has_ended)) = stalls.into_iter().rev().max_by_key(|(stall, ..)| stall.duration) {
+            let case = cases.add(Subject::path(*path), &tally).with("from", from).with("to", to);
+            case.with("longest", Duration(stall.duration)).with("missing", stall.is_unseen.then_some(stall.size));
+            case.with("attempts", u64::from(stall.repeats) + 1)
+                .with("has_data", stall.size > 0)
+                .with("has_ended", has_ended);
+        } else if let Some((connection, (response, duration))) = transfers.max_by_key(|(_, (_, duration))| *duration) {
+            // With a closed window, the receiver has held it up. A proxy doesn't see who has.
+            let closed =
+                connection.transport.as_ref().map_or(0, |it| it.total(|it| it.zero_window_time.unsigned_abs()));
+            if duration >= min && closed < duration.unsigned_abs() / 2 && !is_generated(connection) {
+                tally.add_reference(response, connection.peers());
+                let case = cases.add(Subject::path(*path), &tally).variant("slow");
+                case.with("api", cx.apis(&response.key)).with("longest", Duration(duration));
+            }
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! `uncompressed-text`: a producer sends a lot of text without compression.
+
+use crate::prelude::*;
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for ((instance, topic), (batches, bytes)) in cx.producers.text.rows() {
+        let milliseconds = (batches.duration() / Time::MILLISECOND).max(1000).unsigned_abs();
+        if bytes / milliseconds >= cx.threshold("kilobytes-per-second") {
+            let case = cases.add(Subject::of(*instance).topic(*topic), batches);
+            case.filter("api=Produce type=request codec=none");
+            case.with("megabytes", format!("{}.{}", bytes / 1_000_000, bytes / 100_000 % 10));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::tests::{Link, Scenario, summaries, text};
+
+    /// Sends 20 requests of 60 kB.
+    fn produce(value: &[u8], codec: i16) -> Vec<String> {
+        let record = Record { value: Some(value.repeat(60_000 / value.len())), ..Record::default() };
+        let batch = RecordBatch { attributes: codec, ..RecordBatch::new(0, 0, vec![record]) }.encode();
+        let mut scenario = Scenario::new();
+        for _ in 0..20 {
+            let records = Datum::Records(Some(batch.clone()));
+            let request = [("topicData[0].name", text("logs")), ("topicData[0].partitionData[0].records", records)];
+            scenario.request(Link("shop", 1, 1), ApiKey::PRODUCE, 9, &request);
+            scenario.wait(100);
+        }
+        summaries(&scenario.findings(), "uncompressed-text")
+    }
+
+    #[test]
+    fn reports_text() {
+        assert_eq!(produce(br#"{"level": "info"}"#, 0), ["shop sent 1.2 MB of uncompressed text to logs in 1.9 s"]);
+    }
+
+    #[test]
+    fn ignores_binary_and_compressed_data() {
+        assert!(produce(&[0, 200, b'a'], 0).is_empty());
+        assert!(produce(b"text", 2).is_empty());
+    }
+}

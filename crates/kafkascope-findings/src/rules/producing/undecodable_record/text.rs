@@ -1,0 +1,62 @@
+//! Describes single keys and values with a defect.
+
+use kafkascope_analysis::model::BadRecord;
+use kafkascope_analysis::observation::values::{Defect, Detail};
+use kafkascope_analysis::observation::{Instance, Symbols};
+use kafkascope_base::units::byte_count;
+use kafkascope_protocol::values::framing::RecordPart;
+
+pub(super) fn kind(part: RecordPart, defect: Defect) -> &'static str {
+    match (part, defect) {
+        (RecordPart::Key, Defect::Misfit) => "invalid-key",
+        (RecordPart::Key, Defect::Unframed) => "key-without-schema",
+        (RecordPart::Key, Defect::UnknownSchema) => "unknown-key-schema",
+        (RecordPart::Value, Defect::Misfit) => "invalid-value",
+        (RecordPart::Value, Defect::Unframed) => "value-without-schema",
+        (RecordPart::Value, Defect::UnknownSchema) => "unknown-value-schema",
+    }
+}
+
+/// Describes records. Partition and producer are left out while both stay the same.
+pub(super) fn list(names: &Symbols, records: &[BadRecord]) -> Vec<String> {
+    let mut previous = None;
+    let describe = |record: &BadRecord| {
+        let offset = record.offset.map_or_else(|| "unknown offset".to_owned(), |offset| format!("offset {offset}"));
+        let origin = (record.partition, producer(names, record));
+        let place = if previous.as_ref() == Some(&origin) {
+            offset
+        } else {
+            format!("partition {}, {offset}, from {}", origin.0, origin.1)
+        };
+        previous = Some(origin);
+        format!("{place} ({})", detail(&record.bad.detail))
+    };
+    records.iter().map(describe).collect()
+}
+
+fn producer(names: &Symbols, record: &BadRecord) -> String {
+    match (record.producer, record.batch.producer) {
+        (Some(Instance { id: Some(id), host }), _) => format!("{} at {host}", names.text(id)),
+        (Some(Instance { id: None, host }), _) => host.to_string(),
+        (None, id @ 0..) => format!("producer id {id}"),
+        (None, _) => "an unknown producer".to_owned(),
+    }
+}
+
+/// What was found instead isn't said, because it is part of the contents.
+fn detail(detail: &Detail) -> String {
+    match detail {
+        Detail::Misfit(misfit) => {
+            let schema = misfit.schema.as_ref().map(|name| format!("schema {name}, ")).unwrap_or_default();
+            let inflated = if misfit.is_inflated { "decompressed " } else { "" };
+            let comma = if misfit.field.is_empty() { "" } else { ", " };
+            format!("{schema}{inflated}byte {}{comma}{}: expected {}", misfit.byte, misfit.field, misfit.expected)
+        }
+        Detail::NotScalar(format, size) => format!("{}: not a valid {}", byte_count(*size), format.name()),
+        Detail::Empty => "empty, but not null".to_owned(),
+        Detail::NoId => "byte 0: expected a schema id".to_owned(),
+        Detail::Apicurio => "framing of Apicurio 2".to_owned(),
+        Detail::UnknownGuid => "byte 1: expected a GUID of the registry".to_owned(),
+        Detail::UnknownSchema(id) => format!("schema {id}"),
+    }
+}

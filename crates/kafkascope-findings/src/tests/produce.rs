@@ -1,0 +1,18 @@
+//! Produce requests for testing findings.
+
+use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+
+use super::scenario::{Set, int, text};
+
+/// The values of a request with `acks=all` that sends a record with this sequence number to `orders[0]`.
+pub(crate) fn produce(sequence: i32) -> [Set<'static>; 3] {
+    let batch = RecordBatch::new(0, 0, vec![Record::default()]);
+    let batch = RecordBatch { producer_id: 7, producer_epoch: 0, base_sequence: sequence, ..batch };
+    let records = Datum::Records(Some(batch.encode()));
+    [("acks", int(-1)), ("topicData[0].name", text("orders")), ("topicData[0].partitionData[0].records", records)]
+}
+
+/// The values of a response with an error for `orders[0]`.
+pub(crate) fn rejected(error: i64) -> [Set<'static>; 2] {
+    [("responses[0].name", text("orders")), ("responses[0].partitionResponses[0].errorCode", int(error))]
+}

@@ -1,0 +1,204 @@
+//! Traffic for testing findings: captures in `tests/data/findings`, and messages that tests describe.
+
+use std::collections::HashMap;
+use std::io::Cursor;
+use std::num::NonZeroUsize;
+
+use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::observation::Needs;
+use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Selection};
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
+use kafkascope_traffic::stream::KeyLog;
+
+use crate::{Finding, Thresholds, Unexamined};
+
+/// Findings in a capture in `tests/data/findings`.
+pub(crate) fn check_file(name: &str) -> Vec<Finding> {
+    let path = kafkascope_testing::project_path("tests/data/findings").join(name);
+    check(std::fs::read(&path).unwrap_or_else(|error| panic!("{name}: {error}")))
+}
+
+/// Findings in a capture.
+pub(crate) fn check(capture: Vec<u8>) -> Vec<Finding> {
+    check_with(capture, &Decoders::default()).0
+}
+
+fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
+    let catalog = Catalog::builtin();
+    let mut captures = Captures::new();
+    captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
+    let input = CaptureInput {
+        captures,
+        catalog: &catalog,
+        options: Options::default(),
+        keys: KeyLog::default(),
+        topics: kafkascope_protocol::dissect::TopicNames::default(),
+        selection: Selection::new(Vec::new(), None),
+        filter: None,
+        jobs: NonZeroUsize::MIN,
+        early_damage: Vec::new(),
+        on_damage: Box::new(|damage| panic!("{damage}")),
+    };
+    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
+    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, None);
+    pipeline::run(Input::Captures(Box::new(input)), &mut analysis).unwrap();
+    assert!(analysis.limits().is_empty());
+    let checked = crate::check(&analysis, &Thresholds::default());
+    (checked.findings, checked.unexamined)
+}
+
+/// The summaries of the findings with this name.
+pub(crate) fn summaries(findings: &[Finding], name: &str) -> Vec<String> {
+    findings.iter().filter(|finding| finding.info.name == name).map(|finding| finding.summary.clone()).collect()
+}
+
+/// A value in a message, by its JSON path.
+pub(crate) type Set<'a> = (&'a str, Datum);
+
+pub(crate) fn int(value: i64) -> Datum {
+    Datum::Int(value)
+}
+
+pub(crate) fn text(value: &str) -> Datum {
+    Datum::text(value)
+}
+
+/// Builds a capture message by message. Messages have minimal values except for those that are set.
+pub(crate) struct Scenario {
+    catalog: Catalog,
+    capture: Vec<u8>,
+    /// In microseconds.
+    time: u64,
+    /// Next sequence numbers by connection.
+    connections: HashMap<Link, [u32; 2]>,
+    correlation_id: i32,
+}
+
+/// A connection: the client id, the client's port, and the last byte of the broker's address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Link(pub(crate) &'static str, pub(crate) u16, pub(crate) u8);
+
+impl Scenario {
+    pub(crate) fn new() -> Self {
+        let header = [0xa1b2_c3d4_u32, 0x0004_0002, 0, 0, 1 << 18, 101].map(u32::to_be_bytes).concat();
+        let capture = [&header[..4], &[0, 2, 0, 4], &header[8..]].concat();
+        Self {
+            catalog: Catalog::builtin(),
+            capture,
+            time: 1_700_000_000_000_000,
+            connections: HashMap::new(),
+            correlation_id: 0,
+        }
+    }
+
+    /// Lets time pass.
+    pub(crate) fn wait(&mut self, milliseconds: u64) {
+        self.time += milliseconds * 1000;
+    }
+
+    /// Sends a request, and returns its correlation id.
+    pub(crate) fn request(&mut self, link: Link, api: ApiKey, version: i16, values: &[Set<'_>]) -> i32 {
+        self.correlation_id += 1;
+        let header = Header { correlation_id: self.correlation_id, client_id: Some(link.0.into()), tagged: Vec::new() };
+        self.message(link, api, Side::Request, version, &header, values);
+        self.correlation_id
+    }
+
+    /// Answers the request with this correlation id.
+    pub(crate) fn response(&mut self, link: Link, api: ApiKey, version: i16, id: i32, values: &[Set<'_>]) {
+        let header = Header { correlation_id: id, ..Header::default() };
+        self.message(link, api, Side::Response, version, &header, values);
+    }
+
+    /// Sends a request and its response 1 ms later.
+    pub(crate) fn exchange(
+        &mut self,
+        link: Link,
+        api: ApiKey,
+        version: i16,
+        request: &[Set<'_>],
+        response: &[Set<'_>],
+    ) {
+        let id = self.request(link, api, version, request);
+        self.wait(1);
+        self.response(link, api, version, id, response);
+    }
+
+    /// Closes a connection.
+    pub(crate) fn close(&mut self, link: Link, by: Side) {
+        self.segment(link, by, 0x11, &[]);
+        self.segment(link, if by == Side::Request { Side::Response } else { Side::Request }, 0x11, &[]);
+        self.connections.remove(&link);
+    }
+
+    pub(crate) fn findings(self) -> Vec<Finding> {
+        check(self.capture)
+    }
+
+    /// Also examines keys and values.
+    pub(crate) fn findings_with(self, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
+        check_with(self.capture, decoders)
+    }
+
+    fn message(&mut self, link: Link, api: ApiKey, side: Side, version: i16, header: &Header, values: &[Set<'_>]) {
+        let plan = self.catalog.api_plan(api, side, version).unwrap();
+        let mut body = minimal(plan);
+        for (path, value) in values {
+            set(&mut body, plan, path, value.clone());
+        }
+        let frame = frame(&self.catalog, api, side, version, header, &body).unwrap();
+        if !self.connections.contains_key(&link) {
+            self.segment(link, Side::Request, 0x02, &[]);
+            self.segment(link, Side::Response, 0x12, &[]);
+        }
+        for part in frame.chunks(60_000) {
+            self.segment(link, side, 0x18, part);
+        }
+    }
+
+    /// Adds a TCP segment in an IPv4 packet.
+    pub(crate) fn segment(&mut self, link: Link, side: Side, flags: u8, payload: &[u8]) {
+        let (from, to) = if side == Side::Request { (0, 1) } else { (1, 0) };
+        let addresses = [[10, 0, 0, 200], [10, 0, 0, link.2]];
+        let ports = [link.1, 9092].map(u16::to_be_bytes);
+        let sequence = self.connections.entry(link).or_insert([1000, 5000]);
+        let [next, acknowledged] = [sequence[from], sequence[to]].map(u32::to_be_bytes);
+        sequence[from] += payload.len() as u32 + u32::from(flags & 3 != 0);
+        let length = 40 + payload.len();
+        let packet = [
+            &[0x45, 0][..],
+            &(length as u16).to_be_bytes(),
+            &[0, 1, 0, 0, 64, 6, 0, 0],
+            &addresses[from],
+            &addresses[to],
+            &ports[from],
+            &ports[to],
+            &next,
+            &acknowledged,
+            &[0x50, flags, 0xff, 0xff, 0, 0, 0, 0],
+            payload,
+        ];
+        let (seconds, microseconds) = ((self.time / 1_000_000) as u32, (self.time % 1_000_000) as u32);
+        let record = [seconds, microseconds, length as u32, length as u32].map(u32::to_be_bytes);
+        self.capture.extend(record.concat());
+        self.capture.extend(packet.concat());
+        self.time += 10;
+    }
+}
+
+/// Sets a value. Arrays get as many elements as the path needs.
+fn set(body: &mut Instance, plan: &Plan, path: &str, value: Datum) {
+    for (start, _) in path.match_indices('[') {
+        let index: usize = path[start + 1..].split(']').next().unwrap().parse().unwrap();
+        let Some(Datum::Array(Some(elements))) = body.at_mut(plan, &path[..start]) else {
+            panic!("no array at {path}")
+        };
+        let element = elements[0].clone();
+        elements.resize(elements.len().max(index + 1), element);
+    }
+    *body.at_mut(plan, path).unwrap_or_else(|| panic!("no field {path}")) = value;
+}
