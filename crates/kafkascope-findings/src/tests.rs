@@ -1,6 +1,10 @@
 //! Tests of all rules together, and what the tests of single rules share.
 
+mod examples;
+mod instances;
+mod leaders;
 mod members;
+mod pages;
 mod produce;
 mod scenario;
 

@@ -5,8 +5,10 @@ use std::io::Cursor;
 use std::num::NonZeroUsize;
 
 use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Selection};
+use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
@@ -27,8 +29,24 @@ pub(crate) fn check(capture: Vec<u8>) -> Vec<Finding> {
     check_with(capture, &Decoders::default()).0
 }
 
-fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
+pub(crate) fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
+    analyze(capture, decoders, None, |analysis| {
+        assert!(analysis.limits().is_empty());
+        let checked = crate::check(analysis, &Thresholds::default());
+        (checked.findings, checked.unexamined)
+    })
+}
+
+pub(crate) fn analyze<T>(
+    capture: Vec<u8>,
+    decoders: &Decoders,
+    filter: Option<&str>,
+    read: impl FnOnce(&Analysis<'_>) -> T,
+) -> T {
     let catalog = Catalog::builtin();
+    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
+    let filter = filter.map(|text| Filter::parse(text, &catalog, &Zone::utc()).unwrap());
+    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, filter.as_ref());
     let mut captures = Captures::new();
     captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
     let input = CaptureInput {
@@ -38,17 +56,13 @@ fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>, Unexamine
         keys: KeyLog::default(),
         topics: kafkascope_protocol::dissect::TopicNames::default(),
         selection: Selection::new(Vec::new(), None),
-        filter: None,
+        filter: filter.map(|filter| Matcher::new(filter.into(), decoding)),
         jobs: NonZeroUsize::MIN,
         early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
     };
-    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
-    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, None);
     pipeline::run(Input::Captures(Box::new(input)), &mut analysis).unwrap();
-    assert!(analysis.limits().is_empty());
-    let checked = crate::check(&analysis, &Thresholds::default());
-    (checked.findings, checked.unexamined)
+    read(&analysis)
 }
 
 /// The summaries of the findings with this name.
@@ -70,7 +84,9 @@ pub(crate) fn text(value: &str) -> Datum {
 /// Builds a capture message by message. Messages have minimal values except for those that are set.
 pub(crate) struct Scenario {
     catalog: Catalog,
-    capture: Vec<u8>,
+    pub(crate) capture: Vec<u8>,
+    /// The last byte of the client's address in the next messages.
+    pub(crate) host: u8,
     /// In microseconds.
     time: u64,
     /// Next sequence numbers by connection.
@@ -89,6 +105,7 @@ impl Scenario {
         Self {
             catalog: Catalog::builtin(),
             capture,
+            host: 200,
             time: 1_700_000_000_000_000,
             connections: HashMap::new(),
             correlation_id: 0,
@@ -139,6 +156,10 @@ impl Scenario {
         check(self.capture)
     }
 
+    pub(crate) fn analyze<T>(&self, read: impl FnOnce(&Analysis<'_>) -> T) -> T {
+        analyze(self.capture.clone(), &Decoders::default(), None, read)
+    }
+
     /// Also examines keys and values.
     pub(crate) fn findings_with(self, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
         check_with(self.capture, decoders)
@@ -163,7 +184,7 @@ impl Scenario {
     /// Adds a TCP segment in an IPv4 packet.
     pub(crate) fn segment(&mut self, link: Link, side: Side, flags: u8, payload: &[u8]) {
         let (from, to) = if side == Side::Request { (0, 1) } else { (1, 0) };
-        let addresses = [[10, 0, 0, 200], [10, 0, 0, link.2]];
+        let addresses = [[10, 0, 0, self.host], [10, 0, 0, link.2]];
         let ports = [link.1, 9092].map(u16::to_be_bytes);
         let sequence = self.connections.entry(link).or_insert([1000, 5000]);
         let [next, acknowledged] = [sequence[from], sequence[to]].map(u32::to_be_bytes);

@@ -39,7 +39,7 @@ mod tests {
         let expected = [
             "127.0.0.1 connected to 127.0.0.1:9092 5 times in 1 s and uses TLS, but the broker's port is for \
              connections without it",
-            "127.0.0.1 connected to 127.0.0.1:9092 3 times in 1 ms and sends HTTP to a Kafka port",
+            "127.0.0.1 connected to 127.0.0.1:9092 3 times in 11 ms and sends HTTP to a Kafka port",
         ];
         assert_eq!(summaries(&check_file("not-kafka.pcap"), "not-kafka"), expected);
     }

@@ -12,3 +12,74 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::tests::{Link, Member, Scenario, Set, int, summaries, text};
+
+    const OWNER: Member = Member { link: Link("billing", 1, 1), id: "a" };
+
+    fn fetch(scenario: &mut Scenario, epoch: i64, topic: &str, stable: i64, more: &[Set<'_>]) {
+        let request = [
+            ("replicaId", int(-1)),
+            ("isolationLevel", int(1)),
+            ("sessionEpoch", int(epoch)),
+            ("topics[0].topic", text(topic)),
+        ];
+        let response = [
+            ("responses[0].topic", text(topic)),
+            ("responses[0].partitions[0].highWatermark", int(9)),
+            ("responses[0].partitions[0].lastStableOffset", int(stable)),
+        ];
+        scenario.exchange(Link("billing", 2, 1), ApiKey::FETCH, 12, &[&request, more].concat(), &response);
+    }
+
+    /// The consumer is blocked on `t[0]`. After `change`, its session only has news of another topic for 20 s.
+    fn blocked(change: impl Fn(&mut Scenario)) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        OWNER.join(&mut scenario, 1, "range");
+        fetch(&mut scenario, 0, "t", 0, &[]);
+        change(&mut scenario);
+        for epoch in 2..22 {
+            scenario.wait(999);
+            fetch(&mut scenario, epoch, "other", 9, &[]);
+        }
+        summaries(&scenario.findings(), "blocked-consumer")
+    }
+
+    #[test]
+    fn lasts_while_the_partition_is_in_the_session() {
+        assert!(blocked(|_| {})[0].starts_with("billing was blocked for 20 s by an open transaction in t[0]"));
+        assert!(blocked(|scenario| fetch(scenario, 0, "other", 9, &[])).is_empty());
+        assert!(
+            blocked(|scenario| fetch(scenario, 1, "other", 9, &[("forgottenTopicsData[0].topic", text("t"))]))
+                .is_empty()
+        );
+    }
+
+    #[test]
+    fn ends_when_the_partition_goes_to_another_member() {
+        let other = Member { link: Link("invoices", 3, 1), id: "b" };
+        assert!(blocked(|scenario| other.join(scenario, 2, "range")).is_empty());
+        assert!(blocked(|scenario| OWNER.leave(scenario, "closed")).is_empty());
+        let away = blocked(|scenario| {
+            other.join(scenario, 2, "range");
+            scenario.wait(30_000);
+            OWNER.join(scenario, 3, "range");
+        });
+        assert!(away[0].starts_with("billing was blocked for 20 s"), "{away:?}");
+    }
+
+    #[test]
+    fn a_pause_between_fetches_is_no_block() {
+        assert!(
+            blocked(|scenario| {
+                scenario.wait(30_000);
+                fetch(scenario, 1, "t", 9, &[]);
+            })
+            .is_empty()
+        );
+    }
+}

@@ -61,6 +61,7 @@ mod tests {
         }
         scenario.exchange(link, ApiKey::METADATA, 8, &[], &metadata);
         scenario.wait(2000);
+        let link = if is_new { Link("audit-1", 2, 1) } else { link };
         if is_new {
             scenario.exchange(link, ApiKey::API_VERSIONS, 3, &[], &[]);
         }

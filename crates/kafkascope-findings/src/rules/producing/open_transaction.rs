@@ -22,9 +22,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 
 #[cfg(test)]
 mod tests {
+    use kafkascope_analysis::codes::*;
     use kafkascope_protocol::protocol::{ApiKey, Side};
 
-    use crate::tests::{Link, Scenario, summaries, text};
+    use crate::tests::{Link, Scenario, int, produce, rejected, summaries, text};
 
     const LEDGER: Link = Link("ledger", 1, 1);
 
@@ -62,5 +63,53 @@ mod tests {
     fn ignores_short_transactions() {
         assert!(transaction(9, commit).is_empty());
         assert!(transaction(9, |_| {}).is_empty());
+    }
+
+    /// Registers producer 7, which then writes with epoch 0.
+    fn begin(timeout_ms: i64, error: i64) -> Scenario {
+        let (mut scenario, id) = (Scenario::new(), ("transactionalId", text("transfer")));
+        let request = [id.clone(), ("transactionTimeoutMs", int(timeout_ms))];
+        scenario.exchange(LEDGER, ApiKey::INIT_PRODUCER_ID, 2, &request, &[("producerId", int(7))]);
+        scenario.exchange(LEDGER, ApiKey::PRODUCE, 9, &[&produce(0)[..], &[id]].concat(), &rejected(error));
+        scenario
+    }
+
+    fn after_30_seconds(mut scenario: Scenario) -> Vec<String> {
+        scenario.wait(30_000);
+        scenario.exchange(Link("report", 2, 1), ApiKey::METADATA, 9, &[], &[]);
+        summaries(&scenario.findings(), "open-transaction")
+    }
+
+    #[test]
+    fn a_refused_request_begins_none() {
+        assert_eq!(after_30_seconds(begin(60_000, 0)).len(), 1);
+        assert!(after_30_seconds(begin(60_000, INVALID_PRODUCER_EPOCH)).is_empty());
+    }
+
+    #[test]
+    fn a_marker_with_a_later_epoch_ends_it() {
+        for (epoch, count) in [(0, 1), (1, 0)] {
+            let mut scenario = begin(60_000, 0);
+            let marker = [("markers[0].producerId", int(7)), ("markers[0].producerEpoch", int(epoch))];
+            scenario.exchange(Link("broker-1", 3, 1), ApiKey::WRITE_TXN_MARKERS, 1, &marker, &[]);
+            assert_eq!(after_30_seconds(scenario).len(), count, "{epoch}");
+        }
+    }
+
+    #[test]
+    fn only_its_own_producer_ends_it_by_being_fenced() {
+        for (producer, error, count) in [(7, PRODUCER_FENCED, 0), (6, PRODUCER_FENCED, 1), (7, NOT_COORDINATOR, 1)] {
+            let mut scenario = begin(60_000, 0);
+            let request = [("transactionalId", text("transfer")), ("producerId", int(producer))];
+            scenario.exchange(LEDGER, ApiKey::END_TXN, 3, &request, &[("errorCode", int(error))]);
+            assert_eq!(after_30_seconds(scenario).len(), count, "{producer} {error}");
+        }
+    }
+
+    #[test]
+    fn is_not_assumed_to_outlast_its_timeout() {
+        assert!(after_30_seconds(begin(2500, 0)).is_empty());
+        let expected = "ledger kept a transaction open for at least 15 s, past its timeout (transactional id transfer)";
+        assert_eq!(after_30_seconds(begin(15_000, 0)), [expected]);
     }
 }

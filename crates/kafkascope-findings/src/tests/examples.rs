@@ -1,0 +1,162 @@
+//! Every rule has traffic in which it fires, and similar traffic in which it doesn't.
+
+use kafkascope_analysis::codes::NOT_COORDINATOR;
+use kafkascope_protocol::dissect::Decoders;
+use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_testing::project_path;
+
+use super::scenario::{Link, Scenario, analyze, check, check_with, int, summaries, text};
+use crate::{Thresholds, infos};
+
+/// The captures in which a rule fires and nearly fires, unless they are `NAME.pcap` and `NAME.near.pcap`.
+const CAPTURES: &[(&str, &str, &str)] = &[
+    ("advertised-address", "advertised-localhost-java-client", "44-any-nat"),
+    ("blocked-consumer", "hanging-transaction-kafkajs-client", "44-java-txn"),
+    ("broker-outage", "broker-killed-kafkajs-client", "healthy-restart-kafkajs-client"),
+    ("classic-protocol", "44-java-none", "39-java-4.4-fallback"),
+    ("commit-rejected", "commit-rejected", "poll-timeout"),
+    ("corrupt-batch", "crc", "44-snaplen96-java"),
+    ("dropped-idle-connection", "idle-drop-java-client", "idle-disconnect"),
+    ("foreign-assignment", "shared-group-kafkajs-client", "idle-consumers-kafkajs-client"),
+    ("idle-consumers", "idle-consumers-kafkajs-client", "cooperative-churn.near"),
+    ("malformed-request", "malformed-request", "commit-rejected"),
+    ("mtu-black-hole", "mtu-black-hole-java-client", "packet-loss-java-broker"),
+    ("no-progress", "advertised-localhost-java-client", "unknown-topic.near"),
+    ("not-kafka", "not-kafka", "44-kafkajs-tls13-chacha"),
+    ("open-transaction", "open-transaction", "fenced-producer.near"),
+    ("packet-loss", "packet-loss-java-broker", "44-mss-librdkafka-duplicated"),
+    ("rebalance-loop", "rebalance-loop", "poll-timeout.near"),
+    ("rejected-request", "repeated-errors.near", "repeated-errors"),
+    ("removed-versions", "39-java-0.10.2.2-none", "39-java-0.11.0.3-lz4"),
+    ("sasl-failure", "sasl-failure", "sasl-to-plain-java-broker"),
+    ("sasl-mismatch", "plain-to-sasl-kafkajs-client", "sasl-failure"),
+    ("short-sasl-session", "short-sasl-session", "authorization-failed.near"),
+    ("single-records", "single-records", "small-batches.near"),
+    ("skipped-records", "offset-reset-latest-kafkajs-client", "44-kafkajs-gzip"),
+    ("slow-broker", "slow-broker-kafkajs-client", "packet-loss-java-broker"),
+    ("slow-rebalance", "slow-rebalance", "poll-timeout.near"),
+    ("stall", "mtu-black-hole-java-client", "packet-loss-java-broker"),
+    ("stuck-consumer", "poison-pill-java-client", "open-transaction"),
+    ("tls-failure", "tls12-expired-kafkajs-client", "healthy-tls12-kafkajs-client"),
+    ("unanswered-requests", "resent-batches", "44-java-acks0"),
+    ("uncompressed-text", "uncompressed-text", "small-batches.near"),
+    ("unreachable-broker", "unreachable-broker", "healthy-restart-kafkajs-client"),
+];
+
+fn examples(rule: &str) -> [Vec<u8>; 2] {
+    match (rule, CAPTURES.iter().find(|(name, ..)| *name == rule)) {
+        (_, Some((_, fires, near))) => [capture(fires), capture(near)],
+        ("hot-partition", _) => {
+            [700, 699].map(|hot| produced(&[("shop", 0, 0, hot), ("shop", 1, 1, 1000 - hot)], "{}"))
+        }
+        ("split-keys", _) => [1, 0].map(|other| {
+            produced(&[1, 2, 3].map(|key| [("shop", key, 0, 1), ("import", key, other, 1)]).concat(), "{}")
+        }),
+        ("stalled-receiver", _) => [1100, 900].map(closed_window),
+        ("undecodable-record", _) => ["{", "{}"].map(|value| produced(&[("shop", 0, 0, 1)], value)),
+        _ => [capture(rule), capture(&format!("{rule}.near"))],
+    }
+}
+
+fn capture(name: &str) -> Vec<u8> {
+    let folders = ["tests/data/findings", "tests/data/incidents", "tests/data/defects", "captures"];
+    let mut paths = folders.iter().flat_map(|folder| ["pcap", "pcap.gz"].map(|end| format!("{folder}/{name}.{end}")));
+    paths.find_map(|path| std::fs::read(project_path(&path)).ok()).unwrap_or_else(|| panic!("no capture {name}"))
+}
+
+/// Batches for a topic with three partitions: client, key, partition and number of records.
+fn produced(batches: &[(&'static str, u8, i64, usize)], value: &str) -> Vec<u8> {
+    let mut scenario = Scenario::new();
+    let topic = [
+        ("topics[0].name", text("json")),
+        ("topics[0].partitions[1].partitionIndex", int(1)),
+        ("topics[0].partitions[2].partitionIndex", int(2)),
+    ];
+    scenario.exchange(Link("shop", 1, 1), ApiKey::METADATA, 9, &[], &topic);
+    for (port, (client, key, partition, count)) in (2..).zip(batches) {
+        let record = Record { key: Some(vec![*key]), value: Some(value.into()), ..Record::default() };
+        let records = Datum::Records(Some(RecordBatch::new(0, 0, vec![record; *count]).encode()));
+        let request = [
+            ("topicData[0].name", text("json")),
+            ("topicData[0].partitionData[0].index", int(*partition)),
+            ("topicData[0].partitionData[0].records", records),
+        ];
+        scenario.request(Link(client, port, 1), ApiKey::PRODUCE, 9, &request);
+    }
+    scenario.capture
+}
+
+fn closed_window(milliseconds: u64) -> Vec<u8> {
+    let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
+    scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
+    scenario.segment(link, Side::Response, 0x10, &[]);
+    // The window is followed by the checksum and the urgent pointer.
+    scenario.capture.last_chunk_mut::<6>().unwrap().fill(0);
+    scenario.wait(milliseconds);
+    scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
+    scenario.capture
+}
+
+/// An error after which clients try again, and a broker that is down for a while.
+fn outage() -> Vec<u8> {
+    let mut scenario = Scenario::new();
+    scenario.exchange(Link("shop", 1, 2), ApiKey::API_VERSIONS, 3, &[], &[]);
+    for port in 10..22 {
+        scenario.wait(1000);
+        scenario.exchange(Link("shop", 2, 1), ApiKey::HEARTBEAT, 4, &[], &[("errorCode", int(NOT_COORDINATOR))]);
+        scenario.segment(Link("shop", port, 2), Side::Request, 0x02, &[]);
+        scenario.segment(Link("shop", port, 2), Side::Response, 0x14, &[]);
+    }
+    scenario.capture
+}
+
+#[test]
+fn every_rule_fires_and_has_a_near_miss() {
+    let mut decoders = Decoders::default();
+    decoders.add("json:value=json").unwrap();
+    let fires = |rule, capture| !summaries(&check_with(capture, &decoders).0, rule).is_empty();
+    let results = infos().iter().map(|info| (info.name, examples(info.name).map(|capture| fires(info.name, capture))));
+    assert_eq!(results.filter(|(_, results)| *results != [true, false]).collect::<Vec<_>>(), []);
+}
+
+#[test]
+fn every_threshold_has_an_effect() {
+    let mut without_effect = Vec::new();
+    for info in infos().iter().filter(|info| !info.thresholds.is_empty()) {
+        let mut names: Vec<_> = info.thresholds.iter().map(|it| format!("{}.{}", info.name, it.name)).collect();
+        for capture in examples(info.name).into_iter().chain([outage()]) {
+            analyze(capture, &Decoders::default(), None, |analysis| {
+                let found = |name: &str, value| {
+                    let mut thresholds = Thresholds::default();
+                    thresholds.set(name, value).unwrap();
+                    format!("{:?}", crate::check(analysis, &thresholds).findings)
+                };
+                names.retain(|name| found(name, 0) == found(name, i64::MAX));
+            });
+        }
+        without_effect.extend(names);
+    }
+    // It needs a registry.
+    assert_eq!(without_effect, ["undecodable-record.percent"]);
+}
+
+/// The filter of a finding hides most of the messages that its rule depends on.
+#[test]
+fn a_filter_selects_findings_without_changing_them() {
+    for info in infos() {
+        let [capture, _] = examples(info.name);
+        let all = check(capture.clone());
+        let Some(own) = all.iter().find(|it| it.info.name == info.name && !it.evidence.is_empty()) else { continue };
+        let filtered = |filter| {
+            analyze(capture.clone(), &Decoders::default(), Some(filter), |it| {
+                crate::check(it, &Thresholds::default()).findings
+            })
+        };
+        let [all, selected] = [&all, &filtered(&own.filter)]
+            .map(|findings| findings.iter().map(|it| (it.summary.clone(), it.caused_by, it.count)).collect::<Vec<_>>());
+        assert!(selected.iter().any(|(summary, ..)| *summary == own.summary), "{}: {selected:#?}", own.summary);
+        assert!(selected.iter().all(|finding| all.contains(finding)), "{}: {selected:#?}", own.filter);
+        assert!(filtered("client_id=nobody").is_empty(), "{}", info.name);
+    }
+}

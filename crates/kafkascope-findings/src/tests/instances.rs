@@ -1,0 +1,73 @@
+//! Thresholds and causes apply to instances, and findings count them.
+
+use kafkascope_analysis::codes::UNKNOWN_TOPIC_OR_PARTITION;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+
+use super::scenario::{Link, Scenario, int, text};
+use crate::Finding;
+
+/// Each client, with its host, asks for a missing topic once a second.
+fn asking(clients: &[(&'static str, u8)], times: usize) -> Vec<Finding> {
+    let mut scenario = Scenario::new();
+    let response = [("topics[0].name", text("oders")), ("topics[0].errorCode", int(UNKNOWN_TOPIC_OR_PARTITION))];
+    for _ in 0..times {
+        for (port, (id, host)) in (1..).zip(clients) {
+            scenario.host = *host;
+            scenario.exchange(Link(id, port, 1), ApiKey::METADATA, 9, &[], &response);
+        }
+        scenario.wait(1000);
+    }
+    scenario.findings()
+}
+
+#[test]
+fn replicas_do_not_add_up_to_a_problem() {
+    assert!(asking(&[("shop", 10), ("shop", 11), ("shop", 12)], 4).is_empty());
+}
+
+#[test]
+fn replicas_with_the_same_problem_are_one_finding() {
+    let [shop, mail] = &asking(&[("shop", 10), ("shop", 11), ("mail", 12)], 5)[..] else { panic!() };
+    assert!(shop.summary.ends_with("5 times in 4 s (at 10.0.0.10, one of 2 instances with this problem)"), "{shop:?}");
+    assert_eq!((shop.count, shop.client.as_deref(), mail.count), (10, Some("shop"), 5));
+    assert_eq!(shop.filter, "client_id=shop topic=oders error=UNKNOWN_TOPIC_OR_PARTITION");
+}
+
+#[test]
+fn many_numbered_clients_are_one_finding() {
+    let clients = [("producer-1", 10), ("producer-2", 10), ("producer-87", 11)];
+    assert_eq!(asking(&clients[..2], 5).len(), 2);
+    let [finding] = &asking(&clients, 5)[..] else { panic!() };
+    assert!(finding.summary.ends_with("(one of 3 clients named producer-* with this problem)"), "{finding:?}");
+    assert_eq!((finding.count, &finding.client), (15, &None));
+    assert_eq!(finding.filter, "client_id=producer-* topic=oders error=UNKNOWN_TOPIC_OR_PARTITION");
+}
+
+#[test]
+fn many_hosts_are_one_finding_for_each_broker() {
+    let mut scenario = Scenario::new();
+    for (host, broker) in [(10, 1), (11, 1), (12, 1), (13, 2)] {
+        scenario.host = host;
+        scenario.segment(Link("", host.into(), broker), Side::Request, 0x02, &[]);
+        scenario.segment(Link("", host.into(), broker), Side::Response, 0x14, &[]);
+    }
+    let found: Vec<_> = scenario.findings().iter().map(|finding| (finding.info.name, finding.cases.len())).collect();
+    assert_eq!(found, [("unreachable-broker", 3), ("unreachable-broker", 1)]);
+}
+
+#[test]
+fn a_cause_only_explains_what_happens_on_its_paths() {
+    for (brokers, cause) in [([1, 1, 1], Some("slow-broker")), ([1, 1, 2], Some("slow-broker")), ([1, 2, 3], None)] {
+        let (mut scenario, slow) = (Scenario::new(), Link("mail", 9, 1));
+        let id = scenario.request(slow, ApiKey::METADATA, 9, &[]);
+        scenario.wait(6000);
+        scenario.response(slow, ApiKey::METADATA, 9, id, &[]);
+        for link in (1..).zip(brokers).map(|(port, broker)| Link("shop", port, broker)) {
+            scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
+            scenario.request(link, ApiKey::METADATA, 9, &[]);
+            scenario.close(link, Side::Response);
+        }
+        let unanswered = scenario.findings().into_iter().find(|finding| finding.info.name == "unanswered-requests");
+        assert_eq!(unanswered.unwrap().caused_by, cause, "{brokers:?}");
+    }
+}

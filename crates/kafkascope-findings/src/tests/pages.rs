@@ -1,0 +1,65 @@
+//! Every rule has a complete page.
+
+use std::fmt::Write;
+use std::fs;
+
+use kafkascope_testing::project_path;
+
+use crate::rules::SOURCES;
+use crate::{Info, infos, page};
+
+const RULES: &str = "crates/kafkascope-findings/src/rules";
+
+/// Without the extension.
+fn path(info: &Info) -> String {
+    format!("{RULES}/{}/{}", info.area.name(), info.name.replace('-', "_"))
+}
+
+#[test]
+fn pages_are_complete() {
+    for (area, text, _) in SOURCES {
+        let (info, ignored) = page::parse(text, *area);
+        assert!(ignored.is_empty() && text.contains("- Severity: "), "{}: {ignored:?}", info.name);
+        assert!(!info.why.is_empty() && info.source.starts_with("https://"), "{}", info.name);
+        assert_eq!((info.summaries[0].0, info.advice[0].0), ("", ""), "{}", info.name);
+        for (_, template) in &info.summaries {
+            let count = |character| template.matches(character).count();
+            assert_eq!([count('['), count('{')], [count(']'), count('}')], "{template}");
+        }
+        let source = fs::read_to_string(project_path(&format!("{}.rs", path(&info)))).unwrap();
+        let variants = info.summaries.iter().map(|it| it.0).chain(info.advice.iter().map(|it| it.0));
+        // The others are names of errors.
+        for variant in variants.flat_map(|names| names.split(", ")).filter(|it| it.starts_with(char::is_lowercase)) {
+            assert!(source.contains(&format!("\"{variant}\"")), "{} never chooses {variant}", info.name);
+        }
+    }
+}
+
+#[test]
+fn causes_exist_and_have_no_cycles() {
+    let mut settled = Vec::new();
+    for _ in infos() {
+        let is_ready =
+            |info: &&&Info| !settled.contains(&info.name) && info.causes.iter().all(|it| settled.contains(&it.0));
+        settled.push(infos().iter().find(is_ready).unwrap_or_else(|| panic!("only {settled:?} are in order")).name);
+    }
+}
+
+#[test]
+fn the_manual_links_to_all_pages() {
+    let mut manual = "# Findings\n\nWhat [`check`](check.md) can report. Each page says why it matters, what to do, which thresholds it \
+    has, and what it\ncan follow from. `kafkascope check --explain NAME` prints its main parts. In advice, `{linger.ms}` \
+    stands for the name of\nthat setting in the client's library, and `[KafkaJS]` limits a sentence to some libraries.\n".to_owned();
+    for area in infos().chunk_by(|one, other| one.area == other.area) {
+        write!(manual, "\n## {:?}\n\n| name | severity | problem |\n| --- | --- | --- |\n", area[0].area).unwrap();
+        for info in area {
+            writeln!(manual, "| [{}](../{}.md) | {} | {} |", info.name, path(info), info.severity.name(), info.title)
+                .unwrap();
+        }
+    }
+    let file = project_path("docs/findings.md");
+    if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
+        fs::write(&file, &manual).unwrap();
+    }
+    assert!(fs::read_to_string(file).unwrap() == manual, "docs/findings.md is outdated: set KAFKASCOPE_BLESS=1");
+}
