@@ -9,6 +9,7 @@
 pub(crate) mod certificate;
 mod constraints;
 pub(crate) mod der;
+mod dialect;
 mod handshake;
 mod host;
 mod paths;
@@ -24,9 +25,10 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use self::certificate::Certificate;
 use self::der::{Der, EXPLICIT, OID, SEQUENCE};
+use self::dialect::Rules;
 pub(crate) use self::handshake::{client_config, refusal};
 use self::paths::Search;
-use self::rules::{Context, Rules};
+use self::rules::Context;
 pub(crate) use self::signature::{Algorithms, SUPPORTED_KEYS};
 
 /// How many certificates a server may send besides its own.

@@ -1,5 +1,6 @@
 //! The settings of a Java or librdkafka client, as far as they are about reaching brokers.
 
+mod contents;
 mod encryption;
 pub(super) mod fuzzing;
 mod jks;

@@ -8,7 +8,7 @@ use super::certificate::{
     Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, is_general_name, shortened,
 };
 use super::der::{Der, EXPLICIT, SEQUENCE};
-use super::rules::Rules;
+use super::dialect::Rules;
 
 /// Limits names times constraints, for each certificate below a CA.
 const MAX_COMPARISONS: usize = 100_000;

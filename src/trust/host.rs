@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::certificate::{Certificate, DNS, IP, ip_address, shortened};
-use super::rules::Rules;
+use super::dialect::Rules;
 
 /// How many names a message lists.
 const MAX_NAMES: usize = 8;

@@ -2,7 +2,8 @@
 
 use super::Roots;
 use super::certificate::Certificate;
-use super::rules::{self, Context, Rules, title};
+use super::dialect::Rules;
+use super::rules::{self, Context, title};
 use super::signature::{self, Algorithms};
 
 /// Certificates in a path, including the server's and the trusted one.

@@ -5,25 +5,12 @@ use x509_parser::extensions::{ParsedExtension, X509Extension};
 
 use super::certificate::{Certificate, shortened};
 use super::constraints;
+use super::dialect::Rules;
 
 /// Extensions that can restrict a certificate, and must be understood even if they aren't critical: key usage,
 /// subjectAltName, basic, name and policy constraints, extended key usage, and Netscape's certificate type.
 const RESTRICTIONS: [&str; 7] =
     ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.36", "2.5.29.37", "2.16.840.1.113730.1.1"];
-
-/// Whose verdict to follow where Java and OpenSSL differ.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rules {
-    Java,
-    OpenSsl,
-}
-
-impl Rules {
-    /// Those to try. Java refuses every certificate for a host name with an underscore.
-    pub(super) fn for_host(host: Option<&str>) -> &'static [Self] {
-        if host.is_some_and(|host| host.contains('_')) { &[Self::OpenSsl] } else { &[Self::Java, Self::OpenSsl] }
-    }
-}
 
 /// What a path is checked for.
 #[derive(Clone, Copy)]

@@ -13,6 +13,7 @@
 
 mod checker;
 mod entry;
+mod error;
 mod events;
 mod find;
 pub mod histogram;
@@ -31,9 +32,10 @@ mod unanswered;
 mod window;
 
 pub use entry::Entry;
+pub use error::IndexError;
 pub use find::Wanted;
 pub use indexer::Indexer;
 pub use message_index::{MessageIndex, Status, Step};
 pub use notifier::Notifier;
 
-pub use read::{IndexError, MessageBuffer};
+pub use read::MessageBuffer;

@@ -54,7 +54,7 @@ pub use protobuf::WireType;
 pub(crate) use protobuf::raw_fields;
 pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
-pub use secrets::{ClientId, Withheld, is_client_id};
+pub use secrets::garbled::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
 pub use topics::{Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
 pub use topics::{topic_name, uuid_of, uuid_text};

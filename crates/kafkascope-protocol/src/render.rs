@@ -3,6 +3,7 @@
 pub mod datum;
 pub mod encoding;
 pub mod json;
+mod node_line;
 pub mod regions;
 pub mod schema_text;
 pub mod token_text;

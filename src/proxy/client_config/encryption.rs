@@ -5,11 +5,10 @@ use std::num::NonZeroU32;
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
 use md5::{Digest as _, Md5};
-use ring::digest::{self, Digest};
+use ring::digest::{self, Digest, SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
 use ring::pbkdf2;
 
-use super::jks;
-use super::store::{OrDamaged, StoreError};
+use super::contents::{OrDamaged, StoreError};
 use crate::trust::der::{Der, OCTET_STRING, SEQUENCE};
 
 pub(super) const UNSUPPORTED: StoreError = StoreError::Unsupported(
@@ -71,7 +70,7 @@ pub(super) fn decrypt(
     budget: &mut Budget,
 ) -> Result<Vec<u8>, StoreError> {
     let cipher = match (scheme, scheme.strip_prefix(PKCS12_SCHEMES)) {
-        (JKS, _) => return jks::decrypt_key(&bytes, password),
+        (JKS, _) => return decrypt_jks(&bytes, password),
         (PBES2, _) => return decrypt_pbes2(parameters.enter(SEQUENCE).or_damaged()?, bytes, password, budget),
         (_, Some([3])) => Cipher::TripleDes,
         (_, Some([5])) => Cipher::Rc2 { key_length: 16 },
@@ -84,6 +83,19 @@ pub(super) fn decrypt(
     let key = pkcs12_key(sha1, password, salt, iterations, Purpose::Key, cipher.key_length(), budget)?;
     let iv = pkcs12_key(sha1, password, salt, iterations, Purpose::Iv, 8, budget)?;
     cipher.decrypt(&key, &iv, bytes)
+}
+
+/// Decrypts a key of JKS, which is between a salt and a checksum, with a key stream of repeated hashes.
+fn decrypt_jks(bytes: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
+    let (salt, rest) = bytes.split_first_chunk::<SHA1_OUTPUT_LEN>().or_damaged()?;
+    let (encrypted, checksum) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().or_damaged()?;
+    let (password, mut key) = (utf16(password), Vec::with_capacity(encrypted.len()));
+    let mut stream = hash(&SHA1, &[&password, salt]);
+    for block in encrypted.chunks(SHA1_OUTPUT_LEN) {
+        key.extend(block.iter().zip(stream.as_ref()).map(|(byte, mask)| byte ^ mask));
+        stream = hash(&SHA1, &[&password, stream.as_ref()]);
+    }
+    if hash(&SHA1, &[&password, &key]).as_ref() == checksum { Ok(key) } else { Err(StoreError::Password) }
 }
 
 fn decrypt_pbes2(

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use super::ClientConfig;
+use super::contents::Store;
 use super::encryption::Budget;
 use super::properties::Properties;
-use super::store::Store;
 use crate::proxy::upstream::identity::Identity;
 use crate::trust::Roots;
 use crate::trust::pem::Layout;

@@ -2,8 +2,8 @@
 
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
 
+use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use super::encryption::{hash, utf16};
-use super::store::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 
 const KEY_ENTRY: u32 = 1;
 const CERTIFICATE_ENTRY: u32 = 2;
@@ -19,19 +19,6 @@ pub(super) fn parse(bytes: &[u8], password: Option<&str>) -> Result<Store, Store
         return Err(StoreError::Password);
     }
     Ok(store)
-}
-
-/// Decrypts a key, which is between a salt and a checksum, with a key stream of repeated hashes.
-pub(super) fn decrypt_key(bytes: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
-    let (salt, rest) = bytes.split_first_chunk::<SHA1_OUTPUT_LEN>().or_damaged()?;
-    let (encrypted, checksum) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().or_damaged()?;
-    let (password, mut key) = (utf16(password), Vec::with_capacity(encrypted.len()));
-    let mut stream = hash(&SHA1, &[&password, salt]);
-    for block in encrypted.chunks(SHA1_OUTPUT_LEN) {
-        key.extend(block.iter().zip(stream.as_ref()).map(|(byte, mask)| byte ^ mask));
-        stream = hash(&SHA1, &[&password, stream.as_ref()]);
-    }
-    if hash(&SHA1, &[&password, &key]).as_ref() == checksum { Ok(key) } else { Err(StoreError::Password) }
 }
 
 fn entries(input: &mut Input<'_>) -> Option<Store> {

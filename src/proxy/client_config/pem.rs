@@ -1,6 +1,6 @@
 //! Reads the certificates and keys in PEM text.
 
-use super::store::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
+use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use crate::trust::der::{Der, SEQUENCE};
 use crate::trust::pem::{self, Layout, Sections};
 

@@ -2,8 +2,8 @@
 
 use ring::hmac;
 
+use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use super::encryption::{self, Budget, Purpose};
-use super::store::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 use crate::trust::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
 
 const DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";

@@ -8,7 +8,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::version::{TLS12, TLS13};
 
-use super::store::Store;
+use super::contents::Store;
 use super::*;
 use crate::proxy::upstream::identity::Identity;
 use crate::proxy::upstream::tests::{Party, STORES, assert_has, expired, outcome, stored_server};

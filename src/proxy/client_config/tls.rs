@@ -11,9 +11,9 @@ use rustls::SupportedProtocolVersion;
 use rustls::pki_types::CertificateDer;
 use rustls::version::{TLS12, TLS13};
 
+use super::contents::{Key, Store, StoreError};
 use super::encryption::Budget;
 use super::properties::Properties;
-use super::store::{Key, Store, StoreError};
 use super::{ClientConfig, MAX_FILE, pem};
 use crate::proxy::upstream::identity::Identity;
 use crate::proxy::upstream::{Connector, TlsSettings};

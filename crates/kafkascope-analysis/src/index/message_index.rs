@@ -14,11 +14,12 @@ use kafkascope_traffic::stream::Transport;
 use kafkascope_traffic::stream::{self, ConnectionId};
 
 use super::entry::{Endpoints, Entry, MessageType, Problems};
+use super::error::IndexError;
 use super::events::EventLog;
 use super::find::Wanted;
 use super::notifier::Notifier;
 use super::page::{PackedPage, Page};
-use super::read::{IndexError, IndexedMessage, MessageBuffer, read_comments};
+use super::read::{IndexedMessage, MessageBuffer, read_comments};
 use super::transports::TransportLog;
 use super::unanswered::UnansweredRequests;
 use crate::exchange::Outcome;

@@ -1,7 +1,6 @@
 //! Reading messages again from the capture.
 
 use std::borrow::Cow;
-use std::io;
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, TopicNames};
@@ -11,6 +10,7 @@ use kafkascope_traffic::capture::{CommentsAt, Names, Source};
 use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
 
 use super::entry::{Endpoints, Entry, MessageType, Record};
+use super::error::IndexError;
 use super::window::{Window, name_of, read_at};
 
 /// Pieces at most this far apart are read at once. Packet headers and an acknowledgment fit in between.
@@ -39,35 +39,6 @@ impl MessageBuffer {
     pub fn sequential() -> Self {
         Self { window: Window::enabled(), ..Self::default() }
     }
-}
-
-/// Why a message can't be read.
-#[derive(Debug, thiserror::Error)]
-pub enum IndexError {
-    /// The number is 0 or greater than the number of messages so far.
-    #[error("there is no message {index}")]
-    NoMessage {
-        /// The message number.
-        index: u64,
-    },
-    /// The capture can't be read, or was truncated after it was indexed.
-    #[error("cannot read {name}: {source} (byte {offset})")]
-    Io {
-        /// Name of the capture.
-        name: String,
-        /// File offset.
-        offset: u64,
-        /// The underlying error.
-        source: io::Error,
-    },
-    /// The capture was modified after it was indexed.
-    #[error("cannot read {name}: the file has been modified (byte {offset})")]
-    Modified {
-        /// Name of the capture.
-        name: String,
-        /// File offset.
-        offset: u64,
-    },
 }
 
 /// Everything that the index stores about a message.

@@ -4,7 +4,7 @@ use std::io;
 
 use kafkascope_traffic::capture::{Location, Source};
 
-use super::read::IndexError;
+use super::error::IndexError;
 
 /// A copy of a part of a capture. By default, it stays empty.
 #[derive(Debug, Default)]

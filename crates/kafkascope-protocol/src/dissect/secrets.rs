@@ -23,8 +23,7 @@
 //! Bytes after the end of a message are withheld if they are long enough to be another message. So are undecoded
 //! records of the metadata log.
 
-use std::borrow::Cow;
-use std::fmt;
+pub(super) mod garbled;
 
 use super::decode::{Skipping, dissect};
 use super::primitive::primitive;
@@ -32,7 +31,7 @@ use super::skip::after_outline;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
 use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Scope, Span, Value, Visitor};
-use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct, Type};
+use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct};
 use crate::wire::{Bytes, WireErrorKind};
 
 impl SecretPolicy {
@@ -100,17 +99,6 @@ fn is_sasl_token(token: &[u8]) -> bool {
     }
 }
 
-/// Withholds a string of a doubtful request unless it is plausible, for the same reason as a [client id](is_client_id).
-#[cold]
-pub(super) fn withhold_garbled<'b>(member: Member<'_>, value: Value<'b>) -> Value<'b> {
-    match (member.ty(), value) {
-        (Type::String | Type::CompactString, Value::String(Some(text))) if !is_client_id(text) => {
-            Value::Withheld(value.len())
-        }
-        _ => value,
-    }
-}
-
 /// Checks whether a message has a secret value. A few zeros match most layouts, but hold none.
 struct SecretSearch<'p> {
     options: DecodeOptions<'p>,
@@ -156,57 +144,6 @@ impl<'p> Visitor<'p> for Probe<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.is_mismatch |= !matches!(fault.kind, FaultKind::Truncated { .. }) && !fault.kind.is_limit();
-    }
-}
-
-/// Whether a client id is plausible. With a wrong length, it may include parts of the message and thus a secret, but
-/// also lengths or counts, which contain control characters.
-pub fn is_client_id(text: &[u8]) -> bool {
-    !text.iter().any(u8::is_ascii_control)
-}
-
-/// A client id, which withholds its bytes unless it is [plausible](is_client_id).
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub struct ClientId<'a>(&'a [u8]);
-
-/// The length of a value that isn't shown. Prints as `<withheld: 12 bytes>`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Withheld(pub usize);
-
-impl<'a> ClientId<'a> {
-    /// Wraps the bytes of a request header.
-    #[inline]
-    pub fn new(bytes: &'a [u8]) -> Self {
-        Self(bytes)
-    }
-
-    /// The bytes, if they may be shown.
-    #[inline]
-    pub fn get(self, show_secrets: bool) -> Result<&'a [u8], Withheld> {
-        if show_secrets || is_client_id(self.0) { Ok(self.0) } else { Err(Withheld(self.0.len())) }
-    }
-
-    /// The bytes as text, or a placeholder.
-    pub fn text(self, show_secrets: bool) -> Cow<'a, str> {
-        self.get(show_secrets).map_or_else(|withheld| withheld.to_string().into(), String::from_utf8_lossy)
-    }
-
-    /// The bytes for keeping a copy, which has to be [wrapped](ClientId::new) again before it is shown.
-    #[inline]
-    pub fn for_storage(self) -> &'a [u8] {
-        self.0
-    }
-}
-
-impl fmt::Debug for ClientId<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.text(false).fmt(f)
-    }
-}
-
-impl fmt::Display for Withheld {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "<withheld: {} bytes>", self.0)
     }
 }
 

@@ -8,7 +8,7 @@ use nom::Err;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
-use super::secrets::withhold_garbled;
+use super::secrets::garbled::withhold_garbled;
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;

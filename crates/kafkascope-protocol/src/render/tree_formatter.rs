@@ -3,12 +3,14 @@
 use std::fmt::Write;
 use std::sync::Arc;
 
-use kafkascope_base::text::{display_bytes, display_text, is_unsafe, sanitize};
+use kafkascope_base::text::{display_bytes, display_text, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, byte_count, counted};
 
 use super::datum::special_text;
 use super::json;
+pub use super::node_line::NodeLine;
+use super::node_line::display_content;
 use super::token_text::{TokenText, is_token_text, token_text};
 use super::value_lines::{self, decoded_line, marker_line, schema_note};
 use crate::dissect::{
@@ -16,19 +18,6 @@ use crate::dissect::{
     TopicNames, Tree, Value, uuid_text,
 };
 use crate::protocol::{ApiKey, Catalog, Encoding, EnumerationId, Field, Plan, SchemaKind, Side, TopicField, Type};
-
-/// The text of a node. All but the name may be empty.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NodeLine {
-    /// The name.
-    pub name: String,
-    /// The type.
-    pub ty: String,
-    /// The value, without the `=` before it.
-    pub value: String,
-    /// The explanation.
-    pub note: String,
-}
 
 /// Formats the nodes of a tree.
 #[derive(Debug, Clone, Copy)]
@@ -476,24 +465,6 @@ fn wire_bytes(bytes: &[u8]) -> String {
         let _ = write!(text, " {byte:02x}");
     }
     text
-}
-
-/// Formats a record's key or value as text if possible.
-pub(super) fn display_content(content: &[u8]) -> String {
-    const WIDTH: usize = 60;
-    let size = byte_count(content.len() as u64);
-    match std::str::from_utf8(content) {
-        Ok("") => size,
-        Ok(text) if !text.chars().any(|character| is_unsafe(character) && !character.is_ascii_whitespace()) => {
-            match text.char_indices().nth(WIDTH) {
-                Some((end, _)) => {
-                    format!("{size} {}…", display_text(text.get(..end).unwrap_or_default().as_bytes()))
-                }
-                None => format!("{size} {}", display_text(content)),
-            }
-        }
-        _ => format!("{size} {}", display_bytes(content)),
-    }
 }
 
 /// Formats a field of a SASL token.

@@ -5,7 +5,7 @@ use kafkascope_base::units::byte_count;
 
 use super::datum::schemaless;
 use super::datum::{logical_text, semantic_text};
-use super::tree_formatter::{NodeLine, display_content};
+use super::node_line::{NodeLine, display_content};
 use crate::dissect::{Decoders, Format, Member, NodeKind, Part, SchemaValue, Tree, Value, ValueProblem};
 use crate::protocol::{Field, Logical, Plan, Type};
 use crate::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};

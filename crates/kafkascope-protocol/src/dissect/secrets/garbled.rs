@@ -1,0 +1,69 @@
+//! Strings that may include other parts of their message, because their length is wrong.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use crate::dissect::{Member, Value};
+use crate::protocol::Type;
+
+/// Whether a client id is plausible. With a wrong length, it may include parts of the message and thus a secret, but
+/// also lengths or counts, which contain control characters.
+pub fn is_client_id(text: &[u8]) -> bool {
+    !text.iter().any(u8::is_ascii_control)
+}
+
+/// A client id, which withholds its bytes unless it is [plausible](is_client_id).
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub struct ClientId<'a>(&'a [u8]);
+
+/// The length of a value that isn't shown. Prints as `<withheld: 12 bytes>`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Withheld(pub usize);
+
+impl<'a> ClientId<'a> {
+    /// Wraps the bytes of a request header.
+    #[inline]
+    pub fn new(bytes: &'a [u8]) -> Self {
+        Self(bytes)
+    }
+
+    /// The bytes, if they may be shown.
+    #[inline]
+    pub fn get(self, show_secrets: bool) -> Result<&'a [u8], Withheld> {
+        if show_secrets || is_client_id(self.0) { Ok(self.0) } else { Err(Withheld(self.0.len())) }
+    }
+
+    /// The bytes as text, or a placeholder.
+    pub fn text(self, show_secrets: bool) -> Cow<'a, str> {
+        self.get(show_secrets).map_or_else(|withheld| withheld.to_string().into(), String::from_utf8_lossy)
+    }
+
+    /// The bytes for keeping a copy, which has to be [wrapped](ClientId::new) again before it is shown.
+    #[inline]
+    pub fn for_storage(self) -> &'a [u8] {
+        self.0
+    }
+}
+
+impl fmt::Debug for ClientId<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.text(false).fmt(f)
+    }
+}
+
+impl fmt::Display for Withheld {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "<withheld: {} bytes>", self.0)
+    }
+}
+
+/// Withholds a string of a doubtful request unless it is plausible, for the same reason as a [client id](is_client_id).
+#[cold]
+pub(in crate::dissect) fn withhold_garbled<'b>(member: Member<'_>, value: Value<'b>) -> Value<'b> {
+    match (member.ty(), value) {
+        (Type::String | Type::CompactString, Value::String(Some(text))) if !is_client_id(text) => {
+            Value::Withheld(value.len())
+        }
+        _ => value,
+    }
+}
