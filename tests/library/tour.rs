@@ -1,7 +1,7 @@
 //! The tour is up to date, and its chapters contain what their titles say.
 
-#[allow(dead_code, reason = "its main function is for the example")]
-#[path = "../../examples/make_tour.rs"]
+#[allow(dead_code, reason = "its main function is for the tool")]
+#[path = "../../tools/src/make_tour.rs"]
 mod make_tour;
 
 use std::fs::{self, File};
@@ -19,7 +19,7 @@ fn captures() -> PathBuf {
 fn tour_is_up_to_date() {
     let generated = make_tour::tour(&captures()).unwrap();
     let committed = fs::read(captures().join("tour.pcapng")).unwrap();
-    assert!(generated == committed, "update it: cargo run --example make_tour");
+    assert!(generated == committed, "update it: cargo run -p kafkascope-tools --bin make_tour");
     assert!(generated.len() < 300_000, "{}", generated.len());
 }
 

@@ -1,10 +1,11 @@
 //! Generates large captures of realistic Kafka traffic for benchmarks and stress tests.
 //!
 //! ```sh
-//! cargo run --release --example big_capture -- --size 1GB /tmp/big.pcap
-//! cargo run --release --example big_capture -- --size 200MB --mix fetch --codec zstd /tmp/fetch.pcap
-//! cargo run --release --example big_capture -- --mix produce=1,small=50 --loss 1 --reorder 5 /tmp/bad.pcap
-//! cargo run --release --example big_capture -- --size 3MB - | kafkascope export -
+//! cargo build --release --workspace
+//! target/release/big_capture --size 1GB /tmp/big.pcap
+//! target/release/big_capture --size 200MB --mix fetch --codec zstd /tmp/fetch.pcap
+//! target/release/big_capture --mix produce=1,small=50 --loss 1 --reorder 5 /tmp/bad.pcap
+//! target/release/big_capture --size 3MB - | kafkascope export -
 //! ```
 //!
 //! The same options produce the same bytes, and memory usage doesn't depend on the size.

@@ -1,13 +1,13 @@
-//! Benchmarks of individual stages: `cargo bench --bench decode`. Throughput is in bytes of the frame or capture.
+//! Benchmarks of individual stages: `cargo bench -p kafkascope-tools`. Throughput is in bytes of the frame or capture.
 //!
 //! Times are for developers only. `benches/instructions.sh` checks for regressions.
 #![allow(clippy::expect_used, reason = "a benchmark fails by panicking")]
 
-#[path = "../examples/big_capture/clients.rs"]
+#[path = "../src/big_capture/clients.rs"]
 mod clients;
-#[path = "../examples/big_capture/network.rs"]
+#[path = "../src/big_capture/network.rs"]
 mod network;
-#[path = "../examples/big_capture/traffic.rs"]
+#[path = "../src/big_capture/traffic.rs"]
 mod traffic;
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -17,14 +17,17 @@ use clap::Parser;
 use divan::counter::BytesCount;
 use divan::{Bencher, black_box};
 use fastrand::Rng;
-use kafkascope::capture::{CaptureReader, Names, Time, segment};
-use kafkascope::conversation::{Envelope, Message, MessageKind, MessageReader, MessageSink, Options};
-use kafkascope::dissect::{
+use kafkascope::output::ndjson::NdjsonWriter;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{
     DecodeOptions, NullVisitor, RequestHead, TopicNames, Tree, dissect, fit_request, fit_response,
 };
-use kafkascope::output::ndjson::NdjsonWriter;
-use kafkascope::protocol::Catalog;
-use kafkascope::stream::{Connection, ConnectionId, Direction, End, Gap, Limits, Origin, Reassembler, StreamSink};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::capture::{CaptureReader, Names, segment};
+use kafkascope_traffic::conversation::{Envelope, Message, MessageKind, MessageReader, MessageSink, Options};
+use kafkascope_traffic::stream::{
+    Connection, ConnectionId, Direction, End, Gap, Limits, Origin, Reassembler, StreamSink,
+};
 use traffic::{Batches, Codec, Kind, Traffic};
 
 fn main() {

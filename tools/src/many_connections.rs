@@ -1,7 +1,7 @@
 //! Writes a capture of many open connections, each with an incomplete frame and a gap: the worst case for memory usage.
 //!
 //! ```sh
-//! cargo run --release --example many_connections -- 270000 400 /tmp/many.pcap
+//! cargo run --release -p kafkascope-tools --bin many_connections -- 270000 400 /tmp/many.pcap
 //! /usr/bin/time -v target/release/kafkascope list /tmp/many.pcap >/dev/null
 //! ```
 //!

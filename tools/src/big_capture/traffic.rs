@@ -5,8 +5,8 @@ use std::io::Write;
 use anyhow::Context;
 use clap::ValueEnum;
 use fastrand::Rng;
-use kafkascope::encode::{Datum, Header, Instance, Record, RecordBatch, frame_from_instances, minimal};
-use kafkascope::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_protocol::encode::{Datum, Header, Instance, Record, RecordBatch, frame_from_instances, minimal};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 
 const BROKERS: u8 = 3;
 const TOPICS: usize = 40;

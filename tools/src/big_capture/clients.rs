@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use clap::Args;
 use fastrand::Rng;
-use kafkascope::protocol::Catalog;
+use kafkascope_protocol::protocol::Catalog;
 
 use super::network::{Capture, Faults, LARGEST_SEGMENT, Sender, Tcp};
 use super::traffic::{Batches, Call, Codec, Kind, Traffic};

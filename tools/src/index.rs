@@ -1,14 +1,14 @@
-//! Measures size and speed of the message index: `cargo run --release --example index CAPTURE...`
+//! Measures size and speed of the message index: `cargo run --release -p kafkascope-tools --bin index CAPTURE...`
 #![allow(clippy::cast_precision_loss, reason = "figures for people")]
 
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use kafkascope::capture::{Captures, Reread};
-use kafkascope::conversation::Options;
-use kafkascope::index::{Indexer, MessageBuffer, MessageIndex, Step};
-use kafkascope::protocol::Catalog;
+use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex, Step};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::conversation::Options;
 
 /// About as many messages as a terminal shows.
 const SCREEN: u64 = 50;
