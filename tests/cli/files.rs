@@ -253,7 +253,7 @@ fn limits_the_size_of_the_terminal() {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn();
-    let Ok(mut child) = child else { return eprintln!("SKIPPED: `script` isn't installed") };
+    let Ok(mut child) = child else { return kafkascope_testing::skip("`script` isn't installed") };
     child.stdin.take().unwrap().write_all(b"q").unwrap();
     let output = finish(child);
     let text = String::from_utf8_lossy(&output.stdout);

@@ -470,7 +470,7 @@ fn reports_errors_while_printing_help() {
         assert_eq!(output.status.code(), Some(2));
         assert!(stderr(&output).starts_with("kafkascope: cannot write the help: "), "{}", stderr(&output));
     } else {
-        eprintln!("SKIPPED: there is no /dev/full");
+        kafkascope_testing::skip("there is no /dev/full");
     }
 }
 

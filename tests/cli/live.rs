@@ -32,7 +32,10 @@ fn can_capture() -> bool {
     let mut capture = Command::new(env!("CARGO_BIN_EXE_kafkascope-capture"));
     let output = capture.args(["-i", LOOPBACK, "-c", "0"]).output().unwrap();
     if !output.status.success() {
-        eprintln!("SKIPPED: cannot capture packets: {}", String::from_utf8_lossy(&output.stderr).trim());
+        kafkascope_testing::skip(&format!(
+            "cannot capture packets: {}",
+            String::from_utf8_lossy(&output.stderr).trim()
+        ));
     }
     output.status.success()
 }
@@ -365,17 +368,12 @@ fn default_filter_is_valid() {
 }
 
 fn installed(name: &str) -> Option<PathBuf> {
-    let path =
-        std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(name)).find(|path| path.is_file());
-    if path.is_none() {
-        eprintln!("SKIPPED: {name} is not installed");
-    }
-    path
+    std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 
 #[test]
 fn default_filter_accepts_tagged_frames() {
-    let Some(tcpdump) = installed("tcpdump") else { return };
+    let Some(tcpdump) = installed("tcpdump") else { return kafkascope_testing::skip("tcpdump is not installed") };
     for capture in ["captures/44-kafkajs-gzip.pcap", "captures/44-java-ipv6.pcap"] {
         let packets = ip_packets(&read(&project_path(capture)));
         for (name, (link, wrap)) in
@@ -394,11 +392,18 @@ fn default_filter_accepts_tagged_frames() {
 #[test]
 fn ctrl_c_keeps_the_last_packets_of_other_programs() {
     // They have no privileges of their own.
-    if !nix::unistd::geteuid().is_root() || !can_capture() {
+    if !nix::unistd::geteuid().is_root() {
+        return kafkascope_testing::skip("capturing with other programs needs root");
+    }
+    if !can_capture() {
         return;
     }
+    let tools: Vec<_> = ["tcpdump", "dumpcap"].into_iter().filter_map(installed).collect();
+    if tools.is_empty() {
+        return kafkascope_testing::skip("neither tcpdump nor dumpcap is installed");
+    }
     let (expected, turns) = reference();
-    for tool in ["tcpdump", "dumpcap"].into_iter().filter_map(installed) {
+    for tool in tools {
         // A folder without kafkascope-capture.
         let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let program = folder.path().join("kafkascope");

@@ -28,7 +28,7 @@ impl Terminal {
         match started {
             Ok(output) if output.status.success() => Some(terminal),
             other => {
-                eprintln!("SKIPPED: cannot run tmux ({other:?})");
+                kafkascope_testing::skip(&format!("cannot run tmux ({other:?})"));
                 None
             }
         }
@@ -491,7 +491,10 @@ fn captures_from_an_interface() {
     let capture = env!("CARGO_BIN_EXE_kafkascope-capture");
     let output = Command::new(capture).args(["-i", "lo", "-c", "0"]).output().unwrap();
     if !output.status.success() {
-        eprintln!("SKIPPED: cannot capture packets: {}", String::from_utf8_lossy(&output.stderr).trim());
+        kafkascope_testing::skip(&format!(
+            "cannot capture packets: {}",
+            String::from_utf8_lossy(&output.stderr).trim()
+        ));
         return;
     }
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

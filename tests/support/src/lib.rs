@@ -98,9 +98,16 @@ pub fn report(problems: &[String]) {
     assert!(problems.is_empty(), "{} problems:\n{}", problems.len(), shown.join("\n"));
 }
 
-/// Whether `KAFKASCOPE_BLESS` asks for expected output to be written instead of compared.
-fn is_blessing() -> bool {
-    std::env::var_os("KAFKASCOPE_BLESS").is_some_and(|value| !value.is_empty() && value != "0")
+/// Says why a test can't run on this machine. Fails if `KAFKASCOPE_NO_SKIP` is set, because `cargo test` hides the
+/// output of tests that pass.
+#[track_caller]
+pub fn skip(reason: &str) {
+    assert!(!is_set("KAFKASCOPE_NO_SKIP"), "{reason} (KAFKASCOPE_NO_SKIP=0 skips this test)");
+    eprintln!("SKIPPED: {reason}");
+}
+
+fn is_set(variable: &str) -> bool {
+    std::env::var_os(variable).is_some_and(|value| !value.is_empty() && value != "0")
 }
 
 /// Compares a text with its file, or writes the file if `KAFKASCOPE_BLESS` is set. Returns the first difference.
@@ -109,7 +116,7 @@ pub fn difference_from_file(path: &Path, actual: &str) -> Option<String> {
     if expected.as_deref() == Some(actual) {
         return None;
     }
-    if is_blessing() {
+    if is_set("KAFKASCOPE_BLESS") {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, actual).unwrap();
         return None;

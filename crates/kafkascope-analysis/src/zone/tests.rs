@@ -31,7 +31,7 @@ fn formats_times_with_offset() {
 #[test]
 fn daylight_saving_depends_on_date() {
     if "Europe/Berlin".parse::<Zone>().is_err() {
-        eprintln!("SKIPPED: the system has no time zones");
+        kafkascope_testing::skip("the system has no time zones");
         return;
     }
     // `TZ=Europe/Berlin date -d @… --iso-8601=seconds`
