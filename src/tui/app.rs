@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::matching::Matches as FilterReply;
 use kafkascope_analysis::index::{MessageIndex, Status, Step};
-use kafkascope_analysis::row::{Row, RowBuilder};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::values::FailureKind;
@@ -149,7 +148,7 @@ pub(super) struct Resent {
 
 /// Workers that decode the messages that are about to be shown.
 struct Decoders<'p> {
-    rows: Worker<Vec<u64>, Vec<Row>>,
+    rows: Worker<Vec<u64>, Vec<rows::ListedRow>>,
     message: Worker<u64, Result<Box<DecodedMessage<'p>>, String>>,
     /// Time to wait for them before drawing.
     timeout: Duration,
@@ -215,7 +214,7 @@ impl<'b, 'p> App<'b, 'p> {
     ) -> (Self, Vec<ScopedJoinHandle<'b, ()>>) {
         let (config, decoding) = (&options.config, options.decoding);
         let mut threads = Threads::new(scope, index.notifier());
-        let mut rows = RowBuilder::new(decoding.catalog);
+        let mut rows = rows::Builder::new(decoding.catalog);
         let rows = threads.spawn(move |numbers, context| {
             rows::decode(index, &mut rows, numbers, context);
         });

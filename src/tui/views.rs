@@ -5,7 +5,7 @@
 
 pub(super) mod connections;
 pub(super) mod findings;
-pub(super) mod ladder;
+mod ladder;
 pub(super) mod overview;
 pub(super) mod page;
 pub(super) mod records;
@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::findings::Severity;
 use kafkascope_analysis::index::{self, MessageIndex};
+use kafkascope_analysis::ladder::LadderScope;
 use kafkascope_analysis::pipeline::{self, Input, Report};
 
 use self::page::Page;
@@ -69,13 +70,6 @@ pub(super) struct Cited {
     pub(super) packet: u64,
     /// Its connection was selected, or the user has selected another one. The page is made in the background.
     pub(super) is_settled: bool,
-}
-
-/// What the ladder shows: the clients of some messages, or the group of the first one.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct LadderScope {
-    pub(super) messages: Vec<u64>,
-    pub(super) by_client: bool,
 }
 
 /// Messages to examine; `None` for all, including those that arrive later.

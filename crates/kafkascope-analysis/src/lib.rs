@@ -11,6 +11,7 @@ pub mod filter;
 pub mod findings;
 pub mod history;
 pub mod index;
+pub mod ladder;
 pub mod log_messages;
 pub mod model;
 pub mod names;

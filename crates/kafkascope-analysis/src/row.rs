@@ -17,6 +17,9 @@ use kafkascope_traffic::stream::ConnectionId;
 use crate::names::host_name;
 use crate::summary::{Summarizer, write_text};
 
+/// The note on unanswered requests.
+pub const NO_RESPONSE: &str = "no response";
+
 /// A text of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cell {
@@ -193,6 +196,12 @@ impl<'p> RowBuilder<'p> {
     #[must_use]
     pub fn within_group(self) -> Self {
         Self { summarizer: self.summarizer.within_group(), ..self }
+    }
+
+    /// Shortens member ids in summaries.
+    #[must_use]
+    pub fn with_short_members(self) -> Self {
+        Self { summarizer: self.summarizer.with_short_members(), ..self }
     }
 
     pub fn row(&mut self, message: &Message<'_, 'p>) -> Row {

@@ -47,6 +47,7 @@ pub struct Summarizer<'p> {
     text: String,
     notes: String,
     is_within_group: bool,
+    has_short_members: bool,
 }
 
 /// The summary of a message. All texts can be empty and are safe to print.
@@ -75,6 +76,7 @@ impl<'p> Summarizer<'p> {
             text: String::new(),
             notes: String::new(),
             is_within_group: false,
+            has_short_members: false,
         }
     }
 
@@ -82,6 +84,12 @@ impl<'p> Summarizer<'p> {
     #[must_use]
     pub fn within_group(self) -> Self {
         Self { is_within_group: true, ..self }
+    }
+
+    /// Shortens member ids.
+    #[must_use]
+    pub fn with_short_members(self) -> Self {
+        Self { has_short_members: true, ..self }
     }
 
     /// Summarizes a message.
@@ -108,6 +116,9 @@ impl<'p> Summarizer<'p> {
             if self.is_within_group {
                 rule.remove_pieces(&["groupId", "memberId"]);
             }
+            if self.has_short_members {
+                rule.shorten_members();
+            }
             Program::new(plan, &rule)
         });
         let has_token = !message.layout.context.mechanism.is_empty();
@@ -131,6 +142,11 @@ impl<'p> Summarizer<'p> {
         }
         write_outcome(program, collected, catalog, Some(message.side()), &mut self.errors, &mut self.text);
     }
+}
+
+/// Whether [`Summarizer::with_short_members`] can change the summary of a message.
+pub fn shows_member(plan: &Plan) -> bool {
+    rule_of(&RULES, plan).shorten_members()
 }
 
 /// Writes what is added to every summary: errors, throttling or, if a response has nothing else, success.

@@ -1,6 +1,7 @@
 //! Drawing the UI.
 
 use kafkascope_analysis::filter::find_field;
+use kafkascope_analysis::row::NO_RESPONSE;
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use ratatui::buffer::Buffer;
@@ -21,7 +22,7 @@ use crate::tui::jobs::save::{help_of, name_of, tables};
 use crate::tui::message::condition::Condition;
 use crate::tui::message::copy::{COPY_MENU, Source, range_menu};
 use crate::tui::panes::columns::Columns;
-use crate::tui::panes::list::{ListOptions, NO_RESPONSE};
+use crate::tui::panes::list::ListOptions;
 use crate::tui::panes::{detail, inspector, menu};
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.

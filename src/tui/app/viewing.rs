@@ -1,6 +1,7 @@
 //! Switching between views, and the views that are pages.
 
 use kafkascope_analysis::findings::Finding;
+use kafkascope_analysis::ladder::{self, LadderScope};
 use kafkascope_base::units::counted;
 use kafkascope_traffic::stream::Mark;
 use ratatui::buffer::Buffer;
@@ -16,7 +17,7 @@ use crate::tui::draw::text::{Pen, draw_title, draw_wrapped};
 use crate::tui::jobs::exchanges;
 use crate::tui::panes::view::Destination;
 use crate::tui::views::page::Target;
-use crate::tui::views::{Cited, LadderScope, PagePane, Readiness, ViewKind, findings, ladder};
+use crate::tui::views::{Cited, PagePane, Readiness, ViewKind, findings};
 
 /// Lines for the details of a connection. Most need no more, so the table keeps its height while the selection moves.
 const DETAIL_LINES: usize = 9;

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use arrayvec::ArrayString;
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::row::{Cell, Row};
+use kafkascope_analysis::row::{Cell, NO_RESPONSE, Row};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -24,6 +24,7 @@ use crate::tui::draw::text::{FOCUS_MARK, Pen};
 use crate::tui::draw::theme::Theme;
 use crate::tui::jobs::exchanges::Exchange;
 use crate::tui::jobs::messages::MessageList;
+use crate::tui::jobs::rows::ListedRow;
 use crate::tui::jobs::sort::SortBy;
 
 /// The listed messages, and which one is selected.
@@ -50,8 +51,6 @@ pub(crate) struct ListPane {
     header: Option<(Layout, usize)>,
 }
 
-/// The note on unanswered requests.
-pub(crate) const NO_RESPONSE: &str = "no response";
 /// Maximum number of cached rows.
 const MAX_ROWS: usize = 2048;
 
@@ -137,12 +136,9 @@ impl ListPane {
     }
 
     /// Adds decoded rows. `start` is the time of the first packet.
-    pub(crate) fn add(&mut self, rows: Vec<Row>, start: Option<Time>) {
-        for mut row in rows {
-            if let Cow::Owned(short) = shorten_members(row.get(Cell::Summary)) {
-                self.summaries.insert(row.index, row.get(Cell::Summary).to_owned());
-                row.replace(Cell::Summary, &short);
-            }
+    pub(crate) fn add(&mut self, rows: Vec<ListedRow>, start: Option<Time>) {
+        for ListedRow { row, full_summary } in rows {
+            self.summaries.extend(full_summary.map(|summary| (row.index, summary)));
             self.widths.grow_to(&row, 47);
             self.widths.grow(Column::Time, self.time_text(&row, None, start).len().min(18));
             self.rows.insert(row.index, row);
@@ -277,26 +273,6 @@ impl ListPane {
     }
 }
 
-/// Characters of a member id that are shown. They are random, so they distinguish the members of a group.
-const MEMBER_ID: usize = 8;
-/// Length of a UUID in hex with hyphens, and in Base64.
-const UUID_LENGTHS: [usize; 2] = [36, 22];
-
-/// Shortens member ids, which are a client id and a UUID, or only a UUID: `member consumer-1-020eb1a9-d634-…` to
-/// `member 020eb1a9…`.
-pub(crate) fn shorten_members(summary: &str) -> Cow<'_, str> {
-    const LABEL: &str = "member ";
-    let Some((before, rest)) = summary.split_once(LABEL) else { return summary.into() };
-    let (id, after) = rest.split_at(rest.find(", ").unwrap_or(rest.len()));
-    let is_uuid = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
-    let uuid = match UUID_LENGTHS.map(|length| id.len().checked_sub(length).and_then(|start| id.get(start..))) {
-        [Some(uuid), _] if is_uuid(uuid) && uuid.matches('-').count() == 4 => uuid,
-        [_, Some(uuid)] if uuid.len() == id.len() && !id.contains(' ') => uuid,
-        _ => return summary.into(),
-    };
-    format!("{before}{LABEL}{}…{after}", uuid.get(..MEMBER_ID).unwrap_or(uuid)).into()
-}
-
 /// A row with the value that the list is sorted by: the delay instead of the latency, or the size of the larger half
 /// of an exchange.
 fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<'_, '_>) -> Cow<'r, Row> {
@@ -384,22 +360,5 @@ impl Canvas for PenCanvas<'_> {
 
     fn reserve(&mut self, columns: usize) {
         self.pen.reserve(u16::try_from(columns).unwrap_or(u16::MAX));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shortens_member_ids() {
-        for (summary, short) in [
-            ("group a, member c-1-020eb1a9-d634-490c-94ef-33e907caf4aa, range", "group a, member 020eb1a9…, range"),
-            ("member g7upf1R2STKLQm9FmRxeiw, epoch 2", "member g7upf1R2…, epoch 2"),
-            ("member static-1, epoch 2", "member static-1, epoch 2"),
-            ("1 member, generation 3", "1 member, generation 3"),
-        ] {
-            assert_eq!(shorten_members(summary), short);
-        }
     }
 }

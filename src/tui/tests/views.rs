@@ -121,6 +121,21 @@ fn ladder_goes_from_generation_to_generation() {
 }
 
 #[test]
+fn ladder_has_the_same_rebalances_with_a_filter() {
+    with_ui(&root().join("tests/data/findings/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
+        let rebalances = |text: String| -> Vec<String> {
+            text.lines().filter(|line| line.starts_with(" ── generation")).map(str::to_owned).collect()
+        };
+        ui.press("4 enter 5");
+        let all = rebalances(ui.text());
+        assert!(all[1].contains("thumbnails-2 joined, 2 members, took 577.8 ms"), "{all:?}");
+        ui.press("f \"group=thumbnails and response\" enter");
+        assert!(!ui.text().contains('►'), "{}", ui.text());
+        assert_eq!(rebalances(ui.text()), all);
+    });
+}
+
+#[test]
 fn selected_rows_are_copied() {
     with_ui(&capture("44-java-failover.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("space space c m");

@@ -40,6 +40,8 @@ pub(super) enum Format {
     Time,
     /// `as "text"`: this text instead of the value.
     Text(Box<str>),
+    /// The start of the UUID in a member id. Set by [`Rule::shorten_members`].
+    ShortMember,
 }
 
 /// Condition for using a value.
@@ -80,6 +82,19 @@ impl Rule {
         let is_key = |path: &FieldPath| matches!(&*path.keys, [key] if keys.contains(&&**key));
         let shows = |part: &Part| matches!(part, Part::Value { paths, .. } if paths.iter().any(is_key));
         self.pieces.retain(|piece| !piece.iter().flatten().any(shows));
+    }
+
+    /// Shortens the member ids that the pieces show, and returns whether there are any.
+    pub(super) fn shorten_members(&mut self) -> bool {
+        let mut is_found = false;
+        for part in self.pieces.iter_mut().flatten().flatten() {
+            if let Part::Value { paths, format, .. } = part
+                && paths.iter().any(|path| path.keys.last().is_some_and(|key| &**key == "memberId"))
+            {
+                (*format, is_found) = (Format::ShortMember, true);
+            }
+        }
+        is_found
     }
 
     pub(super) fn parse(text: &str) -> Parsed<Self> {

@@ -269,9 +269,29 @@ fn write_value(out: &mut String, plan: &SlotPlan, value: &Value<'_>, names: Name
         (Value::Float(number), _) => drop(write!(out, "{number}")),
         (Value::Uuid(id), _) if plan.topic => write_topic_id(out, *id, names.topics),
         (Value::Uuid(bytes), _) => URL_SAFE_NO_PAD.encode_string(bytes, out),
+        (Value::String(Some(id)), Format::ShortMember) => write_short_member(out, id),
         (Value::String(Some(text)), _) => write_text(out, text, MAX_TEXT),
         (Value::String(None) | Value::Bytes(_) | Value::Records(_) | Value::NullStruct | Value::Withheld(_), _) => {}
     }
+}
+
+/// Member ids are a client id and a UUID, or only a UUID: `consumer-1-020eb1a9-d634-…` becomes `020eb1a9…`.
+#[cold]
+pub(super) fn write_short_member(out: &mut String, id: &[u8]) {
+    /// These characters are random, so they distinguish the members of a group.
+    const SHOWN: usize = 8;
+    const HEX_UUID: usize = 36;
+    const BASE64_UUID: usize = 22;
+    let is_hex = |uuid: &[u8]| {
+        uuid.iter().all(|byte| byte.is_ascii_hexdigit() || *byte == b'-')
+            && uuid.split(|byte| *byte == b'-').count() == 5
+    };
+    let (text, limit) = match id.last_chunk::<HEX_UUID>() {
+        Some(uuid) if is_hex(uuid) => (uuid.as_slice(), SHOWN + 1),
+        _ if id.len() == BASE64_UUID && !id.contains(&b' ') => (id, SHOWN + 1),
+        _ => (id, MAX_TEXT),
+    };
+    write_text(out, text, limit);
 }
 
 fn is_set(enumeration: &Enumeration) -> bool {

@@ -397,6 +397,20 @@ fn secrets_are_shown_by_size() {
 }
 
 #[test]
+fn shortens_member_ids() {
+    for (id, short) in [
+        ("c-1-020eb1a9-d634-490c-94ef-33e907caf4aa", "020eb1a9…"),
+        ("orders, payments-StreamThread-1-consumer-020eb1a9-d634-490c-94ef-33e907caf4aa", "020eb1a9…"),
+        ("g7upf1R2STKLQm9FmRxeiw", "g7upf1R2…"),
+        ("static-1", "static-1"),
+    ] {
+        let mut text = String::new();
+        super::slot::write_short_member(&mut text, id.as_bytes());
+        assert_eq!(text, short);
+    }
+}
+
+#[test]
 fn units_are_readable() {
     let text = |write: fn(&mut String, u64), number| {
         let mut text = String::new();
