@@ -33,9 +33,9 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use kafkascope_io::registry::user_info;
+use kafkascope_report::records;
 
-use crate::registry::user_info;
-use crate::report::records;
 use args::{Command, Common, RecordsArgs};
 use common::End;
 

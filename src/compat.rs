@@ -18,7 +18,7 @@ pub mod capture {
     /// Live capture from network interfaces.
     #[cfg(feature = "cli")]
     pub mod live {
-        pub use crate::live::*;
+        pub use kafkascope_io::live::*;
     }
 }
 
@@ -41,8 +41,8 @@ pub mod output {
 
     #[cfg(feature = "cli")]
     pub use {
-        crate::report::{colors, hex_dump, list, ndjson, reference_page, tree_json},
         kafkascope_analysis::{summary, zone},
+        kafkascope_report::{colors, hex_dump, list, ndjson, reference_page, tree_json},
     };
 
     /// Tables and wrapped text for terminals.
@@ -59,7 +59,7 @@ pub mod output {
         pub use kafkascope_protocol::render::tree_text::*;
 
         #[cfg(feature = "cli")]
-        pub use crate::report::tree_text::heading;
+        pub use kafkascope_report::tree_text::heading;
 
         /// Characters of a note that [`write_line`] keeps if lines have no maximum width.
         pub const NOTE_WIDTH: usize = 75;

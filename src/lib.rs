@@ -56,24 +56,6 @@ mod api;
 #[doc(hidden)]
 pub mod cli;
 mod compat;
-#[cfg(feature = "cli")]
-mod config;
-#[cfg(feature = "cli")]
-mod live;
-#[cfg(feature = "cli")]
-mod os;
-#[cfg(feature = "cli")]
-mod proxy;
-#[cfg(feature = "cli")]
-mod registry;
-#[cfg(feature = "cli")]
-mod report;
-#[cfg(feature = "cli")]
-mod slice;
-#[cfg(feature = "cli")]
-mod trust;
-#[cfg(feature = "cli")]
-mod tui;
 
 pub use api::{
     Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, RecordSchemas, Value, decode_request,
@@ -85,4 +67,4 @@ pub use compat::*;
 pub use kafkascope_base::time::Time;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
-pub use proxy::fuzzing;
+pub use kafkascope_proxy::fuzzing;

@@ -6,14 +6,14 @@ use anyhow::{Context, bail};
 use kafkascope_analysis::findings::{Thresholds, infos};
 use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_config::Config;
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions};
+use kafkascope_report::html::Contents;
 
 use super::args::{CheckArgs, Common};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input;
-use crate::config::Config;
-use crate::report::findings::{self, Baseline, CheckFormat, CheckOptions};
-use crate::report::html::Contents;
 
 /// Lines of a screen, for files and pipes.
 const HEIGHT: usize = 40;

@@ -9,16 +9,16 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
 use kafkascope_base::text::is_unsafe;
+use kafkascope_io::notes::Notes;
+use kafkascope_io::os::files::{self, Output, find_same};
+use kafkascope_io::os::progress::{self, Progress};
+use kafkascope_io::os::signals;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{Catalog, SchemaError};
 use kafkascope_protocol::render::tree_text::TreeOptions;
+use kafkascope_report::colors::Colors;
 
 use super::args::{Color, Common};
-use crate::os::files::{self, Output, find_same};
-use crate::os::progress::{self, Progress};
-use crate::os::signals;
-use crate::proxy::tap::Notes;
-use crate::report::colors::Colors;
 
 /// How a successful command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -150,7 +150,7 @@ pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()
         files::remove_unpublished();
         progress::remove();
         #[cfg(unix)]
-        crate::live::stop_all();
+        kafkascope_io::live::stop_all();
     })
 }
 

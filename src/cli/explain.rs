@@ -9,12 +9,14 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_analysis::log_messages;
+use kafkascope_io::os::files::Output;
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
 use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
 use kafkascope_protocol::paste::{self, PasteFormat, PastedBytes, PastedLog, Traffic, parse_log, parse_traffic};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
+use kafkascope_report::ndjson::{self, PastedMessage};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;
 
@@ -24,8 +26,6 @@ use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
 use super::requests::Requests;
 use super::values;
-use crate::os::files::Output;
-use crate::report::ndjson::{self, PastedMessage};
 
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;

@@ -3,13 +3,13 @@
 use std::io::{self, IsTerminal};
 
 use anyhow::{Context, bail};
+use kafkascope_report::exchanges;
+use kafkascope_report::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 use super::args::{Common, ExportArgs, ExportFormat};
 use super::common::{self, End};
 use super::filter::FormatTraits;
 use super::input;
-use crate::report::exchanges;
-use crate::report::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End> {
     let numbers = &arguments.selection.message;

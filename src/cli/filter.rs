@@ -5,10 +5,10 @@ use kafkascope_analysis::filter::{FIELDS, Filter, Source};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
+use kafkascope_report::html::Subject;
 
 use super::args::{CaptureOptions, Common};
 use super::common;
-use crate::report::html::Subject;
 
 /// Parses the filter, if there is one.
 pub(super) fn filter(common: &Common) -> anyhow::Result<Option<Filter>> {

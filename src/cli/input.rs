@@ -11,7 +11,9 @@ use anyhow::{Context, bail};
 use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_base::time::Time;
+use kafkascope_io::os::{progress, signals};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_report::format::{Format, FormatOptions};
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
@@ -20,8 +22,6 @@ use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::{summary, topics, values};
-use crate::os::{progress, signals};
-use crate::report::format::{Format, FormatOptions};
 
 /// Writes messages, or something about them: [`Format::write`].
 pub(super) type Write<'w> =

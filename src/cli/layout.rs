@@ -5,18 +5,18 @@ use std::io::Write;
 
 use anyhow::{Context, bail};
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_io::os::files::Output;
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
+use kafkascope_report::hex_dump::write_hex;
+use kafkascope_report::html::guide::guide_page;
+use kafkascope_report::html::reference;
+use kafkascope_report::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};
+use kafkascope_report::reference_page::{
+    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
+};
 
 use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
 use super::common::{self, End};
-use crate::os::files::Output;
-use crate::report::hex_dump::write_hex;
-use crate::report::html::guide::guide_page;
-use crate::report::html::reference;
-use crate::report::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};
-use crate::report::reference_page::{
-    BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
-};
 
 pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     let catalog = common::catalog(common)?;

@@ -1,12 +1,12 @@
 //! `kafkascope live`: captures messages from a network interface.
 
 use kafkascope_base::text::sanitize;
+use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Stop};
+use kafkascope_tui::Subject;
 
 use super::args::{Common, LiveArgs};
 use super::common::{self, End};
 use super::session::{Control, Session};
-use crate::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Stop};
-use crate::tui::Subject;
 
 pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> {
     let mut words = arguments.words.iter();

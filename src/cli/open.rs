@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_analysis::index::{Indexer, MessageIndex};
+use kafkascope_config::Config;
 use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_tui::{self as tui, ProxyInfo, Subject};
 
 use super::args::{Color, Common};
 use super::common::{self, End};
 use super::{filter, input, topics, values};
-use crate::config::Config;
-use crate::tui::{self, ProxyInfo, Subject};
 
 pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
@@ -110,7 +110,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         topics::report(&index.topics(), common);
         let end = end(outcome, index, &tui_options.subject);
         if is_working() || !indexing.is_finished() {
-            crate::os::files::remove_unpublished();
+            kafkascope_io::os::files::remove_unpublished();
             std::process::exit(common::exit(end).into());
         }
         end

@@ -7,6 +7,7 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches};
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_config::Config;
 use kafkascope_protocol::protocol::schema_files;
 
 use super::args::{
@@ -15,7 +16,6 @@ use super::args::{
 };
 use super::normalize::normalize;
 use super::{topics, values};
-use crate::config::Config;
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(

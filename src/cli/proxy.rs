@@ -8,18 +8,19 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use kafkascope_base::text::sanitize;
+use kafkascope_io::live::Recorder;
+use kafkascope_io::notes::Notes;
+use kafkascope_io::os::files::Readers;
+use kafkascope_io::os::process;
+use kafkascope_proxy::address::Address;
+use kafkascope_proxy::client_config::ClientConfig;
+use kafkascope_proxy::tap::{Limits, Masker, Tap};
+use kafkascope_proxy::{self as proxy, ProxyOptions};
+use kafkascope_tui::{ProxyInfo, Subject};
 
 use super::args::{Common, ProxyArgs};
 use super::common::{self, End};
 use super::session::{Control, Session};
-use crate::live::Recorder;
-use crate::os::files::Readers;
-use crate::os::process;
-use crate::proxy::address::Address;
-use crate::proxy::client_config::ClientConfig;
-use crate::proxy::tap::{Limits, Masker, Notes, Tap};
-use crate::proxy::{self, ProxyOptions};
-use crate::tui::{ProxyInfo, Subject};
 
 /// How often notes are printed.
 const TICK: Duration = Duration::from_millis(50);

@@ -9,21 +9,21 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_analysis::findings::Thresholds;
+use kafkascope_io::live::{Recorder, Ring};
+use kafkascope_io::os::files::find_same;
 use kafkascope_protocol::values::Patience;
+use kafkascope_report::format::Format;
+use kafkascope_report::records::{self, RecordsFormat};
+use kafkascope_report::{exchanges, findings, list};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
+use kafkascope_tui::{self as tui, Subject};
 
 use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
 use super::{check, open, topics, values};
-use crate::live::{Recorder, Ring};
-use crate::os::files::find_same;
-use crate::report::format::Format;
-use crate::report::records::{self, RecordsFormat};
-use crate::report::{exchanges, findings, list};
-use crate::tui::{self, Subject};
 
 /// How often to check whether the session has to end.
 const TICK: Duration = Duration::from_millis(50);

@@ -1,11 +1,12 @@
 //! `kafkascope show`: the trees of messages, as text or as a web page.
 
+use kafkascope_report::html::messages;
+use kafkascope_report::tree_text;
+
 use super::args::{Common, ShowArgs, ShowFormat};
 use super::common::End;
 use super::filter::{self, FormatTraits};
 use super::input;
-use crate::report::html::messages;
-use crate::report::tree_text;
 
 pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> {
     let numbers = &arguments.selection.message;

@@ -9,14 +9,14 @@ use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::matching::matching;
 use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_base::units::counted;
+use kafkascope_io::os::{progress, signals};
+use kafkascope_io::slice::{self, Withheld};
+use kafkascope_report::tls_notes::tls_notes;
 use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
 use super::{filter, input, topics, values};
-use crate::os::{progress, signals};
-use crate::report::tls_notes::tls_notes;
-use crate::slice::{self, Withheld};
 
 pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;

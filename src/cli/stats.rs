@@ -1,12 +1,12 @@
 //! `kafkascope stats`: what a capture contains.
 
 use anyhow::bail;
+use kafkascope_report::stats::{self, StatsFormat, StatsView};
 
 use super::args::{Common, StatsArgs};
 use super::common::End;
 use super::filter::FormatTraits;
 use super::input;
-use crate::report::stats::{self, StatsFormat, StatsView};
 
 pub(super) fn run(arguments: &StatsArgs, common: &Common) -> anyhow::Result<End> {
     let (format, by) = (arguments.format, arguments.by.map(StatsView::Table));

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use kafkascope_analysis::pipeline::{Summary, UNKNOWN_PROTOCOL};
 use kafkascope_base::units::plural;
+use kafkascope_report::tls_notes::tls_notes;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
-
-use crate::report::tls_notes::tls_notes;
 
 /// The summary for programs: all counts, also if they are 0.
 pub(super) fn json(summary: &Summary) -> String {

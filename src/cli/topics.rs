@@ -5,6 +5,9 @@ use std::sync::OnceLock;
 
 use anyhow::Context;
 use kafkascope_base::units::counted;
+use kafkascope_config::ConfigError;
+use kafkascope_config::topics::paths;
+use kafkascope_config::values::Setting;
 use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, uuid_text};
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::stream::KeyLog;
@@ -12,9 +15,6 @@ use kafkascope_traffic::topic_sources::{self, Pairs};
 
 use super::args::Common;
 use super::common;
-use crate::config::ConfigError;
-use crate::config::topics::paths;
-use crate::config::values::Setting;
 
 /// The names in all paths, those of the command line first. They are read once, because a path may be a pipe.
 pub(super) fn given(common: &Common, keys: &KeyLog) -> anyhow::Result<&'static Pairs> {

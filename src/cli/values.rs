@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, anyhow};
+use kafkascope_config::ConfigError;
+use kafkascope_config::values::ValueSettings;
+use kafkascope_io::registry::{Client, Credentials, Limits, Location, RemoteRegistry, Secret, Url, roots};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
 
 use super::args::{Command, Common, LiveArgs, ProxyArgs, SchemaCommand};
 use super::{common, filter};
-use crate::config::ConfigError;
-use crate::config::values::ValueSettings;
-use crate::registry::{Client, Credentials, Limits, Location, RemoteRegistry, Secret, Url, roots};
 
 /// The rules of the settings and of `--decode`, and the registry. Makes no request.
 pub(super) fn decoders(common: &Common) -> anyhow::Result<&'static Decoders> {

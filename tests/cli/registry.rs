@@ -1,6 +1,6 @@
 //! `--registry`, its settings, and `kafkascope schema fetch`.
 
-#[path = "../../src/registry/tests/server.rs"]
+#[path = "../../crates/kafkascope-io/src/registry/tests/server.rs"]
 mod server;
 
 use std::fs;

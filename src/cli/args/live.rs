@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use clap::Args;
 use kafkascope_base::quantity::duration;
+use kafkascope_io::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
+use kafkascope_report::format::Format;
 
 use super::{message_format, size, size_in};
-use crate::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
-use crate::report::format::Format;
 
 // Headings in the help.
 const RECORDING: &str = "Recording";

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use kafkascope_io::registry::Location;
 
 use super::values::location;
-use crate::registry::Location;
 
 /// The `schema` commands.
 #[derive(Debug, Subcommand)]

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
+use kafkascope_io::registry::Location;
 
 use super::DECODING;
-use crate::registry::Location;
 
 /// Formats and schemas of keys and values.
 #[derive(Debug, Args)]

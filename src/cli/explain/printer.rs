@@ -3,15 +3,15 @@
 use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::LARGE;
+use kafkascope_io::os::files::Output;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_report::html::Focus;
+use kafkascope_report::html::messages::{MessagePage, Section};
+use kafkascope_report::tree_json;
 
 use crate::cli::args::{Common, ExplainFormat};
 use crate::cli::common;
-use crate::os::files::Output;
-use crate::report::html::Focus;
-use crate::report::html::messages::{MessagePage, Section};
-use crate::report::tree_json;
 
 /// Trees are written at once, but a web page only when it is complete.
 pub(super) struct Printer<'c> {

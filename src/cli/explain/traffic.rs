@@ -8,6 +8,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect};
 use kafkascope_protocol::explain::Hint;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
+use kafkascope_report::ndjson::write_faults;
 use kafkascope_traffic::conversation::{Envelope, MessageKind};
 use kafkascope_traffic::dumps::{Conversations, DumpedMessage};
 use serde_json::{Value, json};
@@ -17,7 +18,6 @@ use super::write_parts;
 use crate::cli::args::{ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
 use crate::cli::values;
-use crate::report::ndjson::write_faults;
 
 pub(super) fn write(
     found: &Conversations<'_>,

@@ -2,6 +2,7 @@
 
 use std::io::Write;
 
+use kafkascope_io::os::files::Output;
 use kafkascope_protocol::dissect::{DecodeOptions, Format, Node, NodeKind, Part, Tree, dissect_value};
 use kafkascope_protocol::paste::{PasteFormat, PastedBytes};
 use kafkascope_protocol::render::json;
@@ -10,7 +11,6 @@ use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
 use super::printer::Printer;
 use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
-use crate::os::files::Output;
 
 /// The node of the key or value, after the root.
 const VALUE_NODE: usize = 1;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::bail;
+use kafkascope_io::registry::download::Download;
+use kafkascope_io::registry::{Limits, Location};
 
 use crate::cli::args::{Common, FetchArgs};
 use crate::cli::common::{self, End};
 use crate::cli::values;
-use crate::registry::download::Download;
-use crate::registry::{Limits, Location};
 
 /// Number of skipped schemas that are named.
 const MAX_NAMED: usize = 10;

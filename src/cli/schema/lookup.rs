@@ -3,8 +3,7 @@
 use anyhow::anyhow;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::{Catalog, Schema, Side, VersionRange};
-
-use crate::report::colors::Colors;
+use kafkascope_report::colors::Colors;
 
 /// How text is laid out.
 #[derive(Debug, Clone, Copy)]

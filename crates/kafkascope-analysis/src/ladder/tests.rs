@@ -8,6 +8,8 @@ use kafkascope_traffic::conversation::Options;
 use super::*;
 use crate::index::{Indexer, Step};
 
+type Filter<'f> = &'f dyn Fn(&Entry) -> bool;
+
 fn generations(ladder: &Ladder) -> Vec<&Generation> {
     ladder.arrows.iter().flat_map(|arrow| &arrow.generations).collect()
 }
@@ -28,7 +30,7 @@ fn filters_and_scopes_change_no_facts() {
     assert_eq!((all[2].cause, all[2].client.as_deref()), (Cause::TimedOut, Some("thumbnails-2")));
 
     let second = whole.arrows.iter().filter(|arrow| !arrow.generations.is_empty()).nth(1).unwrap().row.index;
-    let filters: [(&str, &dyn Fn(&Entry) -> bool); 6] = [
+    let filters: [(&str, Filter<'_>); 6] = [
         ("requests", &|entry| entry.side == Side::Request),
         ("responses", &|entry| entry.side == Side::Response),
         ("heartbeats", &|entry| entry.key == Some(ApiKey::HEARTBEAT)),

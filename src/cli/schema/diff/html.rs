@@ -4,11 +4,11 @@ use std::io;
 
 use kafkascope_protocol::protocol::{Schema, SchemaField, VersionRange};
 use kafkascope_protocol::render::schema_text::write_schema;
+use kafkascope_report::html::schema_diff::{MessageDiff, SchemaDiff};
 
 use super::subject::Message;
 use super::wording::{NO_ENTRIES, entries, hidden_descriptions};
 use super::{Report, Section};
-use crate::report::html::schema_diff::{MessageDiff, SchemaDiff};
 
 pub(super) fn page(report: &Report, descriptions: bool) -> io::Result<String> {
     let mut messages: Vec<_> = report.sections.iter().map(|section| message(section, descriptions)).collect();

@@ -1,0 +1,472 @@
+//! Actions that keys can be bound to. One table has their keys, their names in the settings, and their help.
+//!
+//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). Then update the tables
+//! in `docs/tui.md` with `KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys`.
+
+/// Something that a key does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    Move(Motion),
+    Show(ViewKind),
+    NextPane,
+    PreviousPane,
+    Open,
+    View,
+    SideBySide,
+    Compare,
+    Toggle,
+    ToggleAll,
+    SelectRange,
+    Escape,
+    Back,
+    GoTo,
+    NextMessage,
+    PreviousMessage,
+    Pair,
+    NextProblem,
+    PreviousProblem,
+    NextInConnection,
+    PreviousInConnection,
+    SetMark,
+    GoToMark,
+    Search,
+    SearchNext,
+    SearchPrevious,
+    Filter,
+    Include,
+    Exclude,
+    Zoom,
+    CycleLayout,
+    Narrower,
+    Wider,
+    Taller,
+    Shorter,
+    Detail,
+    NextBuffer,
+    HexWidth,
+    Offsets,
+    TimeFormat,
+    Columns,
+    Mouse,
+    Follow,
+    Pause,
+    Sort,
+    Copy,
+    Save,
+    Help,
+    Redraw,
+    Suspend,
+    Cancel,
+    Quit,
+}
+
+impl Action {
+    /// Whether the action is newer than the first settings files, which may have bound its default keys to others.
+    pub(crate) fn yields_keys(self) -> bool {
+        matches!(self, Self::SelectRange | Self::Show(ViewKind::Traffic | ViewKind::Records))
+    }
+
+    /// Whether the action is about the selected message or the panes that show it.
+    pub fn needs_message(self) -> bool {
+        !matches!(
+            self,
+            Self::Show(_)
+                | Self::Filter
+                | Self::Follow
+                | Self::Pause
+                | Self::TimeFormat
+                | Self::Mouse
+                | Self::Help
+                | Self::Redraw
+                | Self::Suspend
+                | Self::Cancel
+                | Self::Quit
+        )
+    }
+}
+
+/// What the upper part of the window shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum ViewKind {
+    #[default]
+    Messages,
+    Exchanges,
+    Overview,
+    Findings,
+    Ladder,
+    Connections,
+    Traffic,
+    Records,
+}
+
+impl ViewKind {
+    /// All views with their names, in the order of their keys.
+    pub const ALL: [(Self, &'static str); 8] = [
+        (Self::Messages, "messages"),
+        (Self::Exchanges, "exchanges"),
+        (Self::Overview, "overview"),
+        (Self::Findings, "findings"),
+        (Self::Ladder, "ladder"),
+        (Self::Connections, "connections"),
+        (Self::Traffic, "traffic"),
+        (Self::Records, "records"),
+    ];
+
+    pub fn name(self) -> &'static str {
+        Self::ALL.iter().find(|(view, _)| *view == self).map_or("", |(_, name)| name)
+    }
+
+    /// Whether it lists messages above the tree and the bytes.
+    pub fn is_list(self) -> bool {
+        matches!(self, Self::Messages | Self::Exchanges)
+    }
+
+    /// The name in narrow windows. The overview and the findings are named after the commands that print them.
+    pub fn short_name(self) -> &'static str {
+        match self {
+            Self::Messages => "msgs",
+            Self::Exchanges => "exch",
+            Self::Overview => "stats",
+            Self::Findings => "check",
+            Self::Ladder => "ladder",
+            Self::Connections => "conns",
+            Self::Traffic => "traffic",
+            Self::Records => "records",
+        }
+    }
+}
+
+/// A movement in the focused pane.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Motion {
+    Up,
+    Down,
+    Left,
+    Right,
+    PageUp,
+    PageDown,
+    HalfPageUp,
+    HalfPageDown,
+    First,
+    Last,
+    LineStart,
+    LineEnd,
+}
+
+/// An action and its default keys.
+#[derive(Debug, Clone, Copy)]
+pub struct Entry {
+    pub action: Action,
+    /// Name in the settings.
+    pub name: &'static str,
+    /// In the format of [`Keys`](super::keys::Keys).
+    pub keys: &'static [&'static str],
+    pub help: &'static str,
+}
+
+const fn entry(action: Action, name: &'static str, keys: &'static [&'static str], help: &'static str) -> Entry {
+    Entry { action, name, keys, help }
+}
+
+use Action::{Move, Show};
+
+/// All actions by topic, in the order of the help.
+pub const TOPICS: [(&str, &[Entry]); 8] = [
+    (
+        "Movement",
+        &[
+            entry(Move(Motion::Up), "up", &["up", "k"], "Up"),
+            entry(Move(Motion::Down), "down", &["down", "j"], "Down"),
+            entry(Move(Motion::Left), "left", &["left", "h"], "Left; in the tree: fold, or go to the parent"),
+            entry(
+                Move(Motion::Right),
+                "right",
+                &["right", "l"],
+                "Right; in the tree: unfold, or go to the first child",
+            ),
+            entry(Move(Motion::PageUp), "page-up", &["pageup", "ctrl-b"], "Page up"),
+            entry(Move(Motion::PageDown), "page-down", &["pagedown", "ctrl-f"], "Page down"),
+            entry(Move(Motion::HalfPageUp), "half-page-up", &["ctrl-u"], "Half a page up"),
+            entry(Move(Motion::HalfPageDown), "half-page-down", &["ctrl-d"], "Half a page down"),
+            entry(Move(Motion::First), "first", &["g g", "ctrl-home"], "Go to the beginning"),
+            entry(Move(Motion::Last), "last", &["G", "ctrl-end"], "Go to the end"),
+            entry(
+                Move(Motion::LineStart),
+                "line-start",
+                &["home", "0"],
+                "Go to the beginning; in the bytes: of the row",
+            ),
+            entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end; in the bytes: of the row"),
+            entry(Action::NextPane, "next-pane", &["tab"], "Next pane"),
+            entry(Action::PreviousPane, "previous-pane", &["shift-tab"], "Previous pane"),
+            entry(Action::GoTo, "go-to", &[":"], "Go to a message, time, correlation id or offset (0x2a)"),
+            entry(Action::Back, "back", &["ctrl-o"], "Go back to where you were before a jump"),
+        ],
+    ),
+    (
+        "Views",
+        &[
+            entry(Show(ViewKind::Messages), "messages", &["1"], "Messages"),
+            entry(Show(ViewKind::Exchanges), "exchanges", &["2"], "Requests with their responses"),
+            entry(Show(ViewKind::Overview), "overview", &["3"], "Clients, APIs, topics, groups, errors"),
+            entry(Show(ViewKind::Findings), "findings", &["4"], "Problems and the messages that prove them"),
+            entry(
+                Show(ViewKind::Ladder),
+                "ladder",
+                &["5"],
+                "Arrows between clients and brokers; again: client or group",
+            ),
+            entry(Show(ViewKind::Connections), "connections", &["6"], "TCP and TLS of connections; failed attempts"),
+            entry(Show(ViewKind::Traffic), "traffic", &["7"], "Requests, bytes, delay and errors over time"),
+            entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
+        ],
+    ),
+    (
+        "Messages",
+        &[
+            entry(Action::Pair, "pair", &["p"], "Go from a request to its response, or back"),
+            entry(Action::SideBySide, "side-by-side", &["r"], "Show request and response side by side"),
+            entry(Action::Compare, "compare", &["="], "Compare with a marked message"),
+            entry(Action::NextProblem, "next-fault", &["e"], "Next fault or error code"),
+            entry(Action::PreviousProblem, "previous-fault", &["E"], "Previous fault or error code"),
+            entry(Action::NextInConnection, "next-in-connection", &["]"], "Next message of the connection"),
+            entry(Action::PreviousInConnection, "previous-in-connection", &["["], "Previous message of the connection"),
+            entry(Action::NextMessage, "next-message", &["J", "shift-down"], "Next message, from any pane"),
+            entry(Action::PreviousMessage, "previous-message", &["K", "shift-up"], "Previous message, from any pane"),
+            entry(Action::SetMark, "set-mark", &["m"], "Mark the message with a letter"),
+            entry(Action::GoToMark, "go-to-mark", &["'"], "Go to the message marked with a letter"),
+            entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
+            entry(Action::Sort, "sort", &["S"], "Sort by delay, by size, or as captured"),
+            entry(Action::Pause, "pause", &["P"], "Pause or resume; new messages are kept"),
+        ],
+    ),
+    (
+        "Tree and bytes",
+        &[
+            entry(Action::Open, "open", &["enter"], "Go to the message's tree; in the tree: unfold or read"),
+            entry(Action::View, "view", &["v"], "Read a long value: text or JSON, and its bytes"),
+            entry(Action::Toggle, "toggle", &["space"], "Fold or unfold; in the list: select several rows"),
+            entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
+            entry(Action::SelectRange, "select-range", &["V"], "Select a range of bytes, or of time in the traffic"),
+            entry(Action::NextBuffer, "next-buffer", &["b"], "Switch between the frame and decompressed data"),
+        ],
+    ),
+    (
+        "Search",
+        &[
+            entry(Action::Search, "search", &["/"], "Search for text, 0x00ff or /regex/"),
+            entry(Action::SearchNext, "search-next", &["n"], "Next match"),
+            entry(Action::SearchPrevious, "search-previous", &["N"], "Previous match"),
+            entry(Action::Filter, "filter", &["f"], "List only messages that match a filter"),
+            entry(Action::Include, "include", &["a"], "Add the selected value to the filter"),
+            entry(Action::Exclude, "exclude", &["A"], "Exclude the selected value"),
+        ],
+    ),
+    (
+        "Display",
+        &[
+            entry(Action::Zoom, "zoom", &["\\"], "Show only this pane, or all again"),
+            entry(Action::CycleLayout, "layout", &["|"], "Change how the panes are arranged"),
+            entry(Action::Narrower, "narrower", &["<"], "Make the tree narrower"),
+            entry(Action::Wider, "wider", &[">"], "Make the tree wider"),
+            entry(Action::Taller, "taller", &["+"], "Make the list taller; in the traffic: zoom in"),
+            entry(Action::Shorter, "shorter", &["-"], "Make the list shorter; in the traffic: zoom out"),
+            entry(Action::Detail, "detail", &["i"], "Show or hide details of the field or the byte"),
+            entry(Action::HexWidth, "hex-width", &["w"], "Bytes per row: 8, 16, 32, or as many as fit"),
+            entry(Action::Offsets, "offsets", &["o"], "Offsets in the frame, the TCP stream or the file"),
+            entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
+            entry(Action::Columns, "columns", &["C"], "Choose the columns of the list"),
+            entry(Action::Mouse, "mouse", &["M"], "Turn the mouse off to select text, or on again"),
+        ],
+    ),
+    (
+        "Copy and save",
+        &[
+            entry(Action::Copy, "copy", &["c"], "Copy the field or range: hex, value, path, JSON, code"),
+            entry(Action::Save, "save", &["s"], "Save messages to a file"),
+        ],
+    ),
+    (
+        "General",
+        &[
+            entry(Action::Help, "help", &["?", "f1"], "Show this help"),
+            entry(Action::Escape, "escape", &["esc"], "Stop a search; undo zoom, selection, sort or filter"),
+            entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
+            entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
+            entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or other work; quit if there is none"),
+            entry(Action::Quit, "quit", &["q"], "Quit"),
+        ],
+    ),
+];
+
+/// What people come to do, and the actions that it takes. The help starts with them.
+pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
+    ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
+    ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
+    (
+        "Inspect bytes",
+        &[(Action::GoTo, "go to 0x2a"), (Action::Detail, "read as int, varint"), (Action::SelectRange, "select")],
+    ),
+    (
+        "Read records",
+        &[(Show(ViewKind::Records), "all records"), (Action::View, "value"), (Action::NextMessage, "next one")],
+    ),
+    (
+        "Find a spike",
+        &[(Show(ViewKind::Traffic), "traffic"), (Action::Taller, "zoom in"), (Action::Open, "its messages")],
+    ),
+    ("See the response", &[(Action::Pair, "go to it"), (Action::SideBySide, "side by side")]),
+    (
+        "List fewer messages",
+        &[(Action::Filter, "filter"), (Action::Include, "by this value"), (Action::Escape, "all again")],
+    ),
+    ("Find text or bytes", &[(Action::Search, "search"), (Action::SearchNext, "next match")]),
+    ("Go to a number or time", &[(Action::GoTo, "go to"), (Action::Back, "back")]),
+    ("Find slow requests", &[(Show(ViewKind::Exchanges), "exchanges"), (Action::Sort, "sort by delay")]),
+    ("See clients and topics", &[(Show(ViewKind::Overview), "overview"), (Action::Open, "their messages")]),
+    ("Follow a rebalance", &[(Show(ViewKind::Ladder), "ladder"), (Move(Motion::Right), "next generation")]),
+    ("Check TCP and TLS", &[(Show(ViewKind::Connections), "connections")]),
+    ("Compare two messages", &[(Action::SetMark, "mark one"), (Action::Compare, "compare with it")]),
+    ("Copy or save", &[(Action::Copy, "a field"), (Action::Save, "messages as a capture, JSON or table")]),
+    (
+        "Get more room",
+        &[(Action::Zoom, "only this pane"), (Action::Wider, "wider tree"), (Action::Narrower, "wider bytes")],
+    ),
+];
+
+/// Keys for the bottom line, the most useful first.
+type Hints<const N: usize> = [(Action, &'static str); N];
+
+pub const LIST_HINTS: Hints<16> = [
+    (Action::Open, "open"),
+    (Action::Filter, "filter"),
+    (Action::Search, "search"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::NextProblem, "problem"),
+    (Action::View, "view"),
+    (Action::Pair, "pair"),
+    (Action::SideBySide, "side by side"),
+    (Action::Sort, "sort"),
+    (Action::Save, "save"),
+    (Action::GoTo, "go to"),
+    (Action::Toggle, "select"),
+    (Action::NextPane, "pane"),
+    (Action::Follow, "follow"),
+    (Action::CycleLayout, "layout"),
+];
+pub const BYTES_HINTS: Hints<12> = [
+    (Action::Detail, "read as int, varint…"),
+    (Action::GoTo, "offset"),
+    (Action::SelectRange, "select"),
+    (Action::Help, "help"),
+    (Action::Copy, "copy"),
+    (Action::Escape, "list"),
+    (Action::Quit, "quit"),
+    (Action::Offsets, "frame, stream or file"),
+    (Action::NextPane, "pane"),
+    (Action::NextBuffer, "decompressed"),
+    (Action::HexWidth, "width"),
+    (Action::Zoom, "zoom"),
+];
+/// While a range of bytes is selected.
+pub const RANGE_HINTS: Hints<6> = [
+    (Action::Move(Motion::Right), "extend"),
+    (Action::Copy, "copy"),
+    (Action::Detail, "read as int, varint…"),
+    (Action::Escape, "clear"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+pub const TRAFFIC_HINTS: Hints<11> = [
+    (Action::Open, "list messages"),
+    (Action::Taller, "zoom in"),
+    (Action::Shorter, "out"),
+    (Action::SelectRange, "select range"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::Move(Motion::Right), "next traffic"),
+    (Action::NextProblem, "next error"),
+    (Action::Filter, "filter"),
+    (Action::TimeFormat, "time of day"),
+    (Action::Escape, "close"),
+];
+pub const RECORDS_HINTS: Hints<7> = [
+    (Action::Open, "its bytes"),
+    (Action::View, "value"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::TimeFormat, "time of day"),
+];
+pub const TREE_HINTS: Hints<14> = [
+    (Action::Open, "unfold"),
+    (Action::View, "view"),
+    (Action::Copy, "copy"),
+    (Action::Search, "search"),
+    (Action::Escape, "list"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::NextPane, "bytes"),
+    (Action::NextMessage, "next message"),
+    (Action::Include, "filter by value"),
+    (Action::Pair, "pair"),
+    (Action::Zoom, "zoom"),
+    (Action::Detail, "detail"),
+    (Action::NextBuffer, "decompressed"),
+];
+pub const OVERVIEW_HINTS: Hints<6> = [
+    (Action::Open, "list messages"),
+    (Action::Move(Motion::Right), "next table"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+pub const FINDINGS_HINTS: Hints<5> = [
+    (Action::Open, "evidence"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+pub const CONNECTIONS_HINTS: Hints<6> = [
+    (Action::Open, "list messages"),
+    (Action::Show(ViewKind::Findings), "findings"),
+    (Action::Filter, "filter"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// While a message that proves a finding is shown.
+pub const EVIDENCE_HINTS: Hints<7> = [
+    (Action::Open, "next evidence"),
+    (Action::SearchPrevious, "previous"),
+    (Action::NextPane, "message"),
+    (Action::Show(ViewKind::Ladder), "ladder"),
+    (Action::Escape, "close"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// For the ladder of a client.
+pub const CLIENT_HINTS: Hints<5> = [
+    (Action::Open, "open"),
+    (Action::Show(ViewKind::Ladder), "its group"),
+    (Action::Show(ViewKind::Overview), "other clients"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+];
+/// For the ladder of a group.
+pub const GROUP_HINTS: Hints<6> = [
+    (Action::Open, "open"),
+    (Action::Move(Motion::Right), "next generation"),
+    (Action::Show(ViewKind::Ladder), "only this client"),
+    (Action::Help, "help"),
+    (Action::Quit, "quit"),
+    (Action::Show(ViewKind::Overview), "other groups"),
+];
+
+pub fn all() -> impl Iterator<Item = &'static Entry> {
+    TOPICS.iter().flat_map(|(_, entries)| *entries)
+}

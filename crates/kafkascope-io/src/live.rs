@@ -1,0 +1,462 @@
+//! Live capture from network interfaces.
+//!
+//! Capturing needs privileges, so a separate program does it, and its output is read like any piped capture. This is
+//! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
+//! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
+//! saved to files.
+
+mod error;
+mod recorder;
+mod tool;
+
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+pub use error::LiveError;
+pub use recorder::{Recorder, Ring};
+use tool::Tool;
+
+#[cfg(test)]
+mod tests;
+
+/// Default number of bytes to capture per packet: more than any packet has.
+pub const DEFAULT_SNAP_LENGTH: u32 = 262_144;
+/// Default size of the system's packet buffer in MiB: a third of a second at 200 MB/s.
+pub const DEFAULT_BUFFER: u32 = 64;
+/// Default capture filter: TCP on all ports, because Kafka is detected by content; tunnels that may carry it (VXLAN,
+/// Geneve, GRE, IP in IP, MPLS in IP); IP fragments, which have no ports; IPv6 with extension headers; and frames with
+/// VLAN tags, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
+/// interfaces such as `any`.
+pub const DEFAULT_FILTER: &str = "tcp or udp port 4789 or udp port 8472 or udp port 6081 or \
+     ip proto 4 or ip proto 41 or ip proto 47 or \
+     ip proto 51 or ip proto 137 or ip6 proto 4 or ip6 proto 41 or ip6 proto 47 or ip6 proto 51 or ip6 proto 137 or \
+     ip[6:2] & 0x1fff != 0 or ip6[6] = 44 or ip6[6] = 0 or ip6[6] = 43 or ip6[6] = 60 or \
+     ether proto 0x8100 or ether proto 0x88a8 or ether proto 0x9100 or \
+     ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864";
+
+/// Exit code of `kafkascope-capture` when it can't open the interface, or the interface disappears.
+pub const EXIT_FAILED: u8 = 1;
+/// Exit code of `kafkascope-capture` when it was built without libpcap (`EX_UNAVAILABLE` of sysexits.h).
+pub const EXIT_UNAVAILABLE: u8 = 69;
+/// Exit code of `kafkascope-capture` when it doesn't have sufficient privileges (`EX_NOPERM` of sysexits.h).
+pub const EXIT_NOT_PERMITTED: u8 = 77;
+
+/// Options of a live capture.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiveOptions {
+    /// The interface, or `any`.
+    pub interface: String,
+    /// A capture filter, see pcap-filter(7).
+    pub filter: String,
+    /// Maximum number of bytes to capture per packet.
+    pub snap_length: u32,
+    /// Size of the system's packet buffer in MiB.
+    pub buffer: u32,
+    /// Whether to capture traffic between other hosts.
+    pub promiscuous: bool,
+    /// Stop after this number of packets.
+    pub packets: Option<u64>,
+    /// Stop after this number of bytes.
+    pub bytes: Option<u64>,
+}
+
+/// A running capture.
+#[derive(Debug)]
+pub struct Live {
+    capturing: Arc<Capturing>,
+    feed: Feed,
+}
+
+/// Ends a capture from any thread. Packets that were captured before are still read.
+#[derive(Debug, Clone)]
+pub struct Stop(Arc<Capturing>);
+
+/// The output of the capturing program.
+///
+/// Returns an error at the end if the program failed, for example because the interface has disappeared. Dropping the
+/// feed ends the program and completes the recording.
+#[derive(Debug)]
+pub struct Feed {
+    first: Cursor<Vec<u8>>,
+    /// None after the end.
+    stdout: Option<ChildStdout>,
+    capturing: Arc<Capturing>,
+    recorder: Option<Recorder>,
+    bytes: u64,
+    byte_limit: u64,
+    /// Remaining time and number of bytes for a program that was asked to end.
+    patience: Duration,
+    rest: u64,
+    ended: bool,
+}
+
+/// The capturing program.
+#[derive(Debug)]
+struct Capturing {
+    tool: Tool,
+    child: Mutex<Child>,
+    /// [`GRACE`], except in tests.
+    grace: Duration,
+    /// Whether it was asked to end.
+    stopped: AtomicBool,
+    /// Set whenever the feed had to wait for it, so that no packets were queued.
+    is_caught_up: AtomicBool,
+    notes: Mutex<Notes>,
+}
+
+/// The last lines of the program's standard error output.
+#[derive(Debug, Default)]
+struct Notes {
+    lines: Vec<String>,
+    reader: Option<JoinHandle<()>>,
+}
+
+/// Number of lines to keep.
+const NOTES: usize = 16;
+/// Maximum length of a line.
+const NOTE_LENGTH: u64 = 1024;
+/// Time for a program to end after it was asked to, or after it has closed its output.
+const GRACE: Duration = Duration::from_secs(2);
+/// Interval for checking whether a silent program was asked to end.
+const TICK: Duration = Duration::from_millis(200);
+/// A program that is silent for this time has no packets queued.
+const SILENCE: Duration = Duration::from_millis(20);
+
+/// The programs that were started, for `stop_all`.
+static STARTED: Mutex<Vec<Weak<Capturing>>> = Mutex::new(Vec::new());
+
+/// Ends all captures before the process ends without destructors. Signals from the terminal don't reach them.
+#[cfg(unix)]
+pub fn stop_all() {
+    for capturing in lock(&STARTED).iter().filter_map(Weak::upgrade) {
+        capturing.stop();
+    }
+}
+
+/// Lists the interfaces as lines of text, which may contain any characters.
+///
+/// # Errors
+/// When there is no capturing program, or it fails.
+pub fn interfaces() -> Result<Vec<String>, LiveError> {
+    tool::try_tools("list interfaces", |tool| {
+        let output = command(tool, &[tool::LIST.to_owned()]).stderr(Stdio::piped()).output();
+        let output = output.map_err(|error| LiveError::cannot_run(tool, &error))?;
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect::<Vec<_>>();
+        if output.status.success() {
+            return Ok(text(&output.stdout));
+        }
+        Err(LiveError::of(tool, None, output.status.code(), &text(&output.stderr)))
+    })
+}
+
+impl Live {
+    /// Starts a capturing program and waits until it has opened the interface.
+    ///
+    /// # Errors
+    /// When there is no such program, or it can't capture.
+    pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
+        tool::try_tools(&format!("capture on {}", options.interface), |tool| Self::start_with(tool, options, GRACE))
+    }
+
+    fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Self, LiveError> {
+        let mut command = command(tool, &tool.arguments(options));
+        // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
+        #[cfg(unix)]
+        if !tool.lag().is_zero() {
+            std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        }
+        let mut child = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .map_err(|error| LiveError::cannot_run(tool, &error))?;
+        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+        let capturing = Arc::new(Capturing {
+            tool: tool.clone(),
+            child: Mutex::new(child),
+            grace,
+            stopped: AtomicBool::new(false),
+            is_caught_up: AtomicBool::new(false),
+            notes: Mutex::default(),
+        });
+        lock(&STARTED).retain(|earlier| earlier.strong_count() > 0);
+        lock(&STARTED).push(Arc::downgrade(&capturing));
+        if let Some(stderr) = stderr {
+            let owner = capturing.clone();
+            let reader = thread::spawn(move || owner.read_notes(stderr));
+            lock(&capturing.notes).reader = Some(reader);
+        }
+        let Some(mut stdout) = stdout else {
+            return Err(LiveError::cannot_run(tool, &io::ErrorKind::BrokenPipe.into()));
+        };
+        #[cfg(target_os = "linux")]
+        kafkascope_traffic::capture::enlarge_pipe(&stdout);
+        // The header is written when the interface is open.
+        let mut first = vec![0; 1 << 16];
+        let count = loop {
+            match stdout.read(&mut first) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => break read.unwrap_or(0),
+            }
+        };
+        first.truncate(count);
+        if count == 0 {
+            let code = capturing.wait();
+            return Err(LiveError::of(tool, Some(&options.interface), code, &capturing.notes()));
+        }
+        let feed = Feed {
+            first: Cursor::new(first),
+            stdout: Some(stdout),
+            capturing: capturing.clone(),
+            recorder: None,
+            bytes: 0,
+            byte_limit: options.bytes.unwrap_or(u64::MAX),
+            patience: grace,
+            // The content of the system's buffer, with headers.
+            rest: (u64::from(options.buffer) << 21).saturating_add(1 << 20),
+            ended: false,
+        };
+        Ok(Self { capturing, feed })
+    }
+
+    /// Saves all packets to files.
+    pub fn record(&mut self, recorder: Recorder) {
+        self.feed.recorder = Some(recorder);
+    }
+
+    /// Returns a handle for ending the capture.
+    pub fn stop(&self) -> Stop {
+        Stop(self.capturing.clone())
+    }
+
+    /// Returns the captured data.
+    pub fn into_feed(self) -> Feed {
+        self.feed
+    }
+}
+
+impl Stop {
+    /// Ends the capture at once. dumpcap and tcpdump lose the packets that the system hasn't passed to them yet.
+    pub fn stop(&self) {
+        self.0.stop();
+    }
+
+    /// Ends the capture as soon as the program has all packets up to now. This blocks for up to a few seconds, in which
+    /// another thread must read the feed.
+    pub fn drain(&self) {
+        let Self(capturing) = self;
+        let lag = capturing.tool.lag();
+        let is_running = || !capturing.stopped.load(Ordering::Relaxed);
+        if !lag.is_zero() && is_running() {
+            thread::sleep(lag);
+            capturing.is_caught_up.store(false, Ordering::Relaxed);
+            let deadline = Instant::now() + GRACE;
+            while is_running() && !capturing.is_caught_up.load(Ordering::Relaxed) && Instant::now() < deadline {
+                thread::sleep(SILENCE);
+            }
+        }
+        capturing.stop();
+    }
+
+    /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
+    pub fn drops(&self) -> Option<String> {
+        if self.0.tool.reports_drops() {
+            return None;
+        }
+        let notes = self.0.notes();
+        notes.into_iter().find(|note| note.contains("dropped by") && !note.starts_with("0 "))
+    }
+}
+
+impl Read for Feed {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.ended || buffer.is_empty() {
+            return Ok(0);
+        }
+        let mut count = self.first.read(buffer)?;
+        if count == 0 {
+            count = self.read_more(buffer)?;
+        }
+        if count == 0 {
+            self.ended = true;
+            self.stdout = None;
+            self.finish()?;
+            let code = self.capturing.wait();
+            if code != Some(0) && !self.capturing.stopped.load(Ordering::Relaxed) {
+                return Err(io::Error::other(error::last_words(&self.capturing.notes())));
+            }
+            return Ok(0);
+        }
+        if let Some(recorder) = &mut self.recorder {
+            recorder.take(buffer.get(..count).unwrap_or_default())?;
+        }
+        self.bytes = self.bytes.saturating_add(count as u64);
+        if self.capturing.stopped.load(Ordering::Relaxed) {
+            self.rest = self.rest.saturating_sub(count as u64);
+        }
+        if self.bytes >= self.byte_limit {
+            self.capturing.stop();
+        }
+        Ok(count)
+    }
+}
+
+impl Feed {
+    /// Reads more output. Kills a program that continues after it was asked to end.
+    fn read_more(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            if self.patience.is_zero() || self.rest == 0 {
+                // This isn't permitted if it runs as another user. It then ends when it writes to the closed pipe.
+                self.stdout = None;
+                let _ = lock(&self.capturing.child).kill();
+                return Ok(0);
+            }
+            let Some(stdout) = &mut self.stdout else { return Ok(0) };
+            let was_stopped = self.capturing.stopped.load(Ordering::Relaxed);
+            let start = Instant::now();
+            let is_there = wait_for(stdout, self.patience.min(TICK));
+            if start.elapsed() >= SILENCE {
+                self.capturing.is_caught_up.store(true, Ordering::Relaxed);
+            }
+            if was_stopped {
+                // Only count the time spent waiting: all captured packets are read, however long that takes.
+                self.patience = self.patience.saturating_sub(start.elapsed());
+            }
+            if is_there {
+                return stdout.read(buffer);
+            }
+        }
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.recorder.as_mut().map_or(Ok(()), Recorder::finish)
+    }
+}
+
+impl Drop for Feed {
+    fn drop(&mut self) {
+        if self.ended {
+            return;
+        }
+        if self.recorder.is_some() {
+            let stop = Stop(self.capturing.clone());
+            thread::spawn(move || stop.drain());
+            // The recording must not end in the middle of a packet.
+            let mut rest = vec![0; 1 << 16];
+            while self.read(&mut rest).is_ok_and(|count| count > 0) {}
+        }
+        self.capturing.stop();
+        self.stdout = None;
+        self.capturing.wait();
+    }
+}
+
+impl Capturing {
+    /// Asks the program to end.
+    fn stop(&self) {
+        let mut child = lock(&self.child);
+        if self.stopped.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        // If it has ended, its process id may have been reused.
+        if matches!(child.try_wait(), Ok(None)) {
+            terminate(&mut child);
+        }
+    }
+
+    /// Waits for the program and returns its exit code. Kills it if it doesn't end in time.
+    fn wait(&self) -> Option<i32> {
+        let deadline = Instant::now() + self.grace;
+        let code = loop {
+            let mut child = lock(&self.child);
+            match child.try_wait() {
+                Ok(Some(status)) => break status.code(),
+                Ok(None) if Instant::now() < deadline => {}
+                // Don't wait for a program that can't be killed.
+                _ => break child.kill().and_then(|()| child.wait()).ok().and_then(|status| status.code()),
+            }
+            drop(child);
+            thread::sleep(Duration::from_millis(2));
+        };
+        let reader = lock(&self.notes).reader.take();
+        if let Some(reader) = reader {
+            // A grandchild may keep the pipe open.
+            while !reader.is_finished() && Instant::now() < deadline {
+                thread::sleep(Duration::from_millis(2));
+            }
+        }
+        code
+    }
+
+    fn read_notes(&self, stderr: ChildStderr) {
+        let mut stderr = BufReader::new(stderr);
+        loop {
+            let mut line = Vec::new();
+            match stderr.by_ref().take(NOTE_LENGTH).read_until(b'\n', &mut line) {
+                Ok(0) | Err(_) => return,
+                Ok(_) => {}
+            }
+            let line = String::from_utf8_lossy(&line).trim().to_owned();
+            if !line.is_empty() {
+                let lines = &mut lock(&self.notes).lines;
+                if lines.len() >= NOTES {
+                    lines.remove(0);
+                }
+                lines.push(line);
+            }
+        }
+    }
+
+    fn notes(&self) -> Vec<String> {
+        lock(&self.notes).lines.clone()
+    }
+}
+
+fn command(tool: &Tool, arguments: &[String]) -> Command {
+    let mut command = Command::new(tool.path());
+    command.args(arguments).stdin(Stdio::null());
+    command
+}
+
+/// Waits until data or the end can be read. Returns false on timeout.
+#[cfg(unix)]
+fn wait_for(stdout: &ChildStdout, longest: Duration) -> bool {
+    use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+    use std::os::fd::AsFd;
+
+    let longest = PollTimeout::try_from(longest.max(Duration::from_millis(1))).unwrap_or(PollTimeout::ZERO);
+    // For errors other than signals, reading reports the cause.
+    match poll(&mut [PollFd::new(stdout.as_fd(), PollFlags::POLLIN)], longest) {
+        Ok(count) => count > 0,
+        Err(error) => error != nix::errno::Errno::EINTR,
+    }
+}
+
+/// Programs are killed at once here, which ends the read.
+#[cfg(not(unix))]
+fn wait_for(_: &ChildStdout, _: Duration) -> bool {
+    true
+}
+
+#[cfg(unix)]
+fn terminate(child: &mut Child) {
+    use nix::sys::signal::{Signal, kill};
+    use nix::unistd::Pid;
+
+    // Not permitted if it runs as another user. It then ends when its output is closed.
+    let _ = kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM);
+}
+
+#[cfg(not(unix))]
+fn terminate(child: &mut Child) {
+    let _ = child.kill();
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // No holder can leave the value inconsistent.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,145 @@
+//! Ctrl-C and SIGTERM for commands that print. The terminal UI handles signals itself.
+
+use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Context;
+
+/// Locked while a message is being written.
+static MESSAGE: Mutex<()> = Mutex::new(());
+/// Set when the process ends after the current message.
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
+/// Counts starts and ends of writes, so it is odd during one.
+static WRITES: AtomicU64 = AtomicU64::new(0);
+/// Time after which a blocked write is given up: nobody reads the output.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs a write that may block. Only that cuts the last message short; slow decoding doesn't.
+pub fn writing<T>(write: impl FnOnce() -> T) -> T {
+    WRITES.fetch_add(1, Ordering::Relaxed);
+    let result = write();
+    WRITES.fetch_add(1, Ordering::Relaxed);
+    result
+}
+
+/// Defers the end of the process while it exists, see [`defer`].
+type Deferred = MutexGuard<'static, ()>;
+
+/// Defers the end of the process until the guard is dropped, so that output ends with a complete message.
+pub fn defer() -> Deferred {
+    while IS_ENDING.load(Ordering::Relaxed) {
+        thread::sleep(WRITE_TIMEOUT);
+    }
+    MESSAGE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A writer that [defers](defer) the end of the process from each write to the next flush.
+pub struct WholeMessages<W> {
+    out: W,
+    incomplete: Option<Deferred>,
+}
+
+impl<W> WholeMessages<W> {
+    pub fn new(out: W) -> Self {
+        Self { out, incomplete: None }
+    }
+}
+
+impl<W: Write> Write for WholeMessages<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.incomplete.get_or_insert_with(defer);
+        self.out.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let _complete = self.incomplete.take();
+        self.out.flush()
+    }
+}
+
+/// Ends the process on a signal, after the current message and `clean_up`. With `stop`, the first signal only sets
+/// that.
+pub fn listen(stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> anyhow::Result<()> {
+    imp::listen(stop, clean_up).context("cannot handle signals")
+}
+
+#[cfg(unix)]
+mod imp {
+    use std::io;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::thread::{sleep, spawn};
+    use std::time::{Duration, Instant};
+
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
+    use signal_hook::flag;
+    use signal_hook::iterator::Signals;
+    use signal_hook::low_level::emulate_default_handler;
+
+    use super::{IS_ENDING, MESSAGE, WRITE_TIMEOUT, WRITES};
+
+    pub(super) fn listen(mut stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> io::Result<()> {
+        // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails.
+        flag::register(SIGXFSZ, Arc::default())?;
+        let mut signals = Signals::new([SIGINT, SIGTERM])?;
+        if ignores_hangup() == Some(false) {
+            signals.add_signal(SIGHUP)?;
+        }
+        spawn(move || {
+            loop {
+                let Some(signal) = signals.wait().next() else { continue };
+                match stop.take() {
+                    Some(stop) => stop.store(true, Ordering::Relaxed),
+                    None => end(signal, &mut signals, clean_up),
+                }
+            }
+        });
+        Ok(())
+    }
+
+    /// Whether the process runs under `nohup`, which a handler would undo. Only Linux can say without unsafe code.
+    fn ignores_hangup() -> Option<bool> {
+        let status = std::fs::read_to_string("/proc/self/status").ok()?;
+        let mask = status.split_once("SigIgn:")?.1.split_whitespace().next()?;
+        Some(u128::from_str_radix(mask, 16).ok()? & 1 << (SIGHUP - 1) != 0)
+    }
+
+    fn end(signal: i32, signals: &mut Signals, clean_up: fn()) {
+        IS_ENDING.store(true, Ordering::Relaxed);
+        let (mut since, mut writes) = (Instant::now(), 0);
+        let mut complete = MESSAGE.try_lock();
+        while complete.is_err() && since.elapsed() < WRITE_TIMEOUT && signals.pending().next().is_none() {
+            sleep(Duration::from_millis(5));
+            complete = MESSAGE.try_lock();
+            let before = std::mem::replace(&mut writes, WRITES.load(Ordering::Relaxed));
+            if writes != before || writes.is_multiple_of(2) {
+                since = Instant::now();
+            }
+        }
+        clean_up();
+        // Shells look at how a process ended to know whether the user interrupted it.
+        let _ = emulate_default_handler(signal);
+    }
+}
+
+#[cfg(not(unix))]
+mod imp {
+    use std::io;
+    use std::sync::Arc;
+    use std::sync::atomic::AtomicBool;
+
+    use signal_hook::consts::{SIGINT, SIGTERM};
+    use signal_hook::flag;
+
+    pub(super) fn listen(stop: Option<Arc<AtomicBool>>, _: fn()) -> io::Result<()> {
+        let Some(stop) = stop else { return Ok(()) };
+        for signal in [SIGINT, SIGTERM] {
+            flag::register_conditional_shutdown(signal, 128 + signal, stop.clone())?;
+            flag::register(signal, stop.clone())?;
+        }
+        Ok(())
+    }
+}

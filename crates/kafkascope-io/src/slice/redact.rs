@@ -1,0 +1,583 @@
+//! Overwrites what must not be shared in a message. Everything keeps its length and position.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::sync::{Arc, LazyLock};
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use clap::ValueEnum;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{
+    BatchInfo, DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+};
+use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret};
+use kafkascope_traffic::conversation::Message;
+use regex::bytes::Regex;
+
+use super::compress::compress_to;
+use super::names::Names;
+use super::secrets::Secrets;
+
+/// What to withhold. Each level includes the previous ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub enum Level {
+    /// Nothing
+    None,
+    /// Passwords, tokens and sensitive configurations
+    Secrets,
+    /// Keys, values and headers of records, too
+    Records,
+    /// Names, too: equal names stay equal
+    All,
+}
+
+/// What was withheld.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Withheld {
+    /// Passwords, tokens and sensitive configurations.
+    pub secrets: u64,
+    /// Parts of messages that can't be decoded, and may therefore contain secrets.
+    pub undecoded: u64,
+    /// Occurrences of secrets in other places, such as a password in a topic name.
+    pub repeated: u64,
+    /// Keys, values and headers of records.
+    pub contents: u64,
+    /// Names.
+    pub names: u64,
+    /// The messages that were truncated, because part of them can't be redacted.
+    pub truncated: Vec<u64>,
+    /// Number of messages that readers no longer recognize, such as a withheld response without its request.
+    pub unrecognized: u64,
+}
+
+impl Withheld {
+    pub(super) fn add_truncated(&mut self, number: u64) {
+        if self.truncated.last() != Some(&number) {
+            self.truncated.push(number);
+        }
+    }
+
+    /// Says what was withheld, and what couldn't be redacted.
+    pub fn describe(&self, level: Level) -> String {
+        /// Number of truncated messages that are named.
+        const SHOWN: usize = 5;
+        if level == Level::None {
+            return "nothing is withheld, not even passwords".to_owned();
+        }
+        let counts = [
+            (self.secrets, "secret", "secrets"),
+            (self.repeated, "secret in another place", "secrets in other places"),
+            (self.undecoded, "undecoded part", "undecoded parts"),
+            (self.contents, "key, value or header", "keys, values and headers"),
+            (self.names, "name", "names"),
+        ];
+        let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
+        let counts: Vec<String> = counts.map(|(count, one, many)| counted(count, one, many)).collect();
+        let mut text =
+            format!("withheld: {}", if counts.is_empty() { "nothing".to_owned() } else { counts.join(", ") });
+        if self.undecoded > 0 {
+            text.push_str("; --redact none keeps undecoded parts, and all secrets");
+        }
+        if self.unrecognized > 0 {
+            text.extend(["; ", &counted(self.unrecognized, "message is", "messages are"), " no longer recognizable"]);
+        }
+        if self.truncated.is_empty() {
+            return text;
+        }
+        let numbers: Vec<String> = self.truncated.iter().take(SHOWN).map(|number| format!("#{number}")).collect();
+        let more = if self.truncated.len() > SHOWN { ", …" } else { "" };
+        let count = counted(self.truncated.len() as u64, "message", "messages");
+        format!("{text}; truncated {count} that can't be redacted completely ({}{more})", numbers.join(", "))
+    }
+}
+
+/// Redacts messages.
+#[derive(Clone)]
+pub struct Redactor<'p> {
+    decoding: DecodeOptions<'p>,
+    pub(super) level: Level,
+    pub(super) secrets: Arc<Secrets>,
+    pub(super) names: Arc<Names>,
+    /// A redacted message may have had a secret in its own field that wasn't [learned](Redactor::learn).
+    pub(super) has_seen_secret: bool,
+    pub withheld: Withheld,
+    /// The messages were redacted before.
+    pub(super) is_checking: bool,
+    /// Only whether a message changes matters, so names that are left get no replacement.
+    pub(super) is_verifying: bool,
+}
+
+const MASK: u8 = b'*';
+
+impl<'p> Redactor<'p> {
+    pub fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {
+        let decoding = DecodeOptions { show_secrets: false, decoders: None, ..decoding };
+        let (secrets, names) = (Arc::default(), Arc::default());
+        Self {
+            decoding,
+            level,
+            secrets,
+            names,
+            has_seen_secret: false,
+            withheld: Withheld::default(),
+            is_checking: false,
+            is_verifying: false,
+        }
+    }
+
+    /// Collects the secrets of a message, which are then withheld wherever they occur.
+    pub(super) fn learn(&mut self, message: &Message<'_, 'p>) {
+        let may_have = |body: &Plan| body.has_secrets() || body.has_records();
+        if message.layout.context.may_hold_secrets || message.layout.body.is_some_and(may_have) {
+            let options = DecodeOptions { internal_only: true, ..self.decoding.with_topics(message.topics) };
+            Editor::new(self, options, true).run(&message.layout, message.frame);
+        }
+    }
+
+    /// Redacts a message, including the bytes after its first gap. If something can't be redacted, the message ends
+    /// before it.
+    pub fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
+        /// Number of times that a message is truncated before only its start is kept.
+        const ATTEMPTS: usize = 4;
+        let mut frame = Cow::Borrowed(message.frame);
+        if self.level == Level::None {
+            return frame.into_owned();
+        }
+        let internal_only = self.level == Level::Secrets && self.secrets.is_empty();
+        let options = DecodeOptions { internal_only, ..self.decoding.with_topics(message.topics) };
+        let mut layout = message.layout;
+        let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
+        let is_checking = self.is_checking;
+        for attempt in 1..=ATTEMPTS {
+            let (redacted, end) = self.edit(options, &layout, &frame);
+            let is_changed = redacted != *frame;
+            frame = Cow::Owned(redacted);
+            if let Some(end) = end {
+                let end = if attempt < ATTEMPTS { end as usize } else { 0 };
+                // What is left is another message: one that was truncated by the capture.
+                layout.truncated = layout.truncated.saturating_add(frame.len().saturating_sub(end) as u32);
+                frame.to_mut().truncate(end);
+                after_gap.clear();
+                self.withheld.add_truncated(message.index);
+                // Decoding may have ended before one.
+                self.has_seen_secret = true;
+            } else if !(is_changed && may_hold_secrets && self.level == Level::All) {
+                break;
+            }
+            // Without names, a token can have another format, in which more is secret.
+            self.is_checking = true;
+        }
+        self.is_checking = is_checking;
+        // These bytes can't be decoded.
+        after_gap.fill(MASK);
+        frame.into_owned()
+    }
+
+    /// Returns the redacted frame, and where it has to end.
+    fn edit<'m>(
+        &mut self,
+        options: DecodeOptions<'m>,
+        layout: &MessageLayout<'m>,
+        frame: &[u8],
+    ) -> (Vec<u8>, Option<u32>) {
+        let edited = Editor::new(self, options, false).run(layout, frame);
+        if edited.1.is_none() || self.level != Level::Secrets {
+            return edited;
+        }
+        // The producer may have compressed a batch better than we can. Without its records, it fits.
+        let Withheld { secrets, undecoded, repeated, contents, .. } = self.withheld;
+        self.level = Level::Records;
+        let without_records = Editor::new(self, options, false).run(layout, frame);
+        (self.level, self.withheld.secrets, self.withheld.repeated) = (Level::Secrets, secrets, repeated);
+        self.withheld.undecoded = undecoded;
+        if without_records.1.is_none() {
+            return without_records;
+        }
+        self.withheld.contents = contents;
+        edited
+    }
+}
+
+/// Overwrites all secrets in some bytes, and returns their number.
+pub(super) fn scrub(secrets: &Secrets, bytes: &mut [u8]) -> u64 {
+    let (mut from, mut count) = (0, 0);
+    while let Some(found) = secrets.find(bytes, from) {
+        from = found.end;
+        count += 1;
+        if let Some(secret) = bytes.get_mut(found) {
+            secret.fill(MASK);
+        }
+    }
+    count
+}
+
+/// Changes a message while it is decoded.
+struct Editor<'e, 'r, 'm> {
+    redactor: &'e mut Redactor<'r>,
+    options: DecodeOptions<'m>,
+    /// Only collects secrets.
+    is_learning: bool,
+    /// The frame, and the decompressed data that is being decoded.
+    buffers: Vec<Buffer>,
+    /// The compressed bytes that come next.
+    compressed: Span,
+    /// Start and header of the batches that are being decoded.
+    batches: Vec<(u32, Option<BatchInfo>)>,
+    /// Number of enclosing payloads, and the length of the record's key or value that is one.
+    payloads: u32,
+    record_payload: Option<(u32, u32)>,
+    /// Offset of the body.
+    body: u32,
+    /// Everything from here on can't be redacted.
+    end: Option<u32>,
+    may_have_records: bool,
+}
+
+struct Buffer {
+    bytes: Vec<u8>,
+    /// Where the compressed bytes are in the buffer below.
+    source: Span,
+    is_changed: bool,
+}
+
+impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
+    fn new(redactor: &'e mut Redactor<'r>, options: DecodeOptions<'m>, is_learning: bool) -> Self {
+        Self {
+            redactor,
+            options,
+            is_learning,
+            buffers: Vec::new(),
+            compressed: Span { buffer: 0, start: 0, len: 0 },
+            batches: Vec::new(),
+            payloads: 0,
+            record_payload: None,
+            body: 0,
+            end: None,
+            may_have_records: true,
+        }
+    }
+
+    /// Returns the redacted frame, and where it has to end because the rest can't be redacted.
+    fn run(mut self, layout: &MessageLayout<'m>, frame: &[u8]) -> (Vec<u8>, Option<u32>) {
+        /// Further faults aren't reported.
+        const MAX_FAULTS: u32 = 1000;
+        self.may_have_records = layout.body.is_none_or(|body| body.has_records() || &*body.name == "EnvelopeRequest");
+        self.buffers.push(Buffer { bytes: frame.to_vec(), source: self.compressed, is_changed: false });
+        let outcome = dissect::<dyn Visitor<'m>>(layout, frame, &mut self);
+        if outcome.faults >= MAX_FAULTS {
+            self.end_at(self.body);
+        }
+        self.scrub(0, u32::MAX);
+        (self.buffers.pop().map(|buffer| buffer.bytes).unwrap_or_default(), self.end)
+    }
+
+    fn level(&self) -> Level {
+        self.redactor.level
+    }
+
+    fn end_at(&mut self, offset: u32) {
+        self.end = Some(self.end.map_or(offset, |end| end.min(offset)));
+    }
+
+    /// Where the current data starts in the frame: the offset itself, or that of the compressed data around it.
+    fn frame_offset(&self, offset: u32) -> u32 {
+        self.buffers.get(1).map_or(offset, |buffer| buffer.source.start)
+    }
+
+    /// Overwrites bytes, and returns whether they were different.
+    fn write(&mut self, start: u32, new: impl IntoIterator<Item = u8>) -> bool {
+        let Some(buffer) = self.buffers.last_mut().filter(|_| !self.is_learning) else { return false };
+        let mut is_changed = false;
+        for (old, new) in buffer.bytes.iter_mut().skip(start as usize).zip(new) {
+            is_changed |= *old != new;
+            *old = new;
+        }
+        buffer.is_changed |= is_changed;
+        is_changed
+    }
+
+    /// Overwrites the last bytes of a span with asterisks.
+    fn mask(&mut self, span: Span, length: u32) -> bool {
+        self.write(span.end().saturating_sub(length), std::iter::repeat_n(MASK, length as usize))
+    }
+
+    /// Withholds a batch that was truncated by the size limit of a response. Its length and format are kept, so that it
+    /// is still recognized.
+    fn mask_partial_batch(&mut self, span: Span) {
+        const LENGTH: std::ops::Range<usize> = 8..12;
+        const MAGIC: usize = 16;
+        let Some(buffer) = self.buffers.last() else { return };
+        let old = buffer.bytes.get(span.start as usize..span.end() as usize).unwrap_or_default();
+        let masked = old.iter().enumerate().map(|(offset, byte)| match offset {
+            _ if LENGTH.contains(&offset) || offset == MAGIC => *byte,
+            ..MAGIC => 0,
+            _ => MASK,
+        });
+        let masked: Vec<u8> = masked.collect();
+        self.redactor.withheld.contents += u64::from(self.write(span.start, masked));
+    }
+
+    /// Overwrites known secrets in a part of the current buffer.
+    fn scrub(&mut self, start: u32, end: u32) {
+        let Some(buffer) = self.buffers.last_mut().filter(|_| !self.is_learning) else { return };
+        let end = buffer.bytes.len().min(end as usize);
+        let count = buffer.bytes.get_mut(start as usize..end).map_or(0, |part| scrub(&self.redactor.secrets, part));
+        buffer.is_changed |= count > 0;
+        self.redactor.withheld.repeated += count;
+    }
+
+    /// Whether the current value is part of a record. Control records only say how a transaction ended.
+    fn is_in_record(&self) -> bool {
+        !self.batches.is_empty()
+    }
+
+    /// Withholds the key or value of a record that was decoded.
+    fn leave_record_payload(&mut self, end: u32) {
+        if let Some((depth, length)) = self.record_payload
+            && depth == self.payloads
+        {
+            self.record_payload = None;
+            let is_masked = self.mask(Span { buffer: 0, start: end, len: 0 }, length);
+            self.redactor.withheld.contents += u64::from(is_masked);
+        }
+        self.payloads = self.payloads.saturating_sub(1);
+    }
+
+    fn leave_batch(&mut self) {
+        let Some((start, Some(info))) = self.batches.pop() else { return };
+        let Some(buffer) = self.buffers.last().filter(|_| !self.is_learning) else { return };
+        let length = BatchInfo::total_size(buffer.bytes.get(start as usize..).unwrap_or_default()).unwrap_or(0);
+        self.scrub(start, start.saturating_add(length));
+        if let Some(buffer) = self.buffers.last_mut().filter(|buffer| buffer.is_changed && info.crc_valid) {
+            let end = start.saturating_add(length) as usize;
+            buffer.bytes.get_mut(start as usize..end).map(BatchInfo::repair_checksum);
+        }
+    }
+
+    /// Compresses the current buffer again if it was changed.
+    fn leave_compressed(&mut self, codec: kafkascope_protocol::dissect::Codec, length: u32) {
+        self.scrub(0, u32::MAX);
+        let Some(buffer) = self.buffers.pop().filter(|buffer| buffer.is_changed) else { return };
+        let start = buffer.source.end().saturating_sub(length);
+        let offset = self.frame_offset(buffer.source.start);
+        if self.end.is_some_and(|end| end <= offset) {
+            return;
+        }
+        let below = self.buffers.last().map(|buffer| &*buffer.bytes).unwrap_or_default();
+        let original = below.get(start as usize..buffer.source.end() as usize).unwrap_or_default();
+        match compress_to(codec, &buffer.bytes, original, length as usize) {
+            Some(compressed) => _ = self.write(start, compressed),
+            None => self.end_at(offset),
+        }
+    }
+}
+
+impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
+    fn options(&self) -> Option<DecodeOptions<'m>> {
+        Some(self.options)
+    }
+
+    fn enter(&mut self, scope: Scope<'m>, offset: u32) {
+        match scope {
+            Scope::Body(_) if self.body == 0 => self.body = offset,
+            Scope::Batch(..) => self.batches.push((offset, None)),
+            Scope::Payload(..) => self.payloads += 1,
+            _ => {}
+        }
+    }
+
+    fn leave(&mut self, scope: Scope<'m>, end: u32) {
+        match scope {
+            Scope::Batch(..) => self.leave_batch(),
+            Scope::Payload(..) => self.leave_record_payload(end),
+            Scope::Inflated(inflated) => self.leave_compressed(inflated.codec, inflated.compressed),
+            _ => {}
+        }
+    }
+
+    fn batch(&mut self, info: BatchInfo) {
+        if let Some(batch) = self.batches.last_mut() {
+            batch.1 = Some(info);
+        }
+    }
+
+    fn payload(&mut self, _: Member<'m>, plain: Value<'_>) {
+        let is_control = self.batches.last().and_then(|batch| batch.1).is_some_and(BatchInfo::is_control);
+        let length = match plain {
+            Value::Bytes(Some(bytes)) => bytes.len() as u32,
+            Value::Withheld(length) => length,
+            _ => 0,
+        };
+        if self.level() >= Level::Records && self.is_in_record() && !is_control && self.record_payload.is_none() {
+            self.record_payload = Some((self.payloads, length));
+        }
+    }
+
+    fn value(&mut self, member: Member<'m>, value: Value<'_>, span: Span) {
+        let level = self.level();
+        // Without the claims, the rest of a JSON Web Token is worthless, even if it isn't signed.
+        let is_claims = member.field().is_some_and(|field| &*field.path == "SaslOauthbearer.Pairs.Claims");
+        if self.is_learning {
+            let is_secret = member.field().is_some_and(|field| field.secret != Secret::No);
+            let length = match value {
+                Value::Withheld(length) if is_secret => length,
+                Value::String(Some(claims)) if is_claims => claims.len() as u32,
+                _ => return,
+            };
+            let Some(buffer) = self.buffers.last() else { return };
+            let range = span.end().saturating_sub(length) as usize..span.end() as usize;
+            let secret = buffer.bytes.get(range).unwrap_or_default();
+            let secrets = Arc::make_mut(&mut self.redactor.secrets);
+            secrets.add(secret);
+            // A PLAIN token whose handshake wasn't captured.
+            if let [_, _, password] = *secret.splitn(4, |byte| *byte == 0).collect::<Vec<_>>() {
+                secrets.add(password);
+            }
+            for password in jaas_passwords(secret, self.options.catalog) {
+                let mut bytes = password.iter().copied();
+                let unescaped =
+                    std::iter::from_fn(|| bytes.next().filter(|byte| *byte != b'\\').or_else(|| bytes.next()));
+                secrets.add(&unescaped.collect::<Vec<_>>());
+                secrets.add(password);
+            }
+            return;
+        }
+        self.redactor.has_seen_secret |= is_claims || matches!(value, Value::Withheld(_));
+        if self.record_payload.is_some() {
+            return;
+        }
+        match value {
+            Value::String(Some(claims)) if is_claims => {
+                let is_changed = self.write(span.start, empty_claims(claims.len()));
+                self.redactor.withheld.secrets += u64::from(is_changed);
+            }
+            Value::Withheld(length) => {
+                let is_masked = self.mask(span, length);
+                self.redactor.withheld.secrets += u64::from(is_masked);
+            }
+            Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) | Value::Records(Some(bytes))
+                if level >= Level::Records && (self.is_in_record() || matches!(value, Value::Records(_))) =>
+            {
+                let is_masked = self.mask(span, bytes.len() as u32);
+                self.redactor.withheld.contents += u64::from(is_masked);
+            }
+            Value::String(Some(name)) if level == Level::All && !is_public(member, name) => {
+                let names = &mut self.redactor.names;
+                if !(self.redactor.is_checking && names.is_replacement(name)) {
+                    let new = if self.redactor.is_verifying {
+                        vec![MASK; name.len()]
+                    } else {
+                        Arc::make_mut(names).replace(name)
+                    };
+                    self.write(span.end().saturating_sub(name.len() as u32), new);
+                    self.redactor.withheld.names += 1;
+                }
+            }
+            Value::Bytes(Some(bytes)) if level == Level::All => _ = self.mask(span, bytes.len() as u32),
+            _ => {}
+        }
+    }
+
+    fn part(&mut self, part: Part<'_>, span: Span) {
+        match part {
+            Part::Compressed(_) => self.compressed = span,
+            _ if self.record_payload.is_some() => {}
+            // Bytes that can't be decoded may be compressed, so searching them for secrets isn't enough.
+            _ if self.level() < Level::Records && (self.redactor.secrets.is_empty() || !self.may_have_records) => {}
+            Part::UnknownTag(..) if self.level() < Level::Records => {}
+            Part::Partial(_) => self.mask_partial_batch(span),
+            Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) => _ = self.mask(span, span.len),
+            _ => {}
+        }
+    }
+
+    fn withheld(&mut self, part: Part<'static>, span: Span) {
+        match part {
+            Part::Compressed(_) => self.compressed = span,
+            Part::Partial(_) => self.mask_partial_batch(span),
+            _ => {
+                let is_masked = self.mask(span, span.len);
+                self.redactor.withheld.undecoded += u64::from(is_masked);
+            }
+        }
+    }
+
+    fn inflated(&mut self, bytes: &[u8]) {
+        self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false });
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        let is_misaligned = !matches!(
+            fault.kind,
+            FaultKind::Truncated { .. }
+                | FaultKind::Crc { .. }
+                | FaultKind::Null
+                | FaultKind::OffsetDelta { .. }
+                | FaultKind::DuplicateField { .. }
+        );
+        if self.is_learning {
+            return;
+        }
+        if let FaultKind::Inflate { .. } = fault.kind {
+            // The rest could contain anything.
+            self.end_at(self.frame_offset(fault.span.start));
+        } else if is_misaligned
+            && (self.level() == Level::All || self.level() == Level::Records && self.may_have_records)
+        {
+            // What looks like a number or a name may be part of a record.
+            let start = self.batches.first().map_or(self.body, |batch| batch.0);
+            self.end_at(start);
+        }
+    }
+}
+
+/// An empty JSON object that is as long as the claims of a token, so that it is still recognized as one.
+fn empty_claims(length: usize) -> Vec<u8> {
+    let spaces = (length * 3 / 4).saturating_sub(2);
+    let mut text = URL_SAFE_NO_PAD.encode(format!("{{{}}}", " ".repeat(spaces))).into_bytes();
+    text.truncate(length);
+    text
+}
+
+/// The passwords in a JAAS configuration: `Module required username="alice" password="secret";`
+fn jaas_passwords<'b>(text: &'b [u8], catalog: &Catalog) -> impl Iterator<Item = &'b [u8]> {
+    const PATTERN: &str = r#"(?-u)([^\s=;"']+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))"#;
+    static OPTION: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(PATTERN).ok());
+    OPTION.iter().flat_map(|option| option.captures_iter(text)).filter_map(|found| {
+        let (_, [name, value]) = found.extract();
+        // Brokers list the passwords of their users as `user_alice`.
+        (catalog.is_sensitive(name) || name.starts_with(b"user_")).then_some(value)
+    })
+}
+
+/// Whether a name is part of Kafka, so it says nothing about its users. The decoder depends on some of them.
+fn is_public(member: Member<'_>, name: &[u8]) -> bool {
+    const NAMES: [&str; 9] = [
+        "PLAIN",
+        "SCRAM-SHA-256",
+        "SCRAM-SHA-512",
+        "OAUTHBEARER",
+        "GSSAPI",
+        "__consumer_offsets",
+        "__transaction_state",
+        "__share_group_state",
+        "__cluster_metadata",
+    ];
+    const FIELDS: [&str; 5] =
+        ["ClientSoftwareName", "ClientSoftwareVersion", "ChannelBindingFlag", "TokenAuth", "Scheme"];
+    const PATHS: [&str; 1] = ["SaslOauthbearer.Pairs.Name"];
+    let is_public_field = member.field().is_some_and(|field| {
+        matches!(field.role, FieldRole::ProtocolType | FieldRole::Assignor | FieldRole::Configuration)
+            || FIELDS.contains(&&*field.name)
+            || field.path.starts_with("ApiVersionsResponse.")
+            || PATHS.contains(&&*field.path)
+    });
+    is_public_field || NAMES.iter().any(|public| public.as_bytes() == name)
+}
+
+impl fmt::Debug for Redactor<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Redactor").field("level", &self.level).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,90 @@
+//! Verifies signatures, and names the keys and algorithms that ring doesn't have.
+
+use rustls::pki_types::{SignatureVerificationAlgorithm, alg_id};
+
+use super::certificate::Certificate;
+use super::der::{Der, INTEGER, SEQUENCE};
+
+pub type Algorithms<'a> = &'a [&'a dyn SignatureVerificationAlgorithm];
+
+pub const SUPPORTED_KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256 or P-384, or Ed25519";
+
+/// Whether the issuer's key signed a certificate.
+pub(super) fn has_issued(issuer: &Certificate<'_>, certificate: &Certificate<'_>, all: Algorithms<'_>) -> bool {
+    let (signed, signature) = (certificate.x509.tbs_certificate.as_ref(), &certificate.x509.signature_value);
+    signature.unused_bits == 0
+        && certificate.x509.signature_algorithm == certificate.x509.tbs_certificate.signature
+        && is_by(issuer, signed, &signature.data, &algorithms(certificate, all))
+}
+
+/// Whether the key of a certificate made a signature with one of the algorithms.
+pub(super) fn is_by(signer: &Certificate<'_>, message: &[u8], signature: &[u8], algorithms: Algorithms<'_>) -> bool {
+    let key = &signer.x509.public_key().subject_public_key.data;
+    algorithms.iter().any(|algorithm| {
+        key_type(signer) == &*algorithm.public_key_alg_id()
+            && algorithm.verify_signature(key, message, signature).is_ok()
+    })
+}
+
+/// Explains a signature that can't be verified. The error continues a sentence about the certificate.
+pub(super) fn check_key(certificate: &Certificate<'_>) -> Result<(), String> {
+    let key = &*certificate.x509.public_key().subject_public_key.data;
+    let is = |id: alg_id::AlgorithmIdentifier| key_type(certificate) == &*id;
+    let name = if is(alg_id::RSA_ENCRYPTION) {
+        let modulus = Der(key).enter(SEQUENCE).and_then(|mut numbers| numbers.take(INTEGER)).unwrap_or_default();
+        match 8 * modulus.iter().skip_while(|byte| **byte == 0).count() {
+            2048..=8192 => return Ok(()),
+            bits => format!("RSA with {bits} bits"),
+        }
+    } else if is(alg_id::ECDSA_P256) || is(alg_id::ECDSA_P384) {
+        if key.starts_with(&[4]) {
+            return Ok(());
+        }
+        "ECDSA with a compressed point".into()
+    } else if is(alg_id::ED25519) {
+        return Ok(());
+    } else if is(alg_id::ECDSA_P521) {
+        "ECDSA P-521".into()
+    } else {
+        match &*certificate.x509.public_key().algorithm.algorithm.to_id_string() {
+            "1.2.840.10045.2.1" => "ECDSA with another curve, or with explicit parameters".into(),
+            "1.2.840.10040.4.1" => "DSA".into(),
+            "1.2.840.113549.1.1.10" => "RSA-PSS".into(),
+            "1.3.101.113" => "Ed448".into(),
+            _ => "an unknown type".into(),
+        }
+    };
+    Err(format!("has a key that kafkascope doesn't support ({name}); it needs {SUPPORTED_KEYS}"))
+}
+
+/// Like [`check_key`], for the algorithm with which a certificate is signed.
+pub(super) fn check_algorithm(certificate: &Certificate<'_>, all: Algorithms<'_>) -> Result<(), String> {
+    if !algorithms(certificate, all).is_empty() {
+        return Ok(());
+    }
+    let id = certificate.x509.signature_algorithm.algorithm.to_id_string();
+    let name = match &*id {
+        "1.2.840.113549.1.1.4" => "MD5",
+        "1.2.840.113549.1.1.5" | "1.2.840.10045.4.1" => "SHA-1",
+        "1.2.840.113549.1.1.14" | "1.2.840.10045.4.3.1" => "SHA-224",
+        "1.2.840.113549.1.1.10" => "RSA-PSS with another hash than SHA-2, or a salt of another length than the hash",
+        "1.2.840.10045.4.3.4" => "ECDSA with SHA-512",
+        _ if id.starts_with("2.16.840.1.101.3.4.3.") => "SHA-3 or ML-DSA",
+        _ => "an unknown one",
+    };
+    Err(format!("is signed with an algorithm that kafkascope doesn't support ({name}); have it signed with SHA-256"))
+}
+
+/// Those that can verify the signature on a certificate.
+fn algorithms<'s>(certificate: &Certificate<'_>, all: Algorithms<'s>) -> Vec<&'s dyn SignatureVerificationAlgorithm> {
+    let identifier = Der(certificate.der).enter(SEQUENCE).and_then(|mut parts| {
+        parts.take(SEQUENCE)?;
+        parts.take(SEQUENCE)
+    });
+    all.iter().copied().filter(|algorithm| identifier == Some(&*algorithm.signature_alg_id())).collect()
+}
+
+fn key_type<'a>(certificate: &Certificate<'a>) -> &'a [u8] {
+    let key = Der(certificate.x509.tbs_certificate.subject_pki.raw).enter(SEQUENCE);
+    key.and_then(|mut parts| parts.take(SEQUENCE)).unwrap_or_default()
+}

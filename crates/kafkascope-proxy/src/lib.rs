@@ -1,0 +1,24 @@
+//! A local proxy that shows a client's own traffic, without capture rights or key logs.
+//!
+//! Clients connect to it in plain text. It connects to the brokers with the client's TLS settings, and forwards
+//! everything unchanged except for the addresses of brokers. A copy of the original bytes goes to a [`tap`], which
+//! turns them into packets for the usual pipeline.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+
+pub mod address;
+mod budget;
+pub mod client_config;
+mod connection;
+pub mod fuzzing;
+mod ports;
+mod requests;
+mod rewrite;
+mod server;
+pub mod tap;
+#[cfg(test)]
+mod test_frames;
+pub(crate) mod upstream;
+
+pub use server::{ProxyOptions, start};

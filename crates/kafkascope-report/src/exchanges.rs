@@ -1,0 +1,387 @@
+//! One line per exchange: a request and its response.
+
+mod table;
+
+use std::io::{self, Write};
+use std::sync::Arc;
+
+use kafkascope_analysis::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
+use kafkascope_analysis::filter::Matcher;
+use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
+use kafkascope_analysis::row::{Cell, Pace, Row, RowBuilder};
+use kafkascope_base::time::Time;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::{Event, Item, Message};
+
+use self::table::ExchangeTable;
+use super::format::{Format, FormatOptions};
+use super::list::layout::{Canvas, Column, Ink};
+use super::list::{Line, ListOptions, Table};
+use super::tables::{RowReader, StoredRow, TableLayout};
+
+/// One line per request and response.
+pub static FORMAT: Format = Format {
+    name: "exchanges",
+    about: "One line per request and response",
+    has_exchanges: true,
+    write: |input, options, out| {
+        let FormatOptions { width, color, time, .. } = *options;
+        let writer = Writer::new(ListOptions { width, color, time, zone: options.zone.clone() });
+        write(input, Destination::Lines(Box::new(writer)), options, out)
+    },
+};
+
+/// Writes one row per request and response.
+pub fn write_table<'p>(
+    input: Input<'_, 'p>,
+    layout: TableLayout,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let table = ExchangeTable::new(layout.for_input(&input), input.jobs())?;
+    write(input, Destination::Table(Box::new(table)), options, out)
+}
+
+fn write<'p>(
+    mut input: Input<'_, 'p>,
+    destination: Destination,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    // They apply to exchanges instead of messages.
+    let (left, matcher) = (input.take_count(), input.take_filter());
+    let filter = matcher.as_ref().map(|matcher| (matcher, ExchangeFilter::new(matcher.filter())));
+    let (decoding, exchanges) = (options.decoding, InOrder::new(options.is_live));
+    let mut report = ExchangeReport { decoding, exchanges, filter, destination, left, text: Vec::new(), out };
+    let mut summary = pipeline::run(input, &mut report)?;
+    summary.limits.extend(report.exchanges.exchanges.limit());
+    summary.no_match = matcher.as_ref().and_then(Matcher::explain_no_match).filter(|_| summary.messages.messages > 0);
+    Ok(summary)
+}
+
+/// A request or response, summarized.
+#[derive(Debug, Default)]
+struct Summarized {
+    /// Only one of these is filled, depending on the [`Destination`].
+    row: Row,
+    cells: StoredRow,
+}
+
+/// What exchanges are written as.
+enum Destination {
+    Lines(Box<Writer>),
+    Table(Box<ExchangeTable>),
+}
+
+/// Workers summarize messages, which are paired when they are merged.
+struct ExchangeReport<'o, 'p> {
+    decoding: DecodeOptions<'p>,
+    exchanges: InOrder<Summarized>,
+    filter: Option<(&'o Matcher<'p>, ExchangeFilter<'o>)>,
+    destination: Destination,
+    /// Exchanges still to write.
+    left: u64,
+    /// Lines that weren't written yet.
+    text: Vec<u8>,
+    out: &'o mut dyn Write,
+}
+
+impl ExchangeReport<'_, '_> {
+    /// Writes the exchanges that are complete.
+    fn write(&mut self) -> io::Result<()> {
+        while let Some(item) = self.exchanges.pop() {
+            let matches = match (&self.filter, &item) {
+                (None, _) => true,
+                (Some((matcher, filter)), Listed::Exchange(exchange)) if filter.matches(exchange) => {
+                    matcher.note_match();
+                    true
+                }
+                _ => false,
+            };
+            if self.left > 0 && matches {
+                match &mut self.destination {
+                    Destination::Lines(writer) => writer.item(&mut self.text, &item),
+                    Destination::Table(table) => table.item(&item, self.out)?,
+                }
+                self.left -= u64::from(matches!(item, Listed::Exchange(_)));
+            }
+            if self.text.len() >= pipeline::LARGE {
+                self.write_text()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_text(&mut self) -> io::Result<()> {
+        self.out.write_all(&self.text)?;
+        self.text.clear();
+        Ok(())
+    }
+}
+
+impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
+    type Renderer = ExchangeRenderer<'p>;
+
+    fn start(&mut self, time: Time) {
+        if let Destination::Lines(writer) = &mut self.destination {
+            writer.table.start = Some(time);
+        }
+    }
+
+    fn renderer(&self) -> ExchangeRenderer<'p> {
+        let cells = match &self.destination {
+            Destination::Lines(_) => None,
+            Destination::Table(table) => Some(RowReader::new(Arc::clone(&table.layout), self.decoding)),
+        };
+        ExchangeRenderer {
+            rows: RowBuilder::new(self.decoding.catalog),
+            cells,
+            links: LinkReader::new(true),
+            filter: self.filter.as_ref().map(|(matcher, _)| matcher.for_thread()),
+            // Faults of later messages would be counted as well.
+            counts_faults: self.left == u64::MAX,
+        }
+    }
+
+    fn merge(&mut self, part: &mut Events) -> io::Result<()> {
+        for mut event in part.events.drain(..) {
+            if let (Some((_, filter)), Item::Message(half)) = (&mut self.filter, &mut event) {
+                filter.add_connection(&mut half.link);
+            }
+            self.exchanges.add(event);
+            // After each event, so that the order doesn't depend on the size of a part.
+            self.write()?;
+        }
+        part.size = 0;
+        self.write_text()
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
+    fn is_done(&self) -> bool {
+        self.left == 0
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.exchanges.finish();
+        self.write()?;
+        if let Destination::Table(table) = &mut self.destination {
+            table.finish(self.out)?;
+        }
+        self.write_text()
+    }
+}
+
+/// Summarizes messages on one thread.
+struct ExchangeRenderer<'p> {
+    rows: RowBuilder<'p>,
+    /// Reads the values for a table.
+    cells: Option<RowReader<'p>>,
+    links: LinkReader<'p>,
+    filter: Option<Matcher<'p>>,
+    counts_faults: bool,
+}
+
+/// Messages, unanswered requests and comments in capture order.
+#[derive(Debug, Default)]
+struct Events {
+    events: Vec<Item<Half<Summarized>>>,
+    /// Size in memory.
+    size: usize,
+}
+
+impl Part for Events {
+    fn size(&self) -> usize {
+        self.size
+    }
+}
+
+impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
+    type Part = Events;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Events,
+        _: &mut dyn FnMut(&mut Events),
+    ) -> FaultSummary {
+        let mut data = Summarized::default();
+        let tally = if let Some(reader) = &mut self.cells {
+            reader.read(message, pipeline::Rows::default(), &mut |row| data.cells = row.stored())
+        } else {
+            data.row = self.rows.row(message);
+            FaultSummary { faulty: data.row.is_faulty, limited: false }
+        };
+        let mut link = self.links.read(message);
+        if let Some(filter) = &mut self.filter {
+            (link.conditions, link.elements) = filter.all(message);
+        }
+        let size = data.row.size() + data.cells.size();
+        part.size += size_of::<Item<Half<Summarized>>>() + size;
+        let half = Half { link, data, size };
+        part.events.push(Item::Message(half));
+        if self.counts_faults { tally } else { FaultSummary::default() }
+    }
+
+    fn event(&mut self, event: &Event, part: &mut Events) {
+        part.size += size_of::<Item<Half<Summarized>>>();
+        part.events.push(Item::Event(*event));
+    }
+
+    fn comment(&mut self, text: &str, part: &mut Events) {
+        part.size += size_of::<Item<Half<Summarized>>>() + text.len();
+        part.events.push(Item::Comment(text.into()));
+    }
+}
+
+/// Width of terminals on which the broker is shown.
+const MIN_WINDOW_FOR_BROKER: usize = 110;
+
+/// Writes exchanges as lines.
+struct Writer {
+    table: Table,
+    has_header: bool,
+}
+
+impl Writer {
+    fn new(options: ListOptions) -> Self {
+        let is_shown: fn(Column) -> bool = if options.width.is_some_and(|width| width < MIN_WINDOW_FOR_BROKER) {
+            |column| !matches!(column, Column::Version | Column::Correlation | Column::Size | Column::Broker)
+        } else {
+            |column| !matches!(column, Column::Version | Column::Correlation | Column::Size)
+        };
+        Self { table: Table::new(options, is_shown), has_header: false }
+    }
+
+    fn item(&mut self, out: &mut Vec<u8>, item: &Listed<Summarized>) {
+        match item {
+            Listed::Comment(text) => {
+                self.header(out);
+                self.table.comment(out, text);
+            }
+            Listed::Exchange(exchange) => self.exchange(out, exchange),
+        }
+    }
+
+    fn header(&mut self, out: &mut Vec<u8>) {
+        if !std::mem::replace(&mut self.has_header, true) {
+            self.table.header(out);
+        }
+    }
+
+    fn exchange(&mut self, out: &mut Vec<u8>, exchange: &Exchange<Summarized>) {
+        let response = exchange.response();
+        let Some(Summarized { row, .. }) = exchange.request().or(response) else { return };
+        let time = self.table.time(row);
+        self.table.fit(row, &time);
+        self.header(out);
+        let notes = [exchange.request(), response].map(|half| half.map_or("", |half| half.row.get(Cell::Notes)));
+        let notes = join(notes);
+        let mark = if notes.is_empty() { " " } else { "!" };
+        let latency = response.map_or(("", Pace::Normal), |half| (half.row.get(Cell::Latency), half.row.pace));
+        let mut line = Line::new(out, &self.table.options);
+        self.table.layout.draw_columns(&mut line, row, &time, mark, ("→ ", Ink::Request), latency);
+        describe(&mut line, exchange, &notes);
+        line.end();
+    }
+}
+
+fn join(texts: [&str; 2]) -> String {
+    texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ")
+}
+
+/// Writes the summaries of the request and the response. If there isn't room for both, they are truncated.
+fn describe(line: &mut Line<'_>, exchange: &Exchange<Summarized>, notes: &str) {
+    let response = exchange.response();
+    let request = exchange.request().map(|request| &request.row);
+    let answered = exchange.response.as_ref().and_then(|response| response.link.request);
+    let asked = match (request, answered) {
+        (Some(request), _) => request.get(Cell::Summary).to_owned(),
+        (None, Some(answered)) => format!("#{answered}"),
+        (None, None) => String::new(),
+    };
+    let resends = exchange.resends.map_or_else(String::new, |resend| format!("resends #{}", resend.request));
+    let get = |cell| response.map_or("", |response| response.row.get(cell));
+    let no_answer = no_answer(exchange);
+    let errors = if response.is_some() { get(Cell::Errors) } else { &no_answer };
+    let summary = get(Cell::Summary);
+
+    describe_halves(line, &resends, &asked, (errors, summary), notes);
+}
+
+/// Writes `asked → answered`, truncated to the room in the line. The answer has errors and a summary.
+pub fn describe_halves(
+    line: &mut impl Canvas,
+    resends: &str,
+    asked: &str,
+    (errors, summary): (&str, &str),
+    notes: &str,
+) {
+    const ARROW: &str = " → ";
+    let room = line.room();
+    let notes = start(notes, room / 2);
+    let list = |texts: &[&str]| texts.iter().filter(|text| !text.is_empty()).map(|text| width(text) + 2).sum::<usize>();
+    let fixed = width(ARROW) + list(&[resends, &notes]) + if notes.is_empty() { 0 } else { 2 };
+    // Errors come first.
+    let room = room.saturating_sub(fixed);
+    let error_room = list(&[errors]).min(room);
+    let (asked_room, summary_room) = share(room - error_room, width(asked), list(&[summary]));
+    let answer_room = error_room + summary_room;
+
+    let has_request = put_list(line, [(resends, Ink::Error), (&start(asked, asked_room), Ink::Plain)]);
+    line.put(if has_request { ARROW } else { "→ " }, Ink::Response);
+    let errors = start(errors, answer_room);
+    let summary = start(summary, answer_room.saturating_sub(list(&[&errors])));
+    let has_response = put_list(line, [(&errors, Ink::Error), (&summary, Ink::Plain)]);
+    if !notes.is_empty() {
+        line.put(if has_response { "; ! " } else { "! " }, Ink::Warning);
+        line.put(&notes, Ink::Warning);
+    }
+}
+
+/// Writes texts with a comma in between. Returns whether there are any.
+fn put_list(line: &mut impl Canvas, texts: [(&str, Ink); 2]) -> bool {
+    let mut has_text = false;
+    for (text, ink) in texts.into_iter().filter(|(text, _)| !text.is_empty()) {
+        line.put(if has_text { ", " } else { "" }, Ink::Plain);
+        line.put(text, ink);
+        has_text = true;
+    }
+    has_text
+}
+
+/// Divides the room between two texts.
+fn share(room: usize, first: usize, second: usize) -> (usize, usize) {
+    let half = room / 2;
+    match (first, second) {
+        _ if first.saturating_add(second) <= room => (first, second),
+        _ if first <= half => (first, room - first),
+        _ if second <= half => (room - second, second),
+        _ => (half, room - half),
+    }
+}
+
+/// Why there is no response.
+fn no_answer(exchange: &Exchange<Summarized>) -> String {
+    match exchange.resent_as.filter(|_| exchange.is_unanswered()) {
+        Some(again) => format!("no answer, resent as #{again}"),
+        None => exchange.outcome.instead_of_response().to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::share;
+
+    #[test]
+    fn long_texts_leave_room_for_each_other() {
+        assert_eq!(share(20, 5, 10), (5, 10));
+        assert_eq!(share(20, 5, 100), (5, 15));
+        assert_eq!(share(20, 100, 5), (15, 5));
+        assert_eq!(share(21, 100, 100), (10, 11));
+        assert_eq!(share(usize::MAX, 100, 100), (100, 100));
+    }
+}

@@ -1,0 +1,244 @@
+//! Findings as a web page, with their evidence, a timeline and the tables of `stats`.
+//!
+//! The capture is read three times: for the findings, for the statistics with intervals that suit its length, and for
+//! the cited messages.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use askama::Template;
+use kafkascope_analysis::findings::{Finding, Severity};
+use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
+use kafkascope_analysis::summary::Summarizer;
+use kafkascope_base::units::{self, counted};
+use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_traffic::conversation::Message;
+
+use super::{CheckOptions, Results, documents, text};
+use crate::format::FormatOptions;
+use crate::html::messages::Section;
+use crate::html::table::Table;
+use crate::html::timeline::{Period, Scale, Timeline};
+use crate::html::{Contents, Focus, MAX_DISSECTIONS, page, render, shortened};
+use crate::stats::{ConnectionKey, ConnectionTable, Digest};
+use crate::tree_text::with_formatter;
+
+const MAX_FINDINGS: usize = 100;
+/// Rows of the tree of a cited message.
+const ROWS: usize = 120;
+/// Findings that show their first evidence without a click.
+const MAX_OPEN: usize = 3;
+
+#[derive(Template)]
+#[template(path = "report.html", whitespace = "minimize")]
+struct Body<'a> {
+    title: &'a str,
+    totals: Vec<String>,
+    closing: Vec<String>,
+    findings: Vec<Entry<'a>>,
+    /// As HTML, like the tables.
+    timeline: Option<String>,
+    tables: Vec<(&'static str, String)>,
+}
+
+impl Body<'_> {
+    fn has_messages(&self) -> bool {
+        self.findings.iter().any(|entry| !entry.messages.is_empty())
+    }
+}
+
+struct Entry<'a> {
+    finding: &'a Finding,
+    anchor: String,
+    /// The numbers of its messages and packets.
+    cited: String,
+    messages: Vec<Section>,
+    connections: Vec<CitedConnection>,
+    is_open: bool,
+}
+
+/// A connection with cited packets.
+struct CitedConnection {
+    title: String,
+    facts: Vec<(&'static str, String)>,
+}
+
+pub(super) fn report<'p>(
+    results: &Results<'_, 'p>,
+    replay: &Replay<'p>,
+    check: &CheckOptions,
+    options: &FormatOptions<'p>,
+) -> io::Result<String> {
+    let findings = results.findings.get(..MAX_FINDINGS).unwrap_or(&results.findings);
+    let times = findings.iter().filter_map(|finding| finding.times).chain(results.checker.examined().times);
+    let times = times.reduce(|(start, end), (first, last)| (start.min(first), end.max(last)));
+    let scale = times.map(|(start, end)| Scale::new(start, end));
+    let digest = Digest::read(replay.selected()?, scale.map(|scale| scale.length), options)?;
+    let mut entries: Vec<Entry<'_>> =
+        (1..).zip(findings).map(|(number, finding)| entry(number, finding, &digest.connections)).collect();
+    add_messages(&mut entries, replay, check.contents, options)?;
+    let timeline = scale.map(|scale| {
+        let periods: Vec<Period> = rebalances(&digest).chain(entries.iter().filter_map(period)).collect();
+        render(&Timeline::new(scale, &digest.statistics.intervals, &periods, &options.zone))
+    });
+    let mut closing = text::closing(results);
+    closing.extend(check.subject.selection.clone());
+    if let left_out @ 1.. = results.findings.len() - findings.len() {
+        closing.push(format!(
+            "{} left out; check --all prints them",
+            counted(left_out as u64, "more finding is", "more findings are")
+        ));
+    }
+    let tables = digest.sheets.iter().filter(|(_, _, sheet)| !sheet.rows.is_empty());
+    let tables =
+        tables.map(|(title, key, sheet)| Ok((*title, render(&Table::new(sheet, &format!("stats --by {key}")))?)));
+    let title = format!("Check of {}", check.subject.name);
+    let body = Body {
+        title: &title,
+        closing,
+        findings: entries,
+        timeline: timeline.transpose()?,
+        tables: tables.collect::<io::Result<_>>()?,
+        totals: digest.totals.clone(),
+    };
+    page(&title, &body)
+}
+
+fn entry<'a>(number: usize, finding: &'a Finding, table: &ConnectionTable) -> Entry<'a> {
+    let connection = |(row, key): (usize, &ConnectionKey)| {
+        let packets = finding.packets.iter().map(|mark| mark.packet).filter(|packet| key.packets.contains(packet));
+        let packets: Vec<String> = packets.map(|packet| packet.to_string()).collect();
+        let name = key.number.map_or_else(|| "Attempt to connect".to_owned(), |number| format!("Connection {number}"));
+        let title = format!("{name}: {} {}", if packets.len() == 1 { "packet" } else { "packets" }, packets.join(", "));
+        (!packets.is_empty()).then(|| CitedConnection { title, facts: table.details(row, 60).concat() })
+    };
+    let keys = if finding.packets.is_empty() { &[] } else { table.keys() };
+    Entry {
+        finding,
+        anchor: format!("f{number}"),
+        cited: documents::cited(finding),
+        messages: Vec::new(),
+        connections: keys.iter().enumerate().filter_map(connection).take(finding.packets.len()).collect(),
+        is_open: number <= MAX_OPEN
+            && finding.caused_by.is_none()
+            && (number == 1 || finding.severity > Severity::Note),
+    }
+}
+
+/// Notes mostly describe a habit that lasts as long as its client.
+fn period(entry: &Entry<'_>) -> Option<Period> {
+    let Finding { info, severity, summary, .. } = entry.finding;
+    let times = entry.finding.times.filter(|_| *severity > Severity::Note || entry.finding.may_be_the_problem())?;
+    Some(Period { name: info.name, times, class: severity.name(), anchor: entry.anchor.clone(), text: summary.clone() })
+}
+
+fn rebalances<'d>(digest: &'d Digest<'_>) -> impl Iterator<Item = Period> + 'd {
+    let models = digest.statistics.models();
+    models.groups.rebalances.iter().map(move |rebalance| {
+        let group = shortened(models.names.text(rebalance.group), 60);
+        let cause = rebalance.cause.name().map(|cause| format!(", {cause}")).unwrap_or_default();
+        Period {
+            name: "Rebalances",
+            times: (rebalance.start, rebalance.end),
+            class: "rebalance",
+            anchor: "rebalances".to_owned(),
+            text: format!(
+                "{group}, generation {}{cause}, {}",
+                rebalance.generation,
+                units::duration(rebalance.duration())
+            ),
+        }
+    })
+}
+
+/// A finding cites a message.
+#[derive(Debug, Clone, Copy)]
+struct Citation {
+    /// Among the evidence of the finding.
+    position: usize,
+    finding: usize,
+    focus: Focus,
+}
+
+/// Adds the cited messages that fit: the first of each finding, then the second and so on.
+fn add_messages<'p>(
+    entries: &mut [Entry<'_>],
+    replay: &Replay<'p>,
+    contents: Contents,
+    options: &FormatOptions<'p>,
+) -> io::Result<()> {
+    let mut citations = BTreeMap::<u64, Vec<Citation>>::new();
+    for (finding, entry) in entries.iter().enumerate() {
+        for (position, evidence) in entry.finding.evidence.iter().enumerate() {
+            let cited = evidence.field.as_ref().map(|field| (field.offset, field.length));
+            let focus = Focus { rows: ROWS, contents, cited };
+            citations.entry(evidence.message).or_default().push(Citation { position, finding, focus });
+        }
+    }
+    if citations.is_empty() {
+        return Ok(());
+    }
+    let mut report = CitedReport { citations: &citations, options, found: Cited::default() };
+    pipeline::run(replay.messages(citations.keys().copied())?, &mut report)?;
+    let mut found = report.found.0;
+    found.sort_by_key(|(citation, _)| (citation.position, citation.finding));
+    let mut room = MAX_DISSECTIONS;
+    for (citation, section) in found {
+        if let (Some(rest), Some(entry)) = (room.checked_sub(section.size()), entries.get_mut(citation.finding)) {
+            room = rest;
+            entry.messages.push(section);
+        }
+    }
+    Ok(())
+}
+
+#[derive(Debug, Default)]
+struct Cited(Vec<(Citation, Section)>);
+
+impl Part for Cited {
+    fn size(&self) -> usize {
+        self.0.iter().map(|(_, section)| section.size()).sum()
+    }
+}
+
+struct CitedReport<'s, 'p> {
+    citations: &'s BTreeMap<u64, Vec<Citation>>,
+    options: &'s FormatOptions<'p>,
+    found: Cited,
+}
+
+struct CitedRenderer<'s, 'p> {
+    citations: &'s BTreeMap<u64, Vec<Citation>>,
+    options: &'s FormatOptions<'p>,
+    summarizer: Summarizer<'p>,
+}
+
+impl<'s, 'p> Report<'p> for CitedReport<'s, 'p> {
+    type Renderer = CitedRenderer<'s, 'p>;
+
+    fn renderer(&self) -> Self::Renderer {
+        let summarizer = Summarizer::new(self.options.decoding.catalog);
+        CitedRenderer { citations: self.citations, options: self.options, summarizer }
+    }
+
+    fn merge(&mut self, part: &mut Cited) -> io::Result<()> {
+        self.found.0.append(&mut part.0);
+        Ok(())
+    }
+}
+
+impl<'p> Renderer<'p> for CitedRenderer<'_, 'p> {
+    type Part = Cited;
+
+    fn message(&mut self, message: &Message<'_, 'p>, part: &mut Cited, _: &mut dyn FnMut(&mut Cited)) -> FaultSummary {
+        let notes = self.summarizer.summarize(message).notes;
+        let ((), faults) = with_formatter(message, self.options, |formatter| {
+            for citation in self.citations.get(&message.index).into_iter().flatten() {
+                let prefix = format!("f{}.{}.", citation.finding + 1, citation.position + 1);
+                let section = Section::new(formatter, (&prefix, message.index), citation.focus);
+                part.0.push((*citation, section.with_origin(message, self.options, notes)));
+            }
+        });
+        faults
+    }
+}

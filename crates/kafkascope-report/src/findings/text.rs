@@ -1,0 +1,248 @@
+//! Findings for people.
+
+use std::fmt::Write;
+
+use kafkascope_analysis::findings::{Area, Finding, Severity, Thresholds, infos};
+use kafkascope_analysis::findings::{remedy, setting, settings};
+use kafkascope_analysis::model::Library;
+use kafkascope_base::table::wrap;
+use kafkascope_base::units;
+
+use super::{CheckOptions, Results};
+use crate::colors::Colors;
+use crate::format::FormatOptions;
+
+/// Findings of the same kind that are shown without `--all`.
+const MAX_SAME: usize = 3;
+/// Width of texts in files and pipes.
+const WIDTH: usize = 100;
+/// Lines that are always left for the closing lines.
+const CLOSING: usize = 8;
+
+/// Writes the findings, the most important first, and what was examined.
+pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &FormatOptions<'_>) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    let mut left_out = Vec::new();
+    let is_quiet = results.findings.iter().all(|finding| finding.severity == Severity::Note);
+    let is_shown =
+        |finding: &&Finding| finding.severity > Severity::Note || check.all || is_quiet && finding.may_be_the_problem();
+    let (serious, notes): (Vec<&Finding>, Vec<&Finding>) = results.findings.iter().partition(is_shown);
+    let is_same = |one: &&Finding, other: &&Finding| std::ptr::eq(one.info, other.info);
+    for findings in serious.chunk_by(is_same) {
+        for (number, finding) in findings.iter().enumerate() {
+            let previous = number.checked_sub(1).and_then(|previous| findings.get(previous));
+            let advice = match previous {
+                Some(previous) if previous.remedy == finding.remedy => Advice::None,
+                _ if lines.is_empty() => Advice::Full,
+                _ => Advice::Short,
+            };
+            let text = paragraph(finding, options, advice);
+            let fits = number < MAX_SAME && lines.len() + text.len() + CLOSING <= check.height;
+            if check.all || fits || lines.is_empty() {
+                lines.extend(text);
+            } else {
+                left_out.push(*finding);
+            }
+        }
+    }
+    if !lines.is_empty() {
+        lines.push(String::new());
+    }
+    if !left_out.is_empty() {
+        lines.push(format!("{} more: {}", left_out.len(), kinds(&left_out)));
+    }
+    if !notes.is_empty() {
+        lines.push(format!("{}: {}", units::counted(notes.len() as u64, "note", "notes"), kinds(&notes)));
+    }
+    if !results.findings.is_empty() {
+        let all = if left_out.is_empty() && notes.is_empty() { "" } else { "--all shows everything; " };
+        lines.push(format!("{all}--explain NAME says more about a finding"));
+    }
+    lines.extend(closing(results));
+    lines.join("\n") + "\n"
+}
+
+/// `tight-polling, uncompressed-text (3)`.
+fn kinds(findings: &[&Finding]) -> String {
+    let mut kinds: Vec<(&str, u64)> = Vec::new();
+    for finding in findings {
+        match kinds.iter_mut().find(|(name, _)| *name == finding.info.name) {
+            Some((_, count)) => *count += 1,
+            None => kinds.push((finding.info.name, 1)),
+        }
+    }
+    let text = |(name, count): &(&str, u64)| if *count == 1 { (*name).to_owned() } else { format!("{name} ({count})") };
+    kinds.iter().map(text).collect::<Vec<_>>().join(", ")
+}
+
+/// What was examined, and what is healthy.
+pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
+    let examined = results.checker.examined();
+    let Some((first, last)) = examined.times else {
+        let is_filtered = examined.is_filtered && results.summary.messages.messages > 0;
+        let mut text =
+            if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
+        if let count @ 1.. = results.checker.connections() {
+            let is_certain = results.known == 0 && results.summary.streams.gaps == 0 && results.findings.is_empty();
+            let verdict = if is_certain { "no problems with" } else { "examined" };
+            let _ = write!(text, "; {verdict} TCP and TLS of {}", units::counted(count, "connection", "connections"));
+        }
+        return [vec![text], results.caveats()].concat();
+    };
+    let mut text = "Examined ".to_owned();
+    units::grouped(&mut text, examined.messages);
+    text.push_str(if examined.messages == 1 { " message" } else { " messages" });
+    let models = results.checker.models();
+    let subjects = [
+        (examined.clients.rows().len(), examined.clients.others().is_some(), "client", "clients"),
+        (models.topics(), models.partitions.topics.others().is_some(), "topic", "topics"),
+        (examined.groups.rows().len(), examined.groups.others().is_some(), "group", "groups"),
+    ];
+    let subjects = subjects.iter().filter(|(count, ..)| *count > 0).map(|(count, has_more, one, many)| {
+        let prefix = if *has_more { "more than " } else { "" };
+        format!("{prefix}{}", units::counted(*count as u64, one, many))
+    });
+    let subjects: Vec<_> = subjects.collect();
+    // Writing to a string can't fail.
+    let _ = write!(text, " of {} in ", subjects.join(", "));
+    units::milliseconds(&mut text, last.since(first) / kafkascope_base::time::Time::MILLISECOND);
+    let serious = || results.findings.iter().filter(|finding| finding.severity > Severity::Note);
+    let is_healthy = |area: &Area| {
+        let is_cited = |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.area == Some(*area));
+        // Whatever keeps clients from their brokers may concern all their work.
+        let is_general = |finding: &Finding| finding.info.area == Area::Network || !finding.packets.is_empty();
+        let concerns = |finding: &Finding| finding.info.area == *area || is_cited(finding) || is_general(finding);
+        examined.areas.has(*area) && !serious().any(concerns)
+    };
+    let areas = [Area::Groups, Area::Producing, Area::Fetching, Area::Connections];
+    let healthy: Vec<&str> = areas.into_iter().filter(is_healthy).map(Area::name).collect();
+    let is_quiet = serious().next().is_none();
+    if let Some(reason) = results.inconclusive() {
+        text.extend(["; inconclusive: ", reason]);
+    } else if is_quiet {
+        let is_open = results.findings.iter().any(Finding::may_be_the_problem);
+        text.push_str(if is_open { "; no other problems found" } else { "; no problems found" });
+    } else if !healthy.is_empty() {
+        text.extend(["; no problems with ", &healthy.join(", ")]);
+    }
+    let mut lines = vec![text];
+    if is_quiet && results.inconclusive().is_none() {
+        lines.push(format!("This capture can't show {}", results.checker.blind_spots().join("; ")));
+    }
+    if is_quiet && results.known == 0 && examined.errors > 0 {
+        let errors = units::counted(examined.errors, "response has an error code", "responses have error codes");
+        lines.push(format!("{errors}, which may be harmless (stats --by error)"));
+    }
+    if results.known > 0 {
+        lines
+            .push(format!("{} of the baseline not shown", units::counted(results.known as u64, "finding", "findings")));
+    }
+    lines.extend(results.caveats());
+    lines
+}
+
+/// How much of a remedy is shown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Advice {
+    None,
+    /// Its first sentence. `--explain` has the rest.
+    Short,
+    Full,
+}
+
+/// A finding with its evidence and what to do. A consequence is indented, and has neither.
+pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: Advice) -> Vec<String> {
+    let colors = Colors { enabled: options.color };
+    let width = options.width.unwrap_or(WIDTH).max(40);
+    let color = match finding.severity {
+        Severity::Error => "1;31",
+        Severity::Warning => "1;33",
+        Severity::Note => "1",
+    };
+    let severity = finding.severity.name();
+    if let Some(cause) = finding.caused_by {
+        let text = format!("as a result of {cause}: {} [{}]", finding.summary, finding.info.name);
+        return wrap(&text, width, 4)
+            .into_iter()
+            .enumerate()
+            .map(|(number, line)| if number == 0 { format!("  {}", line.trim_start()) } else { line })
+            .collect();
+    }
+    let text = format!("{severity}: {} [{}]", finding.summary, finding.info.name);
+    let mut lines = wrap(&text, width, 2);
+    if let Some(first) = lines.first_mut() {
+        *first = first.trim_start().replacen(severity, &colors.with(color, severity), 1);
+    }
+    let numbers: Vec<String> = finding.messages().iter().map(u64::to_string).collect();
+    let more = if finding.count > finding.evidence.len() as u64 && finding.packets.is_empty() { ", …" } else { "" };
+    let what = if numbers.len() == 1 { "message" } else { "messages" };
+    if !numbers.is_empty() {
+        let filter = quoted(&finding.filter);
+        lines.push(colors.dim(format!("  {what} {}{more} (list -f {filter})", numbers.join(", "))));
+    }
+    if !finding.packets.is_empty() {
+        let numbers: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
+        let what = if numbers.len() == 1 { "packet" } else { "packets" };
+        lines.push(colors.dim(format!("  {what} {} (stats --by connection)", numbers.join(", "))));
+    }
+    match advice {
+        Advice::None => {}
+        Advice::Short => {
+            let (first, _) = finding.remedy.split_once(". ").unwrap_or((finding.remedy.trim_end_matches('.'), ""));
+            lines.extend(wrap(&format!("{first}."), width, 2));
+        }
+        Advice::Full => {
+            let names =
+                if finding.assumes_java { " (Names as in Java; --explain has those of other libraries.)" } else { "" };
+            lines.extend(wrap(&format!("{}{names}", finding.remedy), width, 2));
+        }
+    }
+    lines
+}
+
+/// Quotes a filter for the shell.
+fn quoted(filter: &str) -> String {
+    format!("'{}'", filter.replace('\'', "'\\''"))
+}
+
+/// All kinds of findings.
+pub fn list() -> String {
+    let mut text = String::new();
+    let infos = infos();
+    let width = infos.iter().map(|info| info.name.len()).max().unwrap_or(0);
+    for area in infos.chunk_by(|one, other| one.area == other.area) {
+        if let Some(first) = area.first() {
+            let _ = writeln!(text, "{}{}", if text.is_empty() { "" } else { "\n" }, first.area.name());
+        }
+        for info in area {
+            let _ = writeln!(text, "  {:width$}  {:7}  {}", info.name, info.severity.name(), info.title);
+        }
+    }
+    text
+}
+
+/// Why a finding matters, and what to do. `None` if there is no such finding.
+pub fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Option<String> {
+    let info = infos().into_iter().find(|info| info.name == name)?;
+    let mut lines = vec![format!("{} ({}): {}", info.name, info.severity.name(), info.title), String::new()];
+    lines.extend(wrap(info.why, width, 0));
+    lines.push(String::new());
+    lines.extend(wrap(&remedy(info.remedy, Library::Java), width, 0));
+    lines.push(String::new());
+    let mut names: Vec<&str> = settings(info.remedy).collect();
+    names.sort_unstable();
+    names.dedup();
+    for key in &names {
+        let java = setting(key, Library::Java).unwrap_or(key);
+        let others = Library::ALL.into_iter().filter(|library| setting(key, *library) != Some(java));
+        let others = others.map(|library| format!("{} in {}", setting(key, library).unwrap_or("none"), library.name()));
+        lines.extend(wrap(&format!("{java} is {}", others.collect::<Vec<_>>().join(", ")), width, 0));
+    }
+    lines.extend((!names.is_empty()).then(String::new));
+    for threshold in info.thresholds {
+        let value = thresholds.get(threshold);
+        lines.extend(wrap(&format!("--set {}={value}  {}", threshold.name, threshold.about), width, 0));
+    }
+    lines.push(format!("See {}", info.source));
+    Some(lines.join("\n") + "\n")
+}

@@ -1,0 +1,31 @@
+//! Writes messages, tables, statistics and findings in all formats.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+
+pub mod colors;
+pub(crate) mod escape;
+pub mod exchanges;
+pub mod findings;
+pub mod format;
+pub mod hex_dump;
+pub mod html;
+pub mod list;
+pub mod ndjson;
+pub mod records;
+pub mod reference_page;
+pub(crate) mod rows;
+pub(crate) mod sheet;
+pub mod stats;
+pub mod tables;
+pub mod time_format;
+pub mod tls_notes;
+pub mod tree_json;
+pub mod tree_text;
+
+/// Formats of `export` and `live --export`.
+///
+/// To add a format, write a module with a `FORMAT` and a [`Renderer`](kafkascope_analysis::pipeline::Renderer), like
+/// [`ndjson`], and list it here. The accepted values of `--format` and the menu of the terminal UI come from this
+/// table.
+pub static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];

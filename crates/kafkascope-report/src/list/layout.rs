@@ -1,0 +1,447 @@
+//! The columns of the message list, on any kind of display.
+#![allow(clippy::inline_always, reason = "columns and cells are constants where these are called")]
+
+use std::borrow::Cow;
+
+use kafkascope_analysis::row::Pace;
+use kafkascope_analysis::row::{Cell, Row};
+use kafkascope_base::width::{end, start, width};
+use kafkascope_protocol::protocol::Side;
+
+/// A column before the summary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Column {
+    Number,
+    Time,
+    Client,
+    Broker,
+    Api,
+    Version,
+    Correlation,
+    Size,
+    Latency,
+}
+
+impl Column {
+    /// All columns from left to right, with their names in settings and their headers.
+    pub const ALL: [(Self, &'static str, &'static str); 9] = [
+        (Self::Number, "number", "No."),
+        (Self::Time, "time", "Time"),
+        (Self::Client, "client", "Client"),
+        (Self::Broker, "broker", "Broker"),
+        (Self::Api, "api", "API"),
+        (Self::Version, "version", "Ver"),
+        (Self::Correlation, "correlation", "Corr"),
+        (Self::Size, "size", "Size"),
+        (Self::Latency, "latency", "Latency"),
+    ];
+
+    /// The terminal width from which on the column is shown.
+    pub(crate) fn min_window(self) -> usize {
+        match self {
+            Self::Latency => 96,
+            Self::Size => 116,
+            Self::Correlation => 140,
+            _ => 0,
+        }
+    }
+
+    fn is_text(self) -> bool {
+        matches!(self, Self::Client | Self::Broker | Self::Api)
+    }
+}
+
+/// The role of a text, which determines its color.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ink {
+    Plain,
+    Header,
+    Faint,
+    Request,
+    Response,
+    Error,
+    /// Faults, gaps and guesses.
+    Warning,
+}
+
+/// One line of a display.
+pub trait Canvas {
+    /// Writes a text, truncated where the line ends.
+    fn put(&mut self, text: &str, ink: Ink);
+
+    /// Writes spaces.
+    fn blanks(&mut self, mut count: usize) {
+        const BLANKS: &str = "                                ";
+        while count > 0 {
+            let some = count.min(BLANKS.len());
+            self.put(BLANKS.get(..some).unwrap_or_default(), Ink::Plain);
+            count -= some;
+        }
+    }
+
+    /// Columns left in the line, without those that are reserved.
+    fn room(&self) -> usize;
+
+    /// Keeps columns at the end of the line free until it is called again.
+    fn reserve(&mut self, columns: usize);
+}
+
+/// Widths of the columns: they grow with their content, so that columns don't jump.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Widths {
+    columns: [usize; Column::ALL.len()],
+    /// Widest client address. The rest of its column is for client ids.
+    address: usize,
+}
+
+impl Widths {
+    /// For terminals.
+    pub const NARROW: Self = Self { columns: [4, 8, 9, 6, 12, 3, 4, 6, 8], address: 6 };
+    /// For files and pipes.
+    pub(crate) const PIPE: Self = Self { columns: [5, 10, 25, 6, 25, 3, 4, 5, 8], address: 6 };
+
+    pub fn get(&self, column: Column) -> usize {
+        self.columns.get(column as usize).copied().unwrap_or(0)
+    }
+
+    fn get_mut(&mut self, column: Column) -> Option<&mut usize> {
+        self.columns.get_mut(column as usize)
+    }
+
+    /// Makes a column at least this wide. Returns whether it has grown.
+    pub fn grow(&mut self, column: Column, width: usize) -> bool {
+        self.get_mut(column).is_some_and(|current| std::mem::replace(current, width.max(*current)) < width)
+    }
+
+    /// Makes room for the texts of a row; host names wider than `max` are truncated. Returns whether any has grown.
+    #[inline]
+    pub fn grow_to(&mut self, row: &Row, max: usize) -> bool {
+        const CELLS: [(Column, Cell); 6] = [
+            (Column::Broker, Cell::Broker),
+            (Column::Api, Cell::Api),
+            (Column::Version, Cell::Version),
+            (Column::Correlation, Cell::Correlation),
+            (Column::Size, Cell::Size),
+            (Column::Latency, Cell::Latency),
+        ];
+        let (id, address) = (row.range(Cell::ClientId), row.address_range());
+        // A text has at least as many bytes as columns.
+        if address.len() <= self.address
+            && id.len() + address.len() < self.get(Column::Client)
+            && CELLS.iter().all(|(column, cell)| row.range(*cell).len() <= self.get(*column))
+        {
+            return false;
+        }
+        self.widen(row, max, &CELLS)
+    }
+
+    #[cold]
+    fn widen(&mut self, row: &Row, max: usize, cells: &[(Column, Cell)]) -> bool {
+        let (before, (id, address)) = (*self, row.client());
+        self.address = self.address.max(width(address).min(max));
+        self.grow(Column::Client, width(id) + 1 + width(address));
+        for &(column, cell) in cells {
+            self.grow(column, width(row.get(cell)).min(max));
+        }
+        *self != before
+    }
+}
+
+/// Width that the summary gets if the text columns can be narrowed for it.
+const MIN_SUMMARY: usize = 30;
+/// In files and pipes, the summary starts before column 100 if clients and addresses aren't too long.
+const MAX_BEFORE_SUMMARY: usize = 97;
+/// Width for client ids in files and pipes. A longer one only shifts its own line.
+const CLIENT_ID_IN_PIPE: usize = 32;
+/// On terminals, a client's address is shown beside its id if that leaves this width for the id. Else its port is.
+const CLIENT_ID_BESIDE_ADDRESS: usize = 16;
+/// Width of the client column on small terminals: `producer-1 :51522`.
+const MIN_CLIENT: usize = 17;
+/// Width of a port with its colon.
+const PORT: usize = 6;
+/// On narrower terminals, a client with a long address is shown without its id, which takes more room.
+const MIN_WINDOW_FOR_IDS: usize = 100;
+/// Width of terminals whose summary keeps [`MIN_SUMMARY`] without narrowing the client column.
+const WIDE: usize = 120;
+/// A client id that doesn't fit is truncated to no less than this, or left out.
+const MIN_CLIENT_ID: usize = 8;
+/// Space between two notes of the summary.
+const GAP: usize = 2;
+
+/// The widths of the columns in a window; 0 for hidden ones.
+#[derive(Debug, Clone, Copy)]
+pub struct Layout {
+    widths: Widths,
+    /// Texts that are too long are truncated. In files and pipes, they take the space after them instead.
+    truncates: bool,
+    /// Width of the client column from which on it has whole addresses.
+    with_address: usize,
+}
+
+impl Layout {
+    /// Lays out the columns in a window (None: of any width). Which columns are shown depends on the window alone, not
+    /// on their content.
+    pub fn new(window: Option<usize>, widths: &Widths, is_shown: impl Fn(Column) -> bool) -> Self {
+        let (client, has_hosts) = (widths.get(Column::Client), widths.address > PORT);
+        let prefers_hosts = has_hosts && window.is_some_and(|window| window < MIN_WINDOW_FOR_IDS);
+        let with_address = if prefers_hosts { 0 } else { client.min(widths.address + 1 + CLIENT_ID_BESIDE_ADDRESS) };
+        let mut layout = Self { widths: *widths, truncates: window.is_some(), with_address };
+        let max_client = match window {
+            Some(_) if prefers_hosts && client > MIN_CLIENT => widths.address,
+            // A wide window has room for both.
+            Some(window) if has_hosts && with_address <= window / 4 => with_address.max(window / 5).max(MIN_CLIENT),
+            Some(window) => (window / 6).max(MIN_CLIENT),
+            None => widths.address + 1 + CLIENT_ID_IN_PIPE,
+        };
+        layout.set_width(Column::Client, client.min(max_client));
+        for ((column, ..), width) in Column::ALL.into_iter().zip(&mut layout.widths.columns) {
+            if !is_shown(column) || window.is_some_and(|window| window < column.min_window()) {
+                *width = 0;
+            }
+        }
+        let (mut excess, min_widths) = match window {
+            Some(window) => {
+                let summary = MIN_SUMMARY.max(window * 3 / 10);
+                let min_client = match window {
+                    _ if prefers_hosts => widths.address.min(15),
+                    // Long addresses of brokers must not take all that tells clients apart.
+                    WIDE.. if has_hosts => window / 6,
+                    _ => MIN_CLIENT,
+                };
+                ((layout.total() + summary).saturating_sub(window), [14, 13, min_client])
+            }
+            None => (layout.total().saturating_sub(MAX_BEFORE_SUMMARY), [12, usize::MAX, usize::MAX]),
+        };
+        for (column, min) in [Column::Api, Column::Broker, Column::Client].into_iter().zip(min_widths) {
+            if let Some(width) = layout.widths.get_mut(column) {
+                let cut = width.saturating_sub(min).min(excess);
+                *width -= cut;
+                excess -= cut;
+            }
+        }
+        layout
+    }
+
+    /// Width of a column; 0 if it's hidden.
+    pub fn width(&self, column: Column) -> usize {
+        self.widths.get(column)
+    }
+
+    pub fn set_width(&mut self, column: Column, width: usize) {
+        if let Some(current) = self.widths.get_mut(column) {
+            *current = width;
+        }
+    }
+
+    /// Width of the columns with the space after each.
+    fn total(&self) -> usize {
+        const MARK_AND_ARROW: usize = 3;
+        let columns = self.widths.columns.iter();
+        columns.map(|width| if *width > 0 { width + 1 } else { 0 }).sum::<usize>() + MARK_AND_ARROW
+    }
+
+    /// `renamed` has the columns whose header isn't the usual one.
+    pub fn draw_header(&self, canvas: &mut impl Canvas, mark_width: usize, renamed: &[(Column, &str)]) {
+        for (column, _, header) in Column::ALL {
+            let header = renamed.iter().find(|(other, _)| *other == column).map_or(header, |(_, header)| header);
+            self.cell(canvas, column, header, Ink::Header, &mut 0);
+            match column {
+                Column::Number => canvas.blanks(mark_width + 1),
+                Column::Client => canvas.blanks(2),
+                _ => {}
+            }
+        }
+        canvas.blanks(1);
+        canvas.put("Summary", Ink::Header);
+    }
+
+    /// The column whose header is at a position.
+    pub fn column_at(&self, x: usize, mark_width: usize) -> Option<Column> {
+        let mut end = 0;
+        Column::ALL.into_iter().map(|(column, ..)| column).find(|column| {
+            let width = self.widths.get(*column);
+            end += match column {
+                Column::Number => width + mark_width + 1,
+                Column::Client => width + usize::from(width > 0) + 2,
+                _ => width + usize::from(width > 0),
+            };
+            x < end
+        })
+    }
+
+    /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.
+    pub fn draw(&self, canvas: &mut impl Canvas, row: &Row, time: &str, marks: &str) {
+        let (arrow, ink) = match row.side {
+            Some(Side::Request) => ("→ ", Ink::Request),
+            Some(Side::Response) => ("← ", Ink::Response),
+            None => ("  ", Ink::Plain),
+        };
+        self.draw_columns(canvas, row, time, marks, (arrow, ink), (row.get(Cell::Latency), row.pace));
+        draw_summary(canvas, row);
+    }
+
+    /// Draws everything but the summary.
+    #[inline(always)]
+    pub fn draw_columns(
+        &self,
+        canvas: &mut impl Canvas,
+        row: &Row,
+        time: &str,
+        marks: &str,
+        (arrow, ink): (&str, Ink),
+        (latency, pace): (&str, Pace),
+    ) {
+        let excess = &mut 0;
+        self.cell(canvas, Column::Number, itoa::Buffer::new().format(row.index), Ink::Faint, excess);
+        canvas.put(marks, Ink::Warning);
+        canvas.blanks(1);
+        self.cell(canvas, Column::Time, time, Ink::Faint, excess);
+        self.client(canvas, row);
+        canvas.put(arrow, ink);
+        self.cell(canvas, Column::Broker, row.get(Cell::Broker), Ink::Plain, excess);
+        self.cell(canvas, Column::Api, row.get(Cell::Api), ink, excess);
+        self.cell(canvas, Column::Version, row.get(Cell::Version), Ink::Plain, excess);
+        self.cell(canvas, Column::Correlation, row.get(Cell::Correlation), Ink::Plain, excess);
+        self.cell(canvas, Column::Size, row.get(Cell::Size), Ink::Plain, excess);
+        // `5.0 s` has to look slower than `203.0 ms`.
+        let latency_ink = match pace {
+            Pace::Normal => Ink::Plain,
+            Pace::Explained => Ink::Faint,
+            Pace::Slow => Ink::Header,
+        };
+        self.cell(canvas, Column::Latency, latency, latency_ink, excess);
+        canvas.blanks(1);
+    }
+
+    /// Draws the client's id and address. Where there isn't room for both, the port stands for the address.
+    fn client(&self, canvas: &mut impl Canvas, row: &Row) {
+        let columns = self.widths.get(Column::Client);
+        if columns == 0 {
+            return;
+        }
+        let (id, mut address) = row.client();
+        if !self.truncates {
+            canvas.put(id, Ink::Plain);
+            canvas.blanks(columns.saturating_sub(width(id) + width(address)).max(usize::from(!id.is_empty())));
+            canvas.put(address, Ink::Plain);
+            canvas.blanks(1);
+            return;
+        }
+        if columns < self.with_address && !id.is_empty() {
+            address = address.rfind(':').and_then(|colon| address.get(colon..)).unwrap_or(address);
+        }
+        let address = end(address, columns);
+        let room = columns - width(&address).min(columns);
+        let id_room = room.saturating_sub(1);
+        let id = if id_room < MIN_CLIENT_ID && width(id) > id_room { "".into() } else { end(id, id_room) };
+        canvas.put(&id, Ink::Plain);
+        canvas.blanks(room - width(&id).min(room));
+        canvas.put(&address, Ink::Plain);
+        canvas.blanks(1);
+    }
+
+    /// Draws a text in its column. `excess` is the number of columns that earlier texts took from later ones.
+    #[inline(always)]
+    fn cell(&self, canvas: &mut impl Canvas, column: Column, text: &str, ink: Ink, excess: &mut usize) {
+        let columns = self.widths.get(column);
+        if columns == 0 {
+            return;
+        }
+        let cut;
+        let (mut text, mut used) = (text, width(text));
+        if used > columns && self.truncates {
+            cut = match column {
+                Column::Broker => end(text, columns),
+                Column::Api => shorten_api(text, columns),
+                _ => start(text, columns),
+            };
+            (text, used) = (&cut, width(&cut));
+        }
+        let mut padding = columns.saturating_sub(used);
+        if used > columns || *excess > 0 {
+            let absorbed = padding.min(*excess);
+            padding -= absorbed;
+            *excess = *excess - absorbed + used.saturating_sub(columns);
+        }
+        let (before, after) = if column.is_text() { (0, padding) } else { (padding, 0) };
+        canvas.blanks(before);
+        canvas.put(text, ink);
+        // The marks follow the number directly.
+        canvas.blanks(after + usize::from(column != Column::Number));
+    }
+}
+
+/// Leaves out the middle of an API's name, because both ends tell it from others: `Cons…Heartbeat`, `Share…Offsets`.
+fn shorten_api(name: &str, columns: usize) -> Cow<'_, str> {
+    const MIN_START: usize = 4;
+    let last_word = name.rfind(|letter: char| letter.is_ascii_uppercase()).and_then(|at| name.get(at..));
+    let tail = end(last_word.unwrap_or_default(), columns.saturating_sub(MIN_START + 1) + 1);
+    let tail = tail.trim_start_matches('…');
+    (start(name, columns.saturating_sub(width(tail))).into_owned() + tail).into()
+}
+
+/// Writes errors, summary, warnings and comments. Warnings are kept where there isn't room for everything.
+fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
+    let (errors, summary) = (row.get(Cell::Errors), row.get(Cell::Summary));
+    let (notes, comment) = (row.get(Cell::Notes), row.get(Cell::Comment));
+    let room = canvas.room();
+    let both = width(errors) + width(summary);
+    let mut left = room;
+    if !notes.is_empty() {
+        left = room.saturating_sub(width(notes).saturating_add(2 * GAP));
+        // A few letters would be useless.
+        if left < both.saturating_add(GAP) && left < 8 {
+            left = 0;
+        }
+    }
+    let mut is_first = left == 0 || both == 0;
+    canvas.reserve(room - left);
+    canvas.put(errors, Ink::Error);
+    canvas.put(if errors.is_empty() || summary.is_empty() { "" } else { ", " }, Ink::Plain);
+    canvas.put(summary, Ink::Plain);
+    canvas.reserve(0);
+    if !notes.is_empty() {
+        canvas.put(if is_first { "" } else { "; " }, Ink::Plain);
+        canvas.put("! ", Ink::Warning);
+        canvas.put(notes, Ink::Warning);
+        is_first = false;
+    }
+    if !comment.is_empty() && (is_first || canvas.room() >= 2 * GAP) {
+        canvas.put(if is_first { "# " } else { "  # " }, Ink::Header);
+        canvas.put(comment, Ink::Header);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+    use super::*;
+
+    /// The summary gets its minimum width where other columns can be narrowed.
+    #[test]
+    fn visible_columns_depend_on_window_alone() {
+        let mut full = Widths::NARROW;
+        for (column, ..) in Column::ALL {
+            full.grow(column, 47);
+        }
+        let shown = |layout: &Layout| layout.widths.columns.map(|width| width > 0);
+        for window in 42..300 {
+            let [usual, full] = [&Widths::NARROW, &full].map(|widths| Layout::new(Some(window), widths, |_| true));
+            assert_eq!(shown(&usual), shown(&full), "{window}");
+            assert!(window < 100 || usual.total() + MIN_SUMMARY <= window, "{window} {usual:?}");
+        }
+    }
+
+    #[test]
+    fn shortened_api_names_stay_distinct() {
+        let catalog = Catalog::builtin();
+        for columns in 14..20 {
+            let mut seen = std::collections::HashSet::new();
+            for api in (0..200).filter_map(|key| catalog.api(ApiKey(key))).filter(|api| api.name.len() > columns) {
+                let short = shorten_api(&api.name, columns);
+                assert!(width(&short) == columns && seen.insert(short.to_string()), "{short} {}", api.name);
+            }
+        }
+    }
+}

@@ -1,0 +1,363 @@
+//! One line per record: who produced or fetched it, and where it is in the log.
+
+use std::fmt::Write as _;
+use std::io::{self, Write};
+use std::sync::Arc;
+
+use clap::ValueEnum;
+use kafkascope_analysis::history::History;
+use kafkascope_analysis::names::code_name;
+use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
+use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
+use kafkascope_analysis::row::MAX_CLIENT_ID;
+use kafkascope_analysis::sheet::Contents;
+use kafkascope_base::text::{display_text, escaped, is_unsafe, sanitize};
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
+use kafkascope_protocol::values::Tally;
+use kafkascope_traffic::conversation::Message;
+use serde_json::value::RawValue;
+
+use super::format::FormatOptions;
+use super::rows;
+use super::tables::{NO_RECORD, RowReader, Table, TableFormat, TableLayout};
+use super::time_format::{TimeFormat, with_milliseconds};
+
+/// Output formats of `records`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum RecordsFormat {
+    /// Time, client, partition, offset, key and value
+    Text,
+    /// One line of JSON per record, with the columns of `export --table records`
+    Ndjson,
+    /// Only values, each followed by a line break
+    Value,
+}
+
+/// Writes the records that the filter selects.
+pub fn write<'p>(
+    mut input: Input<'_, 'p>,
+    format: RecordsFormat,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let layout =
+        TableLayout { table: Table::Records, format: TableFormat::Ndjson, fields: Vec::new(), sources: Vec::new() };
+    let (count, is_filtered) = (input.take_count(), input.is_filtered());
+    let layout = layout.for_input(&input);
+    let mut report = RecordsReport { format, options, layout, start: Time::default(), left: count, out };
+    let mut summary = pipeline::run(input, &mut report)?;
+    if report.left == count && summary.messages.messages > 0 {
+        summary.no_match = Some(if is_filtered { NO_RECORD } else { "no message has records" }.to_owned());
+    }
+    Ok(summary)
+}
+
+struct RecordsReport<'o, 'p> {
+    format: RecordsFormat,
+    options: &'o FormatOptions<'p>,
+    layout: Arc<TableLayout>,
+    /// Time of the first packet.
+    start: Time,
+    /// Records still to write.
+    left: u64,
+    out: &'o mut dyn Write,
+}
+
+impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
+    type Renderer = RecordsRenderer<'o, 'p>;
+
+    fn start(&mut self, time: Time) {
+        self.start = time;
+    }
+
+    fn unit(&self) -> Unit {
+        Unit::Records
+    }
+
+    fn renderer(&self) -> Self::Renderer {
+        let Self { format, options, start, .. } = *self;
+        let table = RowReader::new(Arc::clone(&self.layout), options.decoding);
+        RecordsRenderer { format, options, start, layout: Arc::clone(&self.layout), table }
+    }
+
+    fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
+        let count = part.ends.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
+        let end = count.checked_sub(1).and_then(|last| part.ends.get(last)).copied().unwrap_or(0);
+        self.out.write_all(part.text.get(..end).unwrap_or_default())?;
+        self.left -= count as u64;
+        part.tallies.drain(..).filter(|(record, _)| *record < count).for_each(|(_, tally)| tally.add());
+        part.text.clear();
+        part.ends.clear();
+        Ok(())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+
+    fn is_done(&self) -> bool {
+        self.left == 0
+    }
+}
+
+#[derive(Debug, Default)]
+struct Lines {
+    text: Vec<u8>,
+    /// Where each record ends. Values can have line breaks.
+    ends: Vec<usize>,
+    /// The problems of each record. They only count if `--count` doesn't leave it out.
+    tallies: Vec<(usize, Tally)>,
+}
+
+impl Part for Lines {
+    fn size(&self) -> usize {
+        self.text.len() + size_of_val(&*self.ends)
+    }
+}
+
+struct RecordsRenderer<'o, 'p> {
+    format: RecordsFormat,
+    options: &'o FormatOptions<'p>,
+    start: Time,
+    layout: Arc<TableLayout>,
+    table: RowReader<'p>,
+}
+
+impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
+    type Part = Lines;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Lines,
+        flush: &mut dyn FnMut(&mut Lines),
+    ) -> FaultSummary {
+        self.rows(message, Rows::default(), part, flush)
+    }
+
+    fn rows(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        part: &mut Lines,
+        flush: &mut dyn FnMut(&mut Lines),
+    ) -> FaultSummary {
+        let mut add = |tallies: &[&Tally], write: &dyn Fn(&mut Vec<u8>)| {
+            part.tallies.extend(tallies.iter().map(|tally| (part.ends.len(), Tally::clone(tally))));
+            write(&mut part.text);
+            part.text.push(b'\n');
+            part.ends.push(part.text.len());
+            flush(part);
+        };
+        if self.format == RecordsFormat::Ndjson {
+            return self.table.read(message, rows, &mut |row| {
+                add(row.tallies, &|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
+            });
+        }
+        let lines = RecordLines { options: self.options, start: self.start };
+        let start = lines.start(message, rows.history);
+        records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
+            match found {
+                Found::Record(batch, record, tallies) if self.format == RecordsFormat::Text => {
+                    let line = lines.line(&start, (message, rows.history), batch, record);
+                    add(tallies, &|out| out.extend_from_slice(line.as_bytes()));
+                }
+                // Applications never see markers.
+                Found::Record(_, Record { control: None, value, value_decoded, .. }, tallies) => {
+                    add(tallies, &|out| match (value, value_decoded.whole()) {
+                        (Contents::Null, _) => {}
+                        (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
+                        (_, whole) if self.options.width.is_some() => {
+                            out.extend_from_slice(shown(value, whole).as_bytes());
+                        }
+                        (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => {
+                            out.extend_from_slice(text.as_bytes());
+                        }
+                        (Contents::Bytes(bytes), None) => out.extend_from_slice(bytes),
+                    });
+                }
+                _ => {}
+            }
+        })
+    }
+}
+
+/// Columns of a line. Longer texts push the others aside.
+const CLIENT: usize = 16;
+const PLACE: usize = 18;
+const KEY: usize = 10;
+/// What is left of a key or value, however narrow the terminal is.
+const MIN_CONTENTS: usize = 16;
+
+/// Formats records as lines of text.
+pub struct RecordLines<'o, 'p> {
+    pub options: &'o FormatOptions<'p>,
+    /// Time of the first packet.
+    pub start: Time,
+}
+
+impl RecordLines<'_, '_> {
+    /// The width that lines are shortened to.
+    fn window(&self) -> Option<usize> {
+        self.options.width.filter(|_| !self.options.verbose)
+    }
+
+    /// Time, role and client, with which all lines of a message start.
+    pub fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> String {
+        let FormatOptions { time, ref zone, decoding, .. } = *self.options;
+        // Records have no previous message.
+        let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
+        let id = message.client_id().map(|id| id.text(decoding.show_secrets)).filter(|id| !id.is_empty());
+        let max = if self.window().is_some() { 4 * CLIENT } else { MAX_CLIENT_ID };
+        let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), max).into_owned());
+        let role = history.map_or("", |history| history.role.name());
+        format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone))
+    }
+
+    pub fn line(
+        &self,
+        line_start: &str,
+        (message, history): (&Message<'_, '_>, Option<&History>),
+        batch: &Batch,
+        record: &Record,
+    ) -> String {
+        let notes = &self.notes(message, history, batch, record);
+        let known = |number: Option<i64>| number.map_or_else(|| "?".to_owned(), |number| number.to_string());
+        let topic = escaped(batch.topic.as_deref().unwrap_or("?"));
+        let place = format!("{topic}[{}]@{}", known(batch.partition.map(Into::into)), known(record.offset));
+        let mut line = format!("{line_start}{place:<PLACE$}  ");
+        // Writing to a string can't fail.
+        if self.options.verbose {
+            let _ = write!(line, "{}  ", self.timestamp(record.timestamp));
+        }
+        if let Some(control) = record.control {
+            let _ = write!(
+                line,
+                "{} marker",
+                code_name(self.options.decoding.catalog, "ControlRecordType", control.into())
+            );
+        } else {
+            if self.options.verbose {
+                let _ = write!(line, "[{}]  ", headers(record));
+            }
+            let room =
+                |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
+            let key = readable(&record.key, &record.key_decoded);
+            let _ = write!(line, "{:<KEY$}  ", start(&key, (room(&line) / 3).max(MIN_CONTENTS)));
+            let value = readable(&record.value, &record.value_decoded);
+            line.push_str(&start(&value, room(&line).max(MIN_CONTENTS)));
+        }
+        line + notes
+    }
+
+    /// The timestamp of a record, given in milliseconds. A number that can't be a time stays one.
+    fn timestamp(&self, milliseconds: i64) -> String {
+        let Some(time) = milliseconds.checked_mul(Time::MILLISECOND).filter(|time| *time >= 0) else {
+            return milliseconds.to_string();
+        };
+        with_milliseconds(Time::default().after(time), &self.options.zone)
+    }
+
+    /// What else is known about a record, in parentheses.
+    fn notes(&self, message: &Message<'_, '_>, history: Option<&History>, batch: &Batch, record: &Record) -> String {
+        let later = batch.history.produced.map(|produced| {
+            let mut text = String::new();
+            units::latency(&mut text, message.time.since(produced));
+            text + " later"
+        });
+        let internal = record.value_decoded.schema.as_ref().or(record.key_decoded.schema.as_ref());
+        let notes = [
+            internal.filter(|_| record.is_internal).cloned(),
+            later,
+            (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
+            batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),
+            history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
+            batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
+            (record.faults > 0).then(|| "damaged".to_owned()),
+            decoding_note("key", &record.key_decoded),
+            decoding_note("value", &record.value_decoded),
+        ];
+        let notes: Vec<String> = notes.into_iter().flatten().collect();
+        if notes.is_empty() { String::new() } else { format!("  ({})", notes.join(", ")) }
+    }
+}
+
+/// Like [`shown`], in the readable form if there is one.
+fn readable(contents: &Contents, decoded: &Decoded) -> String {
+    decoded.readable.clone().unwrap_or_else(|| shown(contents, decoded.value.as_ref()))
+}
+
+/// A key or value in one line.
+fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
+    let plain = |text: &str| match text {
+        "" | "null" => format!("\"{text}\""),
+        _ => json_as_written(text).unwrap_or_else(|| escaped(text)),
+    };
+    match (contents, decoded) {
+        (_, Some(DecodedValue::Json(json))) => json.clone(),
+        (Contents::Null, _) => "null".to_owned(),
+        (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => plain(text),
+        (Contents::Bytes(bytes), None) => display_text(bytes),
+    }
+}
+
+/// A JSON object or array with its own quotes and backslashes. Only what is unsafe on a terminal is escaped.
+fn json_as_written(text: &str) -> Option<String> {
+    if !text.trim_ascii_start().starts_with(['{', '[']) || serde_json::from_str::<&RawValue>(text).is_err() {
+        return None;
+    }
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            // In valid JSON, these are between tokens, and all other unsafe characters are in strings.
+            '\n' => shown.push_str("\\n"),
+            '\r' => shown.push_str("\\r"),
+            '\t' => shown.push_str("\\t"),
+            _ if is_unsafe(character) => {
+                for unit in character.encode_utf16(&mut [0; 2]) {
+                    // Writing to a string can't fail.
+                    let _ = write!(shown, "\\u{unit:04x}");
+                }
+            }
+            _ => shown.push(character),
+        }
+    }
+    Some(shown)
+}
+
+fn headers(record: &Record) -> String {
+    let mut decoded = record.headers_decoded.iter().peekable();
+    let headers = record.headers.iter().enumerate().map(|(position, header)| {
+        let decoded = decoded.next_if(|(own, _)| *own == position).map(|(_, decoded)| decoded);
+        let value = shown(&header.value, decoded.and_then(Decoded::whole));
+        let note = decoded.and_then(|decoded| Some(format!(" ({})", sanitize(decoded.note.as_deref()?))));
+        format!("{}={value}{}", escaped(&header.key), note.unwrap_or_default())
+    });
+    headers.collect::<Vec<_>>().join(", ")
+}
+
+/// Why a key or value isn't decoded, or that it could be.
+fn decoding_note(part: &str, decoded: &Decoded) -> Option<String> {
+    let likely = || Some(format!("probably schema {}", decoded.schema.as_ref()?.strip_suffix('?')?));
+    decoded.note.as_deref().map(sanitize).or_else(likely).map(|note| format!("{part}: {note}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shows_only_valid_json_as_written() {
+        for (text, expected) in [
+            (r#"{"a": "b\"\\\n", "c":1.50}"#, r#"{"a": "b\"\\\n", "c":1.50}"#),
+            ("[\n\t\"\u{9b}\u{202e}\x7f\u{e0041}\"]", r#"[\n\t"\u009b\u202e\u007f\udb40\udc41"]"#),
+            ("{\"a\":\"\x1b[2J\"}", r#"{\"a\":\"\x1b[2J\"}"#),
+            (r"[INFO] C:\new", r"[INFO] C:\\new"),
+        ] {
+            assert_eq!(shown(&Contents::Text(text.to_owned()), None), expected);
+        }
+    }
+}

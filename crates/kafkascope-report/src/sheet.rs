@@ -1,0 +1,189 @@
+//! Writes sheets as text, JSON, CSV and Markdown.
+
+use std::sync::Arc;
+
+use kafkascope_analysis::sheet::{Cell, Column, Sheet};
+use kafkascope_base::table::{Align, Table};
+use kafkascope_base::text::escaped;
+use kafkascope_base::units;
+use kafkascope_base::width::{start, width};
+use kafkascope_protocol::render::json::close_bracket;
+
+use crate::colors::Colors;
+use crate::{escape, rows};
+
+/// Width of the widest cell in files and pipes.
+const MAX_CELL: usize = 100;
+/// Texts are not shortened further than this. Less important columns are left out instead.
+const MIN_TEXT: usize = 24;
+
+pub(super) fn is_text(cell: &Cell) -> bool {
+    matches!(cell, Cell::Text(_) | Cell::Names(..))
+}
+
+/// Formats a value for a terminal. Texts are truncated to `room` columns.
+pub(crate) fn text(cell: &Cell, room: usize) -> String {
+    let mut text = String::new();
+    match cell {
+        _ if cell.is_empty() => text.push('-'),
+        Cell::Text(value) => return start(&visible(value), room).into_owned(),
+        Cell::Names(items, has_more) => return list(items, *has_more, room),
+        Cell::Int(number @ 0..) => units::grouped(&mut text, number.cast_unsigned()),
+        Cell::Size(bytes) => units::bytes(&mut text, *bytes),
+        Cell::Duration(nanoseconds) => units::latency(&mut text, *nanoseconds),
+        _ => return rows::plain(&cell.into(), escaped),
+    }
+    text
+}
+
+/// The beginning of a name, escaped.
+fn visible(text: &str) -> String {
+    let end = text.char_indices().nth(MAX_CELL + 1).map_or(text.len(), |(end, _)| end);
+    escaped(text.get(..end).unwrap_or_default())
+}
+
+/// The items that fit, and the number of the others: `orders, payments, +3`.
+fn list(items: &[Arc<str>], has_more: bool, room: usize) -> String {
+    let mut text = String::new();
+    for (shown, item) in items.iter().enumerate() {
+        let left = items.len() - shown;
+        let item = visible(item);
+        let separator = if shown == 0 { "" } else { ", " };
+        // Room for `, +99`, unless this is the last one.
+        let reserved = if left > 1 || has_more { 5 } else { 0 };
+        let is_too_long = width(&text) + separator.len() + width(&item) + reserved > room;
+        if shown > 0 && is_too_long {
+            return format!("{text}, +{left}{}", if has_more { "…" } else { "" });
+        }
+        text.push_str(separator);
+        text.push_str(&start(&item, room.saturating_sub(reserved)));
+    }
+    if has_more {
+        text.push_str(", …");
+    }
+    text
+}
+
+/// A column that fits on the terminal.
+#[derive(Debug)]
+struct Shown {
+    column: usize,
+    title: String,
+    priority: u8,
+    width: usize,
+    /// Texts are aligned to the left and can be shortened.
+    is_text: bool,
+}
+
+impl Shown {
+    fn min_width(&self) -> usize {
+        if self.is_text { self.width.min(MIN_TEXT) } else { self.width }
+    }
+}
+
+/// Formats at most `limit` rows as lines that fit into `room` columns. If there are more rows, the first title has
+/// their number.
+pub(crate) fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
+    lines_by_priority(sheet, room, limit, colors, |column| sheet.columns.get(column).map(|column| column.priority))
+}
+
+/// Like [`lines`], with other priorities for the columns. Those without one are left out.
+pub(crate) fn lines_by_priority(
+    sheet: &Sheet,
+    room: Option<usize>,
+    limit: usize,
+    colors: Colors,
+    priority: impl Fn(usize) -> Option<u8>,
+) -> Vec<String> {
+    let rows = || sheet.rows.iter().take(limit).chain(sheet.others.as_ref().filter(|_| limit > sheet.rows.len()));
+    let mut shown = Vec::new();
+    for (column, &Column { title, .. }) in sheet.columns.iter().enumerate() {
+        let Some(priority) = priority(column) else { continue };
+        let cells = || rows().filter_map(|row| row.get(column));
+        if column == 0 || cells().any(|cell| !cell.is_empty()) {
+            let is_cut = column == 0 && sheet.rows.len() > limit;
+            let title = if is_cut { format!("{title} ({limit} of {})", sheet.rows.len()) } else { title.to_owned() };
+            let widest = cells().map(|cell| width(&text(cell, MAX_CELL))).max().unwrap_or(0);
+            let is_text = column == 0 || cells().any(is_text);
+            shown.push(Shown { column, priority, width: widest.max(width(&title)), title, is_text });
+        }
+    }
+    fit(&mut shown, room.unwrap_or(usize::MAX));
+    let columns = shown.iter().map(|shown| (if shown.is_text { Align::Left } else { Align::Right }, shown.width));
+    let mut table = Table::with_widths(columns);
+    table.row(shown.iter().map(|shown| start(&shown.title, shown.width).into_owned()));
+    for row in rows() {
+        table.row(
+            shown.iter().map(|shown| row.get(shown.column).map_or_else(String::new, |cell| text(cell, shown.width))),
+        );
+    }
+    let mut lines = table.lines(usize::MAX);
+    if let Some(titles) = lines.first_mut() {
+        *titles = colors.heading(std::mem::take(titles));
+    }
+    lines
+}
+
+/// Appends an array of objects.
+pub(crate) fn json(sheet: &Sheet, out: &mut Vec<u8>) {
+    out.push(b'[');
+    let others = sheet.others.iter().map(|row| (row, Some(("others", &Cell::Flag(true)))));
+    for (row, mark) in sheet.rows.iter().map(|row| (row, None)).chain(others) {
+        out.push(b'\n');
+        rows::json(
+            out,
+            sheet.columns.iter().map(|column| column.key).zip(row).chain(mark).map(|(key, cell)| (key, cell.into())),
+        );
+        out.push(b',');
+    }
+    close_bracket(out, b']');
+}
+
+/// Lines of comma-separated values, with a header.
+pub(crate) fn csv(sheet: &Sheet) -> Vec<u8> {
+    let mut out = Vec::new();
+    rows::csv_header(&mut out, sheet.columns.iter().map(|column| column.key));
+    for row in sheet.rows.iter().chain(&sheet.others) {
+        rows::csv(&mut out, row.iter().take(sheet.columns.len()).map(Into::into));
+    }
+    out
+}
+
+/// A table in Markdown.
+pub(crate) fn markdown(sheet: &Sheet) -> String {
+    let mut out = String::new();
+    let has_text = |column: usize| column == 0 || sheet.rows.iter().any(|row| row.get(column).is_some_and(is_text));
+    let titles = sheet.columns.iter().map(|column| column.title.to_owned()).collect::<Vec<_>>();
+    let rule = |column| if has_text(column) { "---" } else { "---:" }.to_owned();
+    markdown_line(&mut out, &titles);
+    markdown_line(&mut out, &(0..titles.len()).map(rule).collect::<Vec<_>>());
+    for row in sheet.rows.iter().chain(&sheet.others) {
+        let cells = row.iter().take(titles.len()).map(|cell| rows::plain(&cell.into(), escape::markdown));
+        markdown_line(&mut out, &cells.collect::<Vec<_>>());
+    }
+    out
+}
+
+/// Leaves out columns and shortens texts until a line fits.
+fn fit(shown: &mut Vec<Shown>, room: usize) {
+    let total = |shown: &[Shown], width: fn(&Shown) -> usize| shown.iter().map(|one| width(one) + 2).sum::<usize>() - 2;
+    while total(shown, Shown::min_width) > room {
+        let least = shown.iter().enumerate().max_by_key(|(_, shown)| shown.priority);
+        let Some((position, _)) = least.filter(|(_, shown)| shown.priority > 0) else { break };
+        shown.remove(position);
+    }
+    while total(shown, |shown| shown.width) > room {
+        let texts = shown.iter_mut().filter(|shown| shown.is_text && shown.width > MIN_TEXT);
+        let Some(widest) = texts.max_by_key(|shown| shown.width) else { break };
+        widest.width -= 1;
+    }
+}
+
+fn markdown_line(out: &mut String, cells: &[String]) {
+    for cell in cells {
+        out.push_str("| ");
+        out.push_str(cell);
+        out.push(' ');
+    }
+    out.push_str("|\n");
+}

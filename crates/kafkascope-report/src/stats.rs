@@ -1,0 +1,394 @@
+//! Statistics of captures as text, JSON, CSV and Markdown.
+
+mod connections;
+mod digest;
+mod models;
+mod tables;
+
+use std::io::{self, Write};
+use std::ops::Range;
+
+use clap::ValueEnum;
+use kafkascope_analysis::filter::{Filter, Matcher, literal, pattern_of};
+use kafkascope_analysis::index::Status;
+use kafkascope_analysis::observation::Needs;
+use kafkascope_analysis::pipeline::{self, Input, Summary};
+use kafkascope_analysis::sheet::{Cell, Sheet};
+use kafkascope_analysis::stats::Statistics;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::render::json::{close_bracket, integer, string};
+
+pub use self::connections::{ConnectionKey, ConnectionTable};
+pub(crate) use self::digest::Digest;
+use self::tables::Tables;
+use super::colors::Colors;
+use super::format::FormatOptions;
+use super::{escape, sheet};
+
+/// What to print.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StatsView {
+    /// The first rows of the most important tables.
+    Overview,
+    /// A whole table.
+    Table(StatsTable),
+    /// A time series with intervals of this length, in nanoseconds.
+    Intervals(i64),
+}
+
+impl StatsView {
+    /// The models that it reads.
+    pub fn needs(self) -> Needs {
+        let none = Needs::default();
+        match self {
+            Self::Overview | Self::Table(StatsTable::Group) => Needs { groups: true, partitions: true, ..none },
+            Self::Table(StatsTable::Topic) => Needs { partitions: true, ..none },
+            Self::Table(StatsTable::Partition) => Needs { partitions: true, leaders: true, batches: true, ..none },
+            Self::Table(StatsTable::Rebalance) => Needs { groups: true, ..none },
+            Self::Table(StatsTable::Connection) => Needs { connections: true, ..none },
+            Self::Table(_) | Self::Intervals(_) => none,
+        }
+    }
+}
+
+/// The tables for `--by`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum StatsTable {
+    /// Delays and errors of each API
+    Api,
+    /// Software, addresses, and API versions that Kafka 4 rejects
+    Client,
+    /// Records, batches, producers and consumers
+    Topic,
+    /// Leaders, watermarks, lag and end-to-end latency
+    Partition,
+    /// Members, rebalances and lag
+    Group,
+    /// Each rebalance, with its duration and cause
+    Rebalance,
+    /// Error codes, and where they occur
+    Error,
+    /// Traffic, TCP and TLS of each connection and failed attempt
+    Connection,
+    /// Delays and errors of each broker
+    Broker,
+}
+
+/// Output formats of `stats`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum StatsFormat {
+    /// Aligned tables
+    Text,
+    /// One object per row
+    Json,
+    /// Comma-separated values; needs `--by` or `--interval`
+    Csv,
+    /// Tables in Markdown
+    Markdown,
+}
+
+/// The statistics of the messages that match a filter.
+#[derive(Debug)]
+struct Collected<'p> {
+    statistics: Statistics<'p>,
+    is_filtered: bool,
+    has_all_versions: bool,
+}
+
+impl<'p> Collected<'p> {
+    fn read(
+        input: Input<'_, 'p>,
+        needs: Needs,
+        interval: Option<i64>,
+        options: &FormatOptions<'p>,
+    ) -> io::Result<(Self, Summary)> {
+        let filter = input.filter().map(Matcher::filter);
+        let (is_filtered, has_all_versions) = (filter.is_some(), filter.is_none_or(Filter::selects_clients));
+        let mut statistics = Statistics::new(options.decoding, needs, filter, interval);
+        let mut summary = pipeline::run(input, &mut statistics)?;
+        summary.limits.extend(statistics.follower.limits());
+        Ok((Self { statistics, is_filtered, has_all_versions }, summary))
+    }
+
+    fn tables<'s>(&'s self, options: &'s FormatOptions<'p>) -> Tables<'s, 'p> {
+        let tables = tables_of_index(&self.statistics, options.decoding, &options.zone, self.is_filtered);
+        Tables { has_all_versions: self.has_all_versions, ..tables }
+    }
+}
+
+/// Reads messages and writes their statistics.
+pub fn write<'p>(
+    input: Input<'_, 'p>,
+    view: StatsView,
+    format: StatsFormat,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let interval = if let StatsView::Intervals(length) = view { Some(length) } else { None };
+    let (collected, summary) = Collected::read(input, view.needs(), interval, options)?;
+    let (tables, is_filtered) = (collected.tables(options), collected.is_filtered);
+    let colors = Colors { enabled: options.color };
+    let (sheet, rows) = match view {
+        StatsView::Overview => return overview(tables, &summary, format, options, out).map(|()| summary),
+        StatsView::Table(StatsTable::Api) => (tables.apis(), "messages"),
+        StatsView::Table(StatsTable::Client) => (tables.clients(), "clients"),
+        StatsView::Table(StatsTable::Topic) => (tables.topics(), "produced or fetched topics"),
+        StatsView::Table(StatsTable::Partition) => (tables.partitions(), "produced or fetched partitions"),
+        StatsView::Table(StatsTable::Group) => (tables.groups(), "groups"),
+        StatsView::Table(StatsTable::Rebalance) => (tables.rebalances(), "rebalances"),
+        StatsView::Table(StatsTable::Error) => (tables.errors(), "errors"),
+        StatsView::Table(StatsTable::Connection) => {
+            let table = tables.connections();
+            if format == StatsFormat::Text && !table.keys().is_empty() {
+                table.lines(options.width, usize::MAX, colors).iter().try_for_each(|line| writeln!(out, "{line}"))?;
+                return Ok(summary);
+            }
+            (table.sheet, "connections")
+        }
+        StatsView::Table(StatsTable::Broker) => (tables.brokers(), "brokers"),
+        StatsView::Intervals(length) => (tables.intervals(length), "messages"),
+    };
+    match format {
+        StatsFormat::Text | StatsFormat::Markdown if sheet.rows.is_empty() => {
+            writeln!(out, "No {rows} {}", if is_filtered { "match the filter" } else { "in the capture" })?;
+        }
+        StatsFormat::Text => {
+            if interval.is_some() {
+                writeln!(out, "Messages  {}\n", sparkline(&sheet, options.width.unwrap_or(100).saturating_sub(10)))?;
+            }
+            for line in sheet::lines(&sheet, options.width, usize::MAX, colors) {
+                writeln!(out, "{line}")?;
+            }
+        }
+        StatsFormat::Json => {
+            let mut text = Vec::new();
+            sheet::json(&sheet, &mut text);
+            text.push(b'\n');
+            out.write_all(&text)?;
+        }
+        StatsFormat::Csv => out.write_all(&sheet::csv(&sheet))?,
+        StatsFormat::Markdown => out.write_all(sheet::markdown(&sheet).as_bytes())?,
+    }
+    Ok(summary)
+}
+
+/// Rows of each table in the overview, so that it fits a terminal of 80 by 45.
+const ROWS: [(&str, usize); 5] = [("clients", 6), ("apis", 8), ("topics", 6), ("groups", 4), ("errors", 4)];
+
+/// Writes totals and the first rows of the most important tables.
+fn overview(
+    tables: Tables<'_, '_>,
+    summary: &Summary,
+    format: StatsFormat,
+    options: &FormatOptions<'_>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let sheets = [tables.clients(), tables.apis(), tables.topics(), tables.groups(), tables.errors()];
+    if format == StatsFormat::Json {
+        let mut text = b"{\"total\":".to_vec();
+        json_totals(&mut text, tables, summary);
+        for ((name, _), sheet) in ROWS.iter().zip(&sheets) {
+            text.extend_from_slice(b",\n");
+            string(&mut text, name);
+            text.push(b':');
+            sheet::json(sheet, &mut text);
+        }
+        text.extend_from_slice(b"}\n");
+        return out.write_all(&text);
+    }
+    for line in totals(tables, summary) {
+        writeln!(out, "{}", if format == StatsFormat::Markdown { escape::markdown(&line) } else { line })?;
+    }
+    for ((_, rows), sheet) in ROWS.iter().zip(&sheets).filter(|(_, sheet)| !sheet.rows.is_empty()) {
+        writeln!(out)?;
+        if format == StatsFormat::Text {
+            for line in sheet::lines(&brief(sheet), options.width, *rows, Colors { enabled: options.color }) {
+                writeln!(out, "{line}")?;
+            }
+        } else {
+            out.write_all(sheet::markdown(sheet).as_bytes())?;
+        }
+    }
+    Ok(())
+}
+
+/// A table without the columns that are only shown in full tables.
+fn brief(sheet: &Sheet) -> Sheet {
+    if sheet.columns.iter().any(|column| column.key == "bytes_replicated") {
+        return sheet.select(models::BRIEF_TOPICS);
+    }
+    let count = sheet.columns.iter().take_while(|column| column.priority < tables::DETAIL).count();
+    Sheet { columns: sheet.columns.get(..count).unwrap_or_default(), ..sheet.clone() }
+}
+
+/// A table of which the rows select messages.
+#[derive(Debug)]
+pub struct OverviewTable {
+    sheet: Sheet,
+    /// The filter field that the first column has the values of.
+    field: &'static str,
+}
+
+impl OverviewTable {
+    /// Number of rows.
+    pub fn len(&self) -> usize {
+        self.sheet.rows.len()
+    }
+
+    /// The column names and at most `limit` rows, for a terminal.
+    pub fn lines(&self, width: usize, limit: usize) -> Vec<String> {
+        sheet::lines(&self.sheet, Some(width), limit, Colors { enabled: false })
+    }
+
+    /// Selects the messages that a row is about. `None` if its name can't be written in a filter.
+    pub fn filter(&self, row: usize) -> Option<String> {
+        let value = match self.sheet.rows.get(row)?.first()? {
+            // Withheld names aren't known.
+            Cell::Text(name) if !name.starts_with("<withheld") => literal(&pattern_of(name.as_bytes())),
+            Cell::Id(number) => number.to_string(),
+            _ => return None,
+        };
+        Some(format!("{} == {value}", self.field))
+    }
+}
+
+/// Totals and tables of the messages in an index.
+pub fn overview_tables<'p>(
+    statistics: &Statistics<'p>,
+    status: &Status,
+    decoding: DecodeOptions<'p>,
+    zone: &Zone,
+    is_filtered: bool,
+) -> (Vec<String>, Vec<OverviewTable>) {
+    let tables = tables_of_index(statistics, decoding, zone, is_filtered);
+    let sheets = [
+        (tables.clients(), "client_id"),
+        (tables.apis(), "api"),
+        (tables.topics(), "topic"),
+        (tables.groups(), "group"),
+        (tables.errors(), "error"),
+        (tables.brokers(), "broker"),
+        (tables.busiest_connections(), "connection"),
+    ];
+    let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
+    let summary = Summary { limits: statistics.follower.limits(), ..status.summary() };
+    (totals(tables, &summary), sheets.map(|(sheet, field)| OverviewTable { sheet: brief(&sheet), field }).collect())
+}
+
+/// The connections of an index.
+pub fn connection_table<'p>(
+    statistics: &Statistics<'p>,
+    decoding: DecodeOptions<'p>,
+    zone: &Zone,
+    is_filtered: bool,
+) -> ConnectionTable {
+    tables_of_index(statistics, decoding, zone, is_filtered).connections()
+}
+
+fn tables_of_index<'s, 'p>(
+    statistics: &'s Statistics<'p>,
+    decoding: DecodeOptions<'p>,
+    zone: &'s Zone,
+    is_filtered: bool,
+) -> Tables<'s, 'p> {
+    let DecodeOptions { catalog, show_secrets, .. } = decoding;
+    Tables { statistics, catalog, zone, show_secrets, is_filtered, has_all_versions: !is_filtered }
+}
+
+/// Time, size and completeness of a capture.
+fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
+    let statistics = tables.statistics;
+    let packets = counted(summary.packets.packets, "packet", "packets");
+    let Some((first, last)) = statistics.times else {
+        let what = if tables.is_filtered { "No message matches the filter" } else { "No Kafka messages" };
+        return vec![format!("{what} in {packets}")];
+    };
+    let total = statistics.total;
+    let mut size = counted(total.messages(), "message", "messages") + ", ";
+    units::bytes(&mut size, total.bytes);
+    size.extend([", ", &counted(connections(tables, summary), "connection", "connections"), ", ", &packets]);
+    let mut lines = vec![span(tables.zone, first, last), size];
+    let losses = summary.missing();
+    let refused = tables.refused_clients();
+    if !refused.is_empty() {
+        lines.push(format!("Refused by Kafka 4: {refused}"));
+    }
+    lines.push(if losses.is_empty() { "Complete".to_owned() } else { format!("Incomplete: {}", losses.join(", ")) });
+    lines
+}
+
+fn counted(count: u64, one: &str, many: &str) -> String {
+    let mut text = String::new();
+    units::grouped(&mut text, count);
+    text.extend([" ", if count == 1 { one } else { many }]);
+    text
+}
+
+/// Number of connections with messages that match the filter, or of all connections if there are too many to track.
+fn connections(tables: Tables<'_, '_>, summary: &Summary) -> u64 {
+    let connections = &tables.statistics.connections;
+    connections.others().map_or(connections.rows().len() as u64, |_| summary.messages.connections)
+}
+
+/// `2026-11-29 10:00:00 to 10:05:02 UTC (5 min 2 s)`.
+fn span(zone: &Zone, first: Time, last: Time) -> String {
+    let texts = [first, last].map(|time| {
+        let mut text = String::new();
+        zone.write(&mut text, time);
+        text
+    });
+    let part = |text: &str, range: Range<usize>| text.get(range).unwrap_or_default().replace('T', " ");
+    let [start, end] = &texts;
+    let shown = if start.get(..10) == end.get(..10) { 11..19 } else { 0..19 };
+    let mut length = String::new();
+    units::milliseconds(&mut length, last.since(first) / Time::MILLISECOND);
+    format!("{} to {} {} ({length})", part(start, 0..19), part(end, shown), zone.name())
+}
+
+/// Appends the totals as a JSON object.
+fn json_totals(text: &mut Vec<u8>, tables: Tables<'_, '_>, summary: &Summary) {
+    let statistics = tables.statistics;
+    text.push(b'{');
+    for (key, time) in
+        [("start", statistics.times.map(|times| times.0)), ("end", statistics.times.map(|times| times.1))]
+    {
+        string(text, key);
+        text.push(b':');
+        match time {
+            Some(time) => string(text, time.write_rfc3339(&mut [0; Time::TEXT_LENGTH])),
+            None => text.extend_from_slice(b"null"),
+        }
+        text.push(b',');
+    }
+    let total = statistics.total;
+    let counts = [
+        ("requests", total.requests),
+        ("responses", total.responses),
+        ("errors", total.errors),
+        ("bytes", total.bytes),
+        ("connections", connections(tables, summary)),
+        ("packets", summary.packets.packets),
+    ];
+    for (key, count) in counts.into_iter().chain(summary.losses().map(|loss| (loss.key, loss.count))) {
+        string(text, key);
+        text.push(b':');
+        integer(text, count);
+        text.push(b',');
+    }
+    close_bracket(text, b'}');
+}
+
+/// Draws the number of messages per interval. If there are more than `width`, neighboring intervals are added up.
+fn sparkline(sheet: &Sheet, width: usize) -> String {
+    const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+    let count = |cell: &Cell| if let Cell::Int(count) = cell { count.unsigned_abs() } else { 0 };
+    let messages = |row: &Vec<Cell>| row.iter().skip(1).take(2).map(count).sum::<u64>();
+    let merged = sheet.rows.len().div_ceil(width.max(1)).max(1);
+    let counts: Vec<u64> = sheet.rows.chunks(merged).map(|rows| rows.iter().map(messages).sum()).collect();
+    let most = counts.iter().copied().max().unwrap_or(0).max(1);
+    let level = |count: u64| LEVELS.get((count.saturating_mul(8).div_ceil(most)).saturating_sub(1) as usize);
+    counts.into_iter().map(|count| level(count).filter(|_| count > 0).copied().unwrap_or(' ')).collect()
+}

@@ -1,0 +1,212 @@
+//! Rows on their way to Parquet, stored by column. A value is only stored in the rows where it changes.
+
+use std::ops::Range;
+
+use kafkascope_analysis::sheet::{CellRef, Header};
+
+/// Consecutive rows.
+#[derive(Debug, Default)]
+pub(in crate::tables) struct Columns {
+    all: Vec<Column>,
+    /// For each row, the size of all rows up to it. Unlike the memory in use, it doesn't depend on where the rows start.
+    pub(super) ends: Vec<usize>,
+    /// Size of the last row.
+    row_size: usize,
+}
+
+#[derive(Debug, Default)]
+struct Column {
+    /// Size of the last cell.
+    size: usize,
+    /// Only headers need more than the first one.
+    leaves: [Leaf; 3],
+}
+
+/// A column of the file. A list of structs has one for each member.
+#[derive(Debug, Default)]
+struct Leaf {
+    changes: Vec<Change>,
+    /// The strings of all changes.
+    strings: Vec<u8>,
+}
+
+/// An entry that differs from the one before it, or continues a list.
+#[derive(Debug, Clone, Copy)]
+struct Change {
+    row: u32,
+    levels: Levels,
+    is_string: bool,
+    /// A number, or the length of a string, in little-endian byte order.
+    value: [u8; 8],
+}
+
+/// Parquet's description of an entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Levels {
+    /// How many of the optional and repeated fields that lead to the value are present.
+    pub(super) definition: u8,
+    /// 0 for the first entry of a row.
+    pub(super) repetition: u8,
+}
+
+/// Equal entries.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Run<'c> {
+    pub(super) count: usize,
+    pub(super) levels: Levels,
+    /// A string, or a number in little-endian byte order. Only valid at the highest definition level.
+    pub(super) value: &'c [u8],
+}
+
+const NULL: Levels = Levels { definition: 0, repetition: 0 };
+/// A value, or an empty list.
+const PRESENT: Levels = Levels { definition: 1, repetition: 0 };
+/// Definition levels of an element of a list, and of its optional members.
+const ELEMENT: u8 = 2;
+const MEMBER: u8 = 3;
+/// What an entry adds to the size of a row, apart from its string.
+const ENTRY: usize = 4;
+
+impl Columns {
+    /// Approximate size of the rows.
+    pub(in crate::tables) fn size(&self) -> usize {
+        self.ends.last().copied().unwrap_or(0)
+    }
+
+    /// Adds a row of cells with the numbers of their columns. Except in the first row, cells that aren't lists can be left
+    /// out if they haven't changed. Headers must not be null.
+    #[inline]
+    pub(in crate::tables) fn add<'c>(&mut self, cells: impl Iterator<Item = (usize, CellRef<'c>)>) {
+        let row = self.ends.len() as u32;
+        cells.for_each(|(number, cell)| {
+            if self.all.len() <= number {
+                self.all.resize_with(number + 1, Column::default);
+            }
+            if let Some(column) = self.all.get_mut(number) {
+                let size = column.add(row, &cell);
+                self.row_size = self.row_size + size - std::mem::replace(&mut column.size, size);
+            }
+        });
+        self.ends.push(self.size() + self.row_size);
+    }
+
+    /// Moves the rows of `other` to the end.
+    pub(super) fn append(&mut self, other: &mut Self) {
+        let (first, size) = (self.ends.len() as u32, self.size());
+        self.ends.extend(other.ends.iter().map(|end| size + end));
+        self.all.resize_with(other.all.len(), Column::default);
+        for (column, more) in self.all.iter_mut().zip(&other.all) {
+            for (leaf, more) in column.leaves.iter_mut().zip(&more.leaves) {
+                for (Change { row, levels, is_string, .. }, value) in more.entries() {
+                    match value.try_into() {
+                        Ok(number) if !is_string => leaf.add_number(first + row, *levels, u64::from_le_bytes(number)),
+                        _ => leaf.add_string(first + row, *levels, value),
+                    };
+                }
+            }
+        }
+        other.clear();
+    }
+
+    /// Removes all rows, and keeps the memory.
+    pub(super) fn clear(&mut self) {
+        self.ends.clear();
+        for Leaf { changes, strings } in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
+            changes.clear();
+            strings.clear();
+        }
+    }
+
+    /// Appends the entries that some rows have in a column of the file. The runs don't depend on how rows were divided.
+    pub(super) fn runs<'c>(&'c self, leaf: usize, rows: &Range<usize>, runs: &mut Vec<Run<'c>>) {
+        let leaves = self.all.iter().flat_map(|column| &column.leaves);
+        let Some(leaf) = leaves.filter(|leaf| !leaf.changes.is_empty()).nth(leaf) else { return };
+        let mut is_first = true;
+        for (next, (change, value)) in (1..).zip(leaf.entries()) {
+            let (row, levels) = (change.row as usize, change.levels);
+            let end = match leaf.changes.get(next) {
+                _ if levels.repetition > 0 => row + 1,
+                // The next entry may continue the list in the last of these rows.
+                Some(next) => next.row as usize + usize::from(next.levels.repetition),
+                None => rows.end,
+            };
+            let count = end.min(rows.end).saturating_sub(row.max(rows.start));
+            if count > 0 {
+                match runs.last_mut().filter(|_| std::mem::take(&mut is_first)) {
+                    Some(last) if last.levels == levels && last.value == value => last.count += count,
+                    _ => runs.push(Run { count, levels, value }),
+                }
+                is_first = false;
+            }
+        }
+    }
+}
+
+impl Column {
+    /// Returns the size of the cell.
+    #[inline]
+    fn add(&mut self, row: u32, cell: &CellRef<'_>) -> usize {
+        let [leaf, texts, bytes] = &mut self.leaves;
+        let (levels, number) = match cell {
+            CellRef::Flag(flag) => (PRESENT, (*flag).into()),
+            CellRef::Int(number) | CellRef::Time(number) => (PRESENT, number.cast_unsigned()),
+            CellRef::Float(number) => (PRESENT, number.to_bits()),
+            CellRef::Text(text) => return leaf.add_string(row, PRESENT, text.as_bytes()),
+            CellRef::Bytes(bytes) => return leaf.add_string(row, PRESENT, bytes),
+            CellRef::Texts(texts) => return leaf.add_list(row, texts, |text| (ELEMENT, text.as_bytes())),
+            CellRef::Headers(headers) => {
+                let member = |value: Option<_>| value.map_or((ELEMENT, &[][..]), |value| (MEMBER, value));
+                return leaf.add_list(row, headers, |Header { key, .. }| (ELEMENT, key.as_bytes()))
+                    + texts.add_list(row, headers, |header| member(header.value.as_text().map(str::as_bytes)))
+                    + bytes.add_list(row, headers, |header| member(header.value.as_binary()));
+            }
+            _ => (NULL, 0),
+        };
+        leaf.add_number(row, levels, number)
+    }
+}
+
+impl Leaf {
+    /// The changes, each with its string or number.
+    #[inline]
+    fn entries(&self) -> impl Iterator<Item = (&Change, &[u8])> {
+        let mut strings = self.strings.as_slice();
+        self.changes.iter().map(move |change| {
+            let length = change.is_string.then_some(u64::from_le_bytes(change.value) as usize);
+            (change, length.and_then(|length| strings.split_off(..length)).unwrap_or(&change.value))
+        })
+    }
+
+    /// Returns the size of what it has added, like the methods below.
+    #[inline]
+    fn add_number(&mut self, row: u32, levels: Levels, number: u64) -> usize {
+        let value = number.to_le_bytes();
+        if !self.changes.last().is_some_and(|last| last.levels == levels && last.value == value) {
+            self.changes.push(Change { row, levels, is_string: false, value });
+        }
+        ENTRY
+    }
+
+    #[inline]
+    fn add_string(&mut self, row: u32, levels: Levels, string: &[u8]) -> usize {
+        let value = (string.len() as u64).to_le_bytes();
+        let is_alike = self.changes.last().is_some_and(|last| last.levels == levels && last.value == value);
+        if !(is_alike && levels.repetition == 0 && self.strings.ends_with(string)) {
+            self.changes.push(Change { row, levels, is_string: true, value });
+            self.strings.extend_from_slice(string);
+        }
+        ENTRY + string.len()
+    }
+
+    /// `get` returns the definition level and the string of an element.
+    #[inline]
+    fn add_list<'e, T>(&mut self, row: u32, elements: &'e [T], get: impl Fn(&'e T) -> (u8, &'e [u8])) -> usize {
+        if elements.is_empty() {
+            return self.add_number(row, PRESENT, 0);
+        }
+        let add = |(position, (definition, string))| {
+            self.add_string(row, Levels { definition, repetition: u8::from(position > 0) }, string)
+        };
+        elements.iter().map(get).enumerate().map(add).sum()
+    }
+}

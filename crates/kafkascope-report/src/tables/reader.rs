@@ -1,0 +1,143 @@
+//! Turns messages into rows.
+
+use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
+
+use foldhash::{HashMap, HashMapExt};
+use kafkascope_analysis::pipeline::Rows;
+use kafkascope_analysis::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_analysis::sheet::Cell;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::stream::ConnectionId;
+use memchr::memmem::Finder;
+
+use super::message::{ReferenceReader, References};
+use super::schema::{Addresses, Row, Table};
+use super::{TableLayout, json_path};
+use crate::ndjson::NdjsonWriter;
+
+/// Connections whose names are cached.
+const MAX_CONNECTIONS: usize = 4096;
+
+/// Reads rows from messages, on one thread.
+pub(crate) struct RowReader<'p> {
+    layout: Arc<TableLayout>,
+    decoding: DecodeOptions<'p>,
+    references: ReferenceReader<'p>,
+    json: NdjsonWriter<'p>,
+    /// The message as a line of JSON.
+    line: Vec<u8>,
+    connections: HashMap<ConnectionId, Addresses>,
+}
+
+impl<'p> RowReader<'p> {
+    pub(crate) fn new(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>) -> Self {
+        // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
+        let has_no_values = layout.table == Table::Exchanges && layout.fields.is_empty();
+        let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
+        Self {
+            layout,
+            decoding,
+            references: ReferenceReader::new(decoding.catalog),
+            json: NdjsonWriter::new(decoding),
+            line: Vec::new(),
+            connections: HashMap::new(),
+        }
+    }
+
+    /// Passes the rows of a message to a function. In the table of exchanges, a message has one row, with the values
+    /// that come from it.
+    pub(crate) fn read(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        add: &mut dyn FnMut(&Row<'_, 'p>),
+    ) -> FaultSummary {
+        let Self { layout, decoding, references, json, line, connections } = self;
+        let has_rows_of_records = layout.table.has_records();
+        let mut faults = FaultSummary::default();
+        line.clear();
+        if !layout.fields.is_empty() {
+            faults = json.message(line, message);
+        } else if !has_rows_of_records {
+            line.push(b'{');
+            faults = json.rest(line, message);
+        }
+        if connections.len() >= MAX_CONNECTIONS {
+            connections.clear();
+        }
+        let connection = connections.entry(message.connection).or_insert_with(|| Addresses::of(message));
+        let source = message.chunks.last().map_or(0, |chunk| chunk.place.capture);
+        let client_id = message.client_id().map(|id| id.text(decoding.show_secrets));
+        let fields: Vec<Cell> = layout
+            .fields
+            .iter()
+            .map(|field| if layout.table.takes(field.side, message) { field.read(line) } else { Cell::Null })
+            .collect();
+        let mut row = Row {
+            message,
+            catalog: decoding.catalog,
+            client_id: client_id.as_deref(),
+            source: layout.sources.get(usize::from(source)).map(|name| &**name),
+            connection,
+            references: &References::default(),
+            body: None,
+            faults: 0,
+            history: rows.history,
+            batch: &Batch::default(),
+            record: &Record::default(),
+            tallies: &[],
+            continues_batch: false,
+            table: layout.table,
+            fields: &fields,
+        };
+        if has_rows_of_records {
+            let wanted = if layout.table == Table::Records { Decoding::Wanted } else { Decoding::Unwanted };
+            let mut last = None;
+            return records::read(message, (*decoding, wanted), (rows.filter, rows.history), &mut |found| match (
+                found,
+                layout.table,
+            ) {
+                (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
+                (Found::Record(batch, record, tallies), Table::Records) => {
+                    let continues_batch = last.replace(batch.start) == Some(batch.start);
+                    add(&Row { batch, record, tallies, continues_batch, ..row });
+                }
+                _ => {}
+            });
+        }
+        let body = body(line);
+        row.references = references.read(message);
+        row.body = body.as_deref();
+        row.faults = count_faults(line);
+        add(&row);
+        faults
+    }
+}
+
+/// The end of the JSON of most messages.
+const NO_FAULTS: &[u8] = b",\"faults\":[]}\n";
+
+/// The body in the JSON of a message.
+fn body(line: &[u8]) -> Option<Cow<'_, str>> {
+    static KEY: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("\"body\":"));
+    let parse = || json_path::find(line, &["body".to_owned()]);
+    // Parsing takes longer than writing did. Only strings can come between the body and the faults.
+    let before = line.strip_suffix(NO_FAULTS).filter(|before| before.ends_with(b"}"));
+    let body = before.and_then(|before| before.get(KEY.find(before)? + KEY.needle().len()..));
+    let Some(body) = body.and_then(|body| simdutf8::basic::from_utf8(body).ok()) else {
+        return parse().map(Cow::Owned);
+    };
+    debug_assert_eq!(Some(body), parse().as_deref());
+    Some(body.into())
+}
+
+/// Number of faults in the JSON of a message.
+fn count_faults(line: &[u8]) -> u64 {
+    if line.ends_with(NO_FAULTS) {
+        return 0;
+    }
+    let offsets = json_path::find(line, &["faults".to_owned(), "offset".to_owned()]).unwrap_or_default();
+    if offsets == "[]" { 0 } else { offsets.split(',').count() as u64 }
+}

@@ -1,0 +1,109 @@
+//! The tree of each message in a capture.
+
+use std::fmt::Write;
+
+use kafkascope_analysis::names::{host_name, interface_label, message_interfaces};
+use kafkascope_analysis::pipeline::{LARGE, Renderer};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::text::escaped;
+use kafkascope_base::units::exact_milliseconds;
+use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
+use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_traffic::conversation::Message;
+
+use crate::format::{Format, FormatOptions, write_text};
+
+/// An annotated tree for each message.
+pub static FORMAT: Format = Format {
+    name: "text",
+    about: "An annotated tree for each message",
+    write: |input, options, out| write_text(input, || TreeRenderer { options }, out),
+    has_exchanges: false,
+};
+
+struct TreeRenderer<'s, 'p> {
+    options: &'s FormatOptions<'p>,
+}
+
+impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
+    type Part = Vec<u8>;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Vec<u8>,
+        flush: &mut dyn FnMut(&mut Vec<u8>),
+    ) -> FaultSummary {
+        let FormatOptions { zone, width, verbose, .. } = self.options;
+        let mut text = String::new();
+        heading(&mut text, message, zone);
+        // On a terminal, notes are wrapped to fit.
+        let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
+        let ((), faults) = with_formatter(message, self.options, |formatter| {
+            formatter.tree.count_problems(formatter.frame);
+            write_tree_with(&mut text, formatter, options, |text| {
+                if text.len() > LARGE {
+                    part.extend_from_slice(text.as_bytes());
+                    text.clear();
+                    flush(part);
+                }
+            });
+        });
+        text.push('\n');
+        part.extend_from_slice(text.as_bytes());
+        faults
+    }
+}
+
+/// Decodes a message, and passes its tree to a function.
+pub(super) fn with_formatter<'p, T>(
+    message: &Message<'_, 'p>,
+    options: &FormatOptions<'p>,
+    function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
+) -> (T, FaultSummary) {
+    let catalog = options.decoding.catalog;
+    let mut tree = Tree::with_options(options.decoding.with_topics(message.topics));
+    dissect(&message.layout, message.frame, &mut tree);
+    let result = function(&TreeFormatter::new(catalog, &tree, message, &title(catalog, message)));
+    (result, FaultSummary::of(tree.faults()))
+}
+
+/// Writes the heading of a message's tree: number, time, endpoints, interfaces, latency and notes.
+pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
+    let (from, to) = match message.side() {
+        Side::Request => (message.client, message.broker),
+        Side::Response => (message.broker, message.client),
+    };
+    // Writing into a string cannot fail.
+    let _ = write!(out, "#{} ", message.index);
+    zone.write(out, message.time);
+    for (separator, endpoint) in [(" ", from), (" -> ", to)] {
+        let _ = write!(out, "{separator}{endpoint}");
+        if let Some(name) = host_name(message.names, endpoint.ip()) {
+            let _ = write!(out, " ({name})");
+        }
+    }
+    let interfaces = message_interfaces(message, interface_label);
+    if !interfaces.is_empty() {
+        let _ = write!(out, " on {}", interfaces.join(", "));
+    }
+    if let Some(exchange) = message.request {
+        let _ = write!(out, ", answers #{}", exchange.request);
+        if let Some(latency) = exchange.latency() {
+            let _ = write!(out, " after {} ms", exact_milliseconds(latency));
+        }
+        if exchange.is_out_of_order {
+            out.push_str(", out of order");
+        }
+    }
+    if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
+        let _ = write!(out, ", correlation id {correlation}, expected {expected}");
+    }
+    let mechanism = message.layout.context.mechanism;
+    if !mechanism.is_empty() {
+        let _ = write!(out, ", SASL {}", escaped(&mechanism));
+    }
+    out.push('\n');
+}

@@ -1,0 +1,777 @@
+//! The state of the UI, and what keys do to it.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::ops::Range;
+use std::thread::{Scope, ScopedJoinHandle, sleep};
+use std::time::{Duration, Instant};
+
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::index::matching::Matches as FilterReply;
+use kafkascope_analysis::index::{MessageIndex, Status, Step};
+use kafkascope_base::text::sanitize;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::values::FailureKind;
+
+use self::rate::Rate;
+use super::draw::layout::{Layout, Pane, Panes};
+use super::draw::theme::Theme;
+use super::input::piped::{InputState, PipedInput, Reaction};
+use super::input::prompt::{Input, Prompt, Question};
+use super::input::seen::{Collector, SeenValues};
+use super::jobs::filter::{self, ActiveFilter};
+use super::jobs::rows;
+use super::jobs::save::{Export, Saver, Selection};
+use super::jobs::search::{self, Search};
+use super::jobs::selected;
+use super::jobs::sort::{self, SortBy, SortJob};
+use super::jobs::target::Target;
+use super::jobs::worker::{Threads, Worker};
+use super::message::condition::Condition;
+use super::message::decoded::DecodedMessage;
+use super::message::pattern::Pattern;
+use super::panes::help::Help;
+use super::panes::list::ListPane;
+use super::panes::view::MessagePanes;
+use super::views::{Readiness, ViewKind, Views};
+use super::{Options, Subject};
+
+/// How often to look for notes of a proxy.
+const NOTES_INTERVAL: Duration = Duration::from_millis(250);
+use kafkascope_config::action::{Action, Motion};
+use kafkascope_config::keys::{Key, Keymap, Pressed};
+use kafkascope_config::screen::Arrangement;
+use kafkascope_report::tables::TableFormat;
+use kafkascope_report::time_format::TimeFormat;
+use leaving::Leaving;
+use reading::Reading;
+use renaming::Renaming;
+use typeahead::Typeahead;
+
+mod draw;
+mod export;
+mod filtering;
+mod leaving;
+mod mouse;
+mod navigation;
+pub(crate) mod rate;
+mod reading;
+mod records;
+mod renaming;
+mod searching;
+mod sorting;
+mod status_bar;
+mod traffic;
+mod typeahead;
+mod viewing;
+
+/// The UI.
+pub(super) struct App<'b, 'p> {
+    pub(super) index: &'b MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    pub(super) subject: Subject,
+    keymap: Keymap,
+    theme: Theme,
+    panes: Panes,
+    pub(super) list: ListPane,
+    pub(super) message: MessagePanes<'p>,
+    pub(super) capture: CaptureState,
+    navigation: Navigation,
+    pub(super) views: Views,
+    pub(super) search: Search,
+    pub(super) filter: ActiveFilter,
+    pub(super) seen: Seen,
+    pub(super) resent: Resent,
+    pub(super) sorting: Sorting,
+    pub(super) export: Export,
+    pub(super) reading: Reading<'p>,
+    decoders: Decoders<'p>,
+    /// Answers to questions, the latest at the end.
+    answers: Vec<(Question, String)>,
+    pub(super) mode: Mode,
+    pub(super) typeahead: Typeahead,
+    /// Shown until the next key.
+    pub(super) notice: Option<Notice>,
+    /// For the terminal to carry out.
+    pub(super) request: Option<Request>,
+    pub(super) has_mouse: bool,
+    leaving: Leaving,
+    renaming: Renaming,
+    /// Keys in the bottom line: their columns and actions.
+    hints: Vec<(Range<u16>, Action)>,
+}
+
+/// Progress of reading the capture.
+#[derive(Debug, Default)]
+pub(super) struct CaptureState {
+    /// The status that is shown. It doesn't change while paused.
+    status: Status,
+    /// For input of unknown length.
+    rate: Option<Rate>,
+    pub(super) piped: PipedInput,
+    /// The newest message is always selected.
+    follow: bool,
+    pub(super) paused: bool,
+}
+
+/// Messages to return to.
+#[derive(Debug, Default)]
+struct Navigation {
+    marks: HashMap<char, u64>,
+    /// Where jumps started.
+    history: Vec<u64>,
+    /// The last selected message. None may be selected now because of a filter.
+    last: Option<u64>,
+    /// The other message of an exchange: the selected message, the number of messages when it was searched, and the
+    /// result.
+    counterpart: Option<(u64, u64, Option<u64>)>,
+}
+
+/// Values that occur in the capture, as suggestions for filters.
+pub(super) struct Seen {
+    pub(super) worker: Worker<(), SeenValues>,
+    values: SeenValues,
+}
+
+/// The order of the list, and rows that the user has selected.
+pub(super) struct Sorting {
+    pub(super) worker: Worker<SortJob, Vec<u64>>,
+    by: Option<SortBy>,
+    pub(super) rows: BTreeSet<u64>,
+}
+
+/// Requests with batches that were sent before. They are looked for in the background.
+pub(super) struct Resent {
+    pub(super) worker: Worker<Filter, FilterReply>,
+    has_started: bool,
+    requests: HashSet<u64>,
+}
+
+/// Workers that decode the messages that are about to be shown.
+struct Decoders<'p> {
+    rows: Worker<Vec<u64>, Vec<rows::ListedRow>>,
+    message: Worker<u64, Result<Box<DecodedMessage<'p>>, String>>,
+    /// Time to wait for them before drawing.
+    timeout: Duration,
+}
+
+/// What keys do.
+pub(super) enum Mode {
+    /// Their bindings apply.
+    Normal,
+    /// The next letter sets a mark or goes to it.
+    Mark {
+        go: bool,
+    },
+    /// The next letter is the mark to compare with.
+    Compare,
+    Prompt(Prompt),
+    Help(Help),
+    CopyMenu,
+    ColumnMenu,
+    /// Asks which condition to add to the filter, or (true) to exclude.
+    ConditionMenu(Vec<(char, Condition)>, bool),
+    SaveMenu,
+    /// Asks for the format of the selected messages, for which a file name is proposed.
+    FormatMenu(Selection, String),
+    /// Asks which table of them to save in a format.
+    TableMenu(Selection, String, TableFormat),
+    /// Asks whether to lose a live capture.
+    Leave,
+    /// Asks whether to replace a file.
+    Replace(Target),
+}
+
+/// A short text in the bottom line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Notice {
+    pub(super) text: String,
+    is_error: bool,
+}
+
+/// What the terminal has to do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Request {
+    Quit,
+    Suspend,
+    Redraw,
+    Mouse(bool),
+    Copy(Vec<u8>),
+}
+
+/// Answers that are remembered.
+const MAX_ANSWERS: usize = 200;
+const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
+/// Time between checks for decoded messages while waiting.
+const POLL_INTERVAL: Duration = Duration::from_micros(500);
+
+impl<'b, 'p> App<'b, 'p> {
+    /// Creates the UI and starts its worker threads.
+    pub(super) fn new(
+        options: &Options<'p>,
+        theme: Theme,
+        index: &'b MessageIndex<'p>,
+        scope: &'b Scope<'b, '_>,
+    ) -> (Self, Vec<ScopedJoinHandle<'b, ()>>) {
+        let (config, decoding) = (&options.config, options.decoding);
+        let mut threads = Threads::new(scope, index.notifier());
+        let mut rows = rows::Builder::new(decoding.catalog);
+        let rows = threads.spawn(move |numbers, context| {
+            rows::decode(index, &mut rows, numbers, context);
+        });
+        let message = threads.spawn(move |number, context| {
+            selected::decode(index, decoding, number, context);
+        });
+        let search = threads.spawn(move |job, context| {
+            search::search(index, decoding, &job, context);
+        });
+        let counter = threads.spawn(move |job, context| {
+            search::count(index, decoding, &job, context);
+        });
+        let filter = threads.spawn(move |filter, context| {
+            filter::filter(index, decoding, filter, context);
+        });
+        let compare = threads.spawn(move |numbers: (u64, u64, bool), context| {
+            context.reply(reading::compare(index, decoding, numbers, &context.cancelled));
+        });
+        let resent = threads.spawn(move |resent, context| {
+            filter::filter(index, decoding, resent, context);
+        });
+        let sorter = threads.spawn(move |job, context| sort::sort(index, &job, context));
+        let mut collector = Collector::default();
+        let seen = threads.spawn(move |(), context| {
+            context.reply(collector.update(index, || context.is_cancelled()));
+        });
+        let saver = Saver { index, decoding, zone: options.zone.clone() };
+        let export = threads.spawn(move |job, context| saver.run(&job, context));
+        let views = Views::new(options, index, &mut threads);
+        let mut app = Self {
+            index,
+            decoding,
+            subject: options.subject.clone(),
+            keymap: config.keymap.clone(),
+            theme,
+            panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
+            list: ListPane::new(config.columns.clone(), config.time, options.zone.clone()),
+            message: MessagePanes::default(),
+            capture: CaptureState { follow: options.follow, ..CaptureState::default() },
+            navigation: Navigation::default(),
+            views,
+            search: Search { worker: search, pattern: None, progress: 0, counter, count: None },
+            filter: ActiveFilter {
+                worker: filter,
+                parsed: None,
+                text: None,
+                progress: 0,
+                is_filling: false,
+                anchor: None,
+                again: None,
+            },
+            seen: Seen { worker: seen, values: SeenValues::default() },
+            sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
+            resent: Resent { worker: resent, has_started: false, requests: HashSet::new() },
+            export: Export { worker: export, progress: None, pending: None },
+            reading: Reading::new(compare),
+            decoders: Decoders { rows, message, timeout: DECODE_TIMEOUT },
+            answers: Vec::new(),
+            mode: Mode::Normal,
+            typeahead: Typeahead::default(),
+            notice: None,
+            request: None,
+            has_mouse: config.mouse,
+            leaving: Leaving::default(),
+            renaming: Renaming::default(),
+            hints: Vec::new(),
+        };
+        app.message.hex.width = config.hex_width;
+        app.set_filter(options.filter.clone());
+        (app, threads.handles)
+    }
+
+    fn press(&mut self, key: Key) {
+        self.notice = None;
+        match std::mem::replace(&mut self.mode, Mode::Normal) {
+            Mode::Normal => {
+                if let Pressed::Action(action) = self.keymap.press(key) {
+                    self.submit(action);
+                }
+            }
+            Mode::Help(mut help) => match self.keymap.press(key) {
+                Pressed::Action(Action::Move(motion)) if !matches!(motion, Motion::Left | Motion::Right) => {
+                    help.apply(motion);
+                    self.mode = Mode::Help(help);
+                }
+                Pressed::Pending => self.mode = Mode::Help(help),
+                Pressed::Action(_) | Pressed::Unbound => {}
+            },
+            Mode::Prompt(mut prompt) => match prompt.press(key) {
+                Input::Edited => {
+                    self.mode = Mode::Prompt(prompt);
+                    self.check_filter();
+                }
+                Input::Entered(text) => {
+                    self.remember(prompt.question, &text);
+                    self.answer(prompt.question, text);
+                }
+                Input::Cancelled => self.leaving.on_success = false,
+            },
+            mode => {
+                let letter = key.letter();
+                match (mode, letter) {
+                    (Mode::Mark { go }, Some(letter)) => self.mark(letter, go),
+                    (Mode::Compare, Some(letter)) => self.compare_with(letter),
+                    (Mode::CopyMenu, Some(letter)) => self.copy(letter),
+                    (Mode::ColumnMenu, Some(letter)) => {
+                        let layout = self.list.layout();
+                        self.list.columns.toggle(letter, layout.as_ref());
+                        self.mode = Mode::ColumnMenu;
+                    }
+                    (Mode::ConditionMenu(conditions, is_excluded), Some(letter)) => {
+                        if let Some((_, condition)) = conditions.iter().find(|(key, _)| *key == letter) {
+                            self.add_condition(condition, is_excluded);
+                        }
+                    }
+                    (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
+                    (Mode::FormatMenu(selection, name), Some(letter)) => self.select_format(selection, name, letter),
+                    (Mode::TableMenu(selection, name, format), Some(letter)) => {
+                        self.select_table(selection, &name, format, letter);
+                    }
+                    (Mode::Replace(target), Some('y' | 'Y')) => self.save(target),
+                    (Mode::Replace(_), _) => {
+                        self.leaving.on_success = false;
+                        self.notify("not saved");
+                    }
+                    (Mode::Leave, _) => self.confirm_leaving(key),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Adds pasted text to the open prompt. Elsewhere, it would run the actions of its letters.
+    fn insert(&mut self, text: &str) {
+        if let Mode::Prompt(prompt) = &mut self.mode {
+            prompt.paste(text);
+            self.check_filter();
+        }
+    }
+
+    fn act(&mut self, action: Action) {
+        if self.act_while_reading(action) || self.act_on_page(action) {
+            return;
+        }
+        match action {
+            Action::Show(view) => self.show(view),
+            Action::Move(motion) => self.motion(motion),
+            Action::NextPane => self.panes.focus(self.panes.focus.next()),
+            Action::PreviousPane => self.panes.focus(self.panes.focus.next().next()),
+            Action::Open if self.panes.focus != Pane::Tree => self.panes.focus(Pane::Tree),
+            Action::Toggle if self.panes.focus == Pane::List => self.toggle_row(),
+            Action::ToggleAll if self.panes.focus == Pane::List => self.panes.focus(Pane::Tree),
+            Action::Open if self.message.view.as_ref().is_some_and(|view| view.tree.is_leaf(&view.message)) => {
+                self.view_value();
+            }
+            Action::View => self.view_value(),
+            Action::SelectRange => self.toggle_range(),
+            Action::SideBySide => self.show_exchange(),
+            Action::Compare => self.compare_with_mark(),
+            Action::Sort => self.sort(SortBy::next(self.sorting.by)),
+            Action::Open | Action::Toggle => {
+                if let Some(view) = &mut self.message.view {
+                    view.tree.toggle(&view.message);
+                }
+            }
+            Action::ToggleAll => {
+                if let Some(view) = &mut self.message.view {
+                    view.tree.toggle_all(&view.message);
+                }
+            }
+            Action::Escape => self.escape(),
+            Action::Back => self.back(),
+            Action::GoTo if self.panes.focus == Pane::Hex => self.ask(Question::Offset, ""),
+            Action::GoTo => self.ask(Question::Message, ""),
+            Action::NextMessage => self.move_in_list(Motion::Down),
+            Action::PreviousMessage => self.move_in_list(Motion::Up),
+            Action::Pair => self.go_to_counterpart(),
+            Action::NextProblem => self.next_problem(Step::Forward),
+            Action::PreviousProblem => self.next_problem(Step::Backward),
+            Action::NextInConnection => self.next_in_connection(Step::Forward),
+            Action::PreviousInConnection => self.next_in_connection(Step::Backward),
+            Action::SetMark => self.mode = Mode::Mark { go: false },
+            Action::GoToMark => self.mode = Mode::Mark { go: true },
+            Action::Zoom => self.panes.layout.zoomed = !self.panes.layout.zoomed,
+            Action::CycleLayout => {
+                self.panes.layout.zoomed = false;
+                let next = self.panes.layout.next(self.panes.areas.window());
+                self.panes.layout.arrangement = next;
+                self.notify(next.map_or("layout chosen by window size", Arrangement::name));
+            }
+            Action::Narrower => self.report(|app| app.panes.widen_tree(-40)),
+            Action::Wider => self.report(|app| app.panes.widen_tree(40)),
+            Action::Taller => self.report(|app| app.panes.heighten_list(50)),
+            Action::Shorter => self.report(|app| app.panes.heighten_list(-50)),
+            Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
+            Action::NextBuffer => self.next_buffer(),
+            Action::HexWidth => {
+                self.message.hex.width = self.message.hex.width.next();
+                self.resize(self.panes.areas.window());
+                let (hex, area) = (self.message.hex, self.panes.areas.hex);
+                let view = self.message.view.as_ref().filter(|_| !area.is_empty());
+                let shown = view.map(|view| view.hex.bytes_per_row(&view.message, area, hex));
+                let text = hex.width.describe(shown);
+                self.notify(text);
+            }
+            Action::Offsets => {
+                self.message.hex.offsets = self.message.hex.offsets.next();
+                self.notify(self.message.hex.offsets.name());
+            }
+            Action::TimeFormat => self.next_time_format(),
+            Action::Columns => self.mode = Mode::ColumnMenu,
+            Action::Mouse => self.toggle_mouse(),
+            Action::Follow => self.toggle_follow(),
+            Action::Pause => {
+                self.capture.paused = !self.capture.paused;
+                self.notify(if self.capture.paused { "paused; new messages are kept" } else { "resumed" });
+            }
+            Action::Help => self.mode = Mode::Help(Help::default()),
+            Action::Redraw => self.request = Some(Request::Redraw),
+            Action::Suspend => self.request = Some(Request::Suspend),
+            Action::Cancel if self.cancel() => {}
+            Action::Cancel | Action::Quit => self.leave(),
+            Action::Search => self.ask(Question::Search, ""),
+            Action::SearchNext => self.search(true),
+            Action::SearchPrevious => self.search(false),
+            Action::Filter => {
+                let text = self.filter.text.clone().unwrap_or_default();
+                self.ask(Question::Filter, &text);
+                self.seen.worker.start(());
+                self.check_filter();
+            }
+            Action::Include => self.filter_by_selection(false),
+            Action::Exclude => self.filter_by_selection(true),
+            Action::Copy => self.open_copy_menu(),
+            Action::Save => self.open_save_menu(),
+        }
+    }
+
+    /// Shows a text in the bottom line.
+    fn notify(&mut self, text: impl Into<String>) {
+        self.notice = Some(Notice { text: sanitize(&text.into()), is_error: false });
+    }
+
+    /// Shows an error in the bottom line.
+    fn fail(&mut self, text: impl Into<String>) {
+        self.notice = Some(Notice { text: sanitize(&text.into()), is_error: true });
+    }
+
+    /// Explains why something isn't possible.
+    fn report(&mut self, run: impl FnOnce(&mut Self) -> Result<(), &'static str>) {
+        if let Err(reason) = run(self) {
+            self.notify(reason);
+        }
+    }
+
+    fn ask(&mut self, question: Question, proposal: &str) {
+        let earlier = self.answers.iter().filter(|(answered, _)| *answered == question);
+        let history = earlier.map(|(_, answer)| answer.clone()).collect();
+        self.mode = Mode::Prompt(Prompt::new(question, proposal, history));
+    }
+
+    /// Keeps an answer, so that the user can recall it.
+    fn remember(&mut self, question: Question, answer: &str) {
+        if !answer.is_empty() {
+            self.answers.retain(|(answered, known)| *answered != question || known != answer);
+            self.answers.push((question, answer.to_owned()));
+            self.answers.drain(..self.answers.len().saturating_sub(MAX_ANSWERS));
+        }
+    }
+
+    fn answer(&mut self, question: Question, text: String) {
+        match question {
+            Question::Message | Question::Offset => {
+                self.submit_place(text.trim().to_owned(), question == Question::Offset);
+            }
+            Question::Search if text.is_empty() => self.search(true),
+            Question::Search => match Pattern::parse(&text) {
+                Ok(pattern) if self.reading.viewer.is_some() => {
+                    let found = self.reading.viewer.as_mut().map(|viewer| viewer.search(&text, &pattern));
+                    match found {
+                        Some(Err(error)) => self.fail(error),
+                        found => self.notify(found.and_then(Result::ok).unwrap_or_default()),
+                    }
+                }
+                Ok(pattern) => {
+                    self.search.pattern = Some((text, pattern));
+                    self.search(true);
+                }
+                Err(error) => self.fail(error),
+            },
+            Question::Element => self.go_to_element(text.trim()),
+            Question::Filter => self.enter_filter(text.trim()),
+            Question::File | Question::LargeFile => match self.target(text.trim()) {
+                Ok(target) if target.exists => self.mode = Mode::Replace(target),
+                Ok(target) => self.save(target),
+                Err(error) => self.fail(error),
+            },
+        }
+    }
+
+    fn motion(&mut self, motion: Motion) {
+        let areas = self.panes.areas;
+        match (self.panes.focus, &mut self.message.view) {
+            (Pane::List, _) if motion == Motion::Right => self.panes.focus(Pane::Tree),
+            (Pane::List, _) => self.move_in_list(motion),
+            (Pane::Tree, Some(view)) => {
+                view.tree.apply(&view.message, motion, areas.tree.height);
+                view.sync_hex();
+                self.message.remember_field();
+            }
+            (Pane::Hex, Some(view)) => {
+                view.hex.apply(&view.message, motion, areas.hex, self.message.hex);
+                view.sync_tree(areas.tree.height);
+                self.message.remember_field();
+            }
+            (_, None) => {}
+        }
+    }
+
+    fn move_in_list(&mut self, motion: Motion) {
+        let (len, height) = (self.list.len(), self.list_height());
+        self.list.scroll.apply(motion, len, height);
+        self.follow_if_at_end(motion, (self.list.scroll.cursor + 1, len));
+    }
+
+    /// Leaving the last row stops following, and going to the end starts it again. Rows count from 1.
+    fn follow_if_at_end(&mut self, motion: Motion, (row, len): (u64, u64)) {
+        let is_end = matches!(motion, Motion::Last | Motion::LineEnd) && !self.capture.status.finished;
+        self.capture.follow = row >= len && (self.capture.follow || is_end);
+    }
+
+    fn next_time_format(&mut self) {
+        let mut name = self.list.next_time_format();
+        // Their rows have no previous message.
+        if self.list.time == TimeFormat::Delta && matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) {
+            name = self.list.next_time_format();
+        }
+        self.notify(name);
+    }
+
+    fn toggle_mouse(&mut self) {
+        self.has_mouse = !self.has_mouse;
+        self.request = Some(Request::Mouse(self.has_mouse));
+        self.notify(if self.has_mouse { "mouse on" } else { "mouse off: select text as usual" });
+    }
+
+    fn toggle_follow(&mut self) {
+        let follow = !self.capture.follow || self.capture.paused;
+        if follow {
+            self.capture.paused = false;
+            self.update_status();
+            self.move_in_list(Motion::Last);
+        } else {
+            self.capture.follow = false;
+        }
+        self.notify(match (follow, self.capture.follow) {
+            (true, true) => "following the newest message",
+            (true, false) => "end of the capture",
+            (false, _) => "not following",
+        });
+    }
+
+    /// Undoes the first of these that applies. Popups and prompts handle the key themselves.
+    fn escape(&mut self) {
+        if self.search.worker.is_busy() {
+            self.cancel();
+        } else if self.export.worker.is_busy() {
+            self.export.worker.cancel();
+            self.notify("cancelled");
+        } else if let Some(view) = self.message.view.as_mut().filter(|view| view.hex.anchor.is_some()) {
+            view.hex.anchor = None;
+        } else if self.panes.layout.zoomed {
+            self.panes.layout.zoomed = false;
+        } else if self.views.opened.is_some() {
+            self.panes.focus(Pane::List);
+        } else if !self.sorting.rows.is_empty() {
+            self.sorting.rows.clear();
+        } else if self.sorting.by.is_some() {
+            self.sort(None);
+        } else if self.filter.text.is_some() {
+            self.set_filter(None);
+        } else {
+            self.panes.focus(Pane::List);
+        }
+    }
+
+    /// Stops the first work that is running, and returns whether there was any. Incomplete results are discarded,
+    /// because they would look complete.
+    fn cancel(&mut self) -> bool {
+        if self.search.worker.is_busy() {
+            self.search.worker.cancel();
+        } else if self.reading.worker.is_busy() {
+            self.reading.worker.cancel();
+        } else if self.sorting.worker.is_busy() {
+            self.sort(None);
+        } else if self.is_filtering() {
+            self.set_filter(None);
+        } else if !self.views.shown.is_list() && self.readiness().1 != Readiness::Complete {
+            self.cancel_view();
+        } else if self.export.worker.is_busy() {
+            self.export.worker.cancel();
+        } else {
+            return false;
+        }
+        self.notify("cancelled");
+        true
+    }
+
+    /// Starts to select bytes at the cursor, or clears the selection.
+    fn toggle_range(&mut self) {
+        let Some(view) = &mut self.message.view else { return };
+        view.hex.anchor = view.hex.anchor.xor(Some(view.hex.cursor));
+        self.capture.follow = false;
+        self.panes.focus(Pane::Hex);
+    }
+
+    fn next_buffer(&mut self) {
+        let Some(view) = &mut self.message.view else { return };
+        if view.message.buffers() == 1 {
+            self.notify("this message has no compressed data");
+            return;
+        }
+        view.hex.next_buffer(&view.message);
+        view.sync_tree(self.panes.areas.tree.height);
+    }
+
+    /// Visible rows of the list.
+    fn list_height(&self) -> u64 {
+        self.panes.areas.list.height.saturating_sub(1).into()
+    }
+
+    /// Like [`App::update`], but waits briefly for messages that are about to be shown.
+    fn refresh(&mut self) {
+        self.update();
+        let deadline = Instant::now() + self.decoders.timeout;
+        while self.is_waiting() && Instant::now() < deadline {
+            sleep(POLL_INTERVAL);
+            self.take_decoded();
+        }
+    }
+
+    /// Processes updates from the index and the workers, and starts the work that the state asks for.
+    fn update(&mut self) {
+        self.update_status();
+        self.apply_topic_names();
+        self.take_filter_replies();
+        self.take_resent();
+        self.take_sorted();
+        self.take_seen_values();
+        self.take_search_replies();
+        self.take_save_replies();
+        self.take_notes();
+        self.refresh_exchanges();
+        self.take_comparison();
+        self.refresh_check();
+        self.refresh_page();
+        if self.capture.follow {
+            self.list.scroll.cursor = self.list.len().saturating_sub(1);
+        }
+        // While a filter fills the list, the selected message stays until its row is known.
+        let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
+        let selected = self.list.selected();
+        if selected != self.message.wanted && !is_filling {
+            self.message.wanted = selected;
+            self.message.unreadable = None;
+            self.navigation.last = selected.or(self.navigation.last);
+            match selected {
+                Some(number) => self.decoders.message.start(number),
+                None => self.message.view = None,
+            }
+        }
+        self.list.counterpart = selected.and_then(|number| self.counterpart(number));
+        self.take_decoded();
+    }
+
+    fn update_status(&mut self) {
+        let (status, now) = (self.index.status(), Instant::now());
+        if status.finished || status.total.is_some() {
+            self.capture.rate = None;
+        } else {
+            self.capture.rate.get_or_insert_default().update(now, self.index.len(), status.bytes);
+        }
+        if status.total.is_none() {
+            let state = match (status.finished, status.opened) {
+                (true, _) => InputState::Finished,
+                (false, true) => InputState::Open,
+                (false, false) => InputState::Waiting,
+            };
+            let reaction = self.capture.piped.update(now, state);
+            if reaction != Reaction::Nothing {
+                self.request.get_or_insert(Request::Redraw);
+            }
+            self.capture.follow |= reaction == Reaction::Follow;
+        }
+        if self.capture.paused {
+            return;
+        }
+        let known = self.capture.status.errors.len();
+        if let Some(error) = status.errors.get(known..).and_then(<[String]>::last) {
+            self.fail(error.clone());
+        }
+        self.capture.status = status;
+        self.list.messages.total = self.index.len();
+    }
+
+    /// Time until something changes by itself.
+    pub(super) fn next_update(&self, now: Instant) -> Option<Duration> {
+        let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
+        let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
+        rate.into_iter()
+            .chain(self.capture.piped.next_update(now))
+            .chain(notes)
+            .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
+            .chain(self.renaming.next_update(now))
+            .min()
+    }
+
+    /// Shows the newest note of a proxy. The help has all of them.
+    fn take_notes(&mut self) {
+        if let Some(text) = self.subject.proxy.as_ref().and_then(|proxy| proxy.notes.take().pop()) {
+            self.notice = Some(Notice { text, is_error: true });
+        }
+    }
+
+    /// Whether something visible isn't decoded yet.
+    pub(super) fn is_waiting(&mut self) -> bool {
+        self.message.is_loading()
+            || self.views.records.formatter.is_busy() && self.views.shown == ViewKind::Records
+            || !self.list.missing_rows(self.list_height()).is_empty()
+    }
+
+    fn take_decoded(&mut self) {
+        if self.views.shown == ViewKind::Records {
+            self.refresh_records();
+        }
+        for rows in self.decoders.rows.replies() {
+            self.list.add(rows, self.capture.status.first);
+        }
+        let missing = self.list.missing_rows(self.list_height());
+        if !missing.is_empty() && !self.decoders.rows.is_busy() {
+            self.decoders.rows.start(missing);
+        }
+        for message in self.decoders.message.replies() {
+            match message {
+                Ok(message) => {
+                    if let Some(failure) = message.tree.failure(FailureKind::Unavailable) {
+                        self.fail(failure.reason.to_string());
+                    }
+                    self.message.show(*message, self.panes.areas.tree.height);
+                }
+                Err(error) => {
+                    self.message.view = None;
+                    let error = format!("#{}: {error}", self.message.wanted.unwrap_or_default());
+                    self.message.unreadable = Some(sanitize(&error));
+                    self.fail(error);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,325 @@
+//! Drawing the UI.
+
+use kafkascope_analysis::filter::find_field;
+use kafkascope_analysis::row::NO_RESPONSE;
+use kafkascope_base::table::wrap;
+use kafkascope_base::text::sanitize;
+use kafkascope_config::action::Action;
+use kafkascope_report::tls_notes::tls_notes;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::{Modifier, Style};
+use ratatui::symbols::line::{HORIZONTAL_DOWN, VERTICAL};
+use ratatui::widgets::{Clear, Widget as _};
+use unicode_width::UnicodeWidthStr;
+
+use super::status_bar::needs_status_line;
+use super::{App, Mode};
+use crate::draw::layout::{Areas, Demands, Pane};
+use crate::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
+use crate::input::prompt::{Prompt, Question};
+use crate::jobs::save::{help_of, name_of, tables};
+use crate::message::condition::Condition;
+use crate::message::copy::{COPY_MENU, Source, range_menu};
+use crate::panes::columns::Columns;
+use crate::panes::list::ListOptions;
+use crate::panes::{detail, inspector, menu};
+
+/// Minimum width for typing. The question is hidden if it doesn't leave that much.
+const MIN_INPUT: usize = 20;
+
+const SAVE_MENU: [(char, &str); 5] = [
+    ('s', "selected messages (Space selects)"),
+    ('m', "this message"),
+    ('e', "this exchange: request and response"),
+    ('c', "this connection"),
+    ('a', "all listed messages"),
+];
+
+impl App<'_, '_> {
+    /// Draws the window. Returns the position of the text cursor if there is one.
+    pub(crate) fn draw(&mut self, buffer: &mut Buffer) -> Option<Position> {
+        self.resize(buffer.area);
+        self.refresh();
+        if self.replay() {
+            self.resize(buffer.area);
+            self.refresh();
+        }
+        // Updates can move the focus, and with it a pane.
+        self.resize(buffer.area);
+        let areas = self.panes.areas;
+        if self.views.shown.is_list() {
+            self.draw_list(buffer);
+        } else {
+            self.draw_view(buffer);
+        }
+        // The position is known after the page was laid out.
+        self.draw_status_bar(areas.status_bar, buffer);
+        let is_covered = self.is_covered() || self.shows_proxy();
+        let areas = if is_covered { Areas { bottom: areas.bottom, ..Areas::default() } } else { areas };
+        if !is_covered {
+            self.draw_message(buffer);
+        }
+        for y in areas.divider.top()..areas.divider.bottom() {
+            let line = if y == areas.divider.top() { HORIZONTAL_DOWN } else { VERTICAL };
+            buffer.set_string(areas.divider.x, y, line, self.theme.faint());
+        }
+        self.draw_reading(buffer);
+        let cursor = self.draw_bottom(areas.bottom, buffer);
+        self.draw_popup(buffer);
+        cursor
+    }
+
+    pub(super) fn resize(&mut self, window: Rect) {
+        self.panes
+            .resize(window, Demands { status_line: needs_status_line(window), hex_width: self.message.hex.width });
+    }
+
+    fn draw_list(&mut self, buffer: &mut Buffer) {
+        if self.list.len() == 0 {
+            self.draw_empty_list(buffer);
+            return;
+        }
+        let (index, resent) = (self.index, &self.resent.requests);
+        self.list.add_notes(self.panes.areas.list.height.into(), |request| {
+            [index.outcome(request).is_lost().then_some(NO_RESPONSE), resent.contains(&request).then_some("resent")]
+        });
+        let options = ListOptions {
+            index,
+            theme: self.theme,
+            has_focus: self.panes.focus == Pane::List,
+            sorted_by: self.sorting.by.filter(|_| self.list.messages.order.is_some()),
+            start: self.capture.status.first,
+            counterpart: self.list.counterpart,
+            marks: &self.navigation.marks,
+            rows: &self.sorting.rows,
+        };
+        self.list.draw(self.panes.areas.list, buffer, &options);
+    }
+
+    /// Whether the settings and warnings of a proxy take the place of all panes.
+    fn shows_proxy(&self) -> bool {
+        self.subject.proxy.is_some() && self.views.shown.is_list() && self.list.len() == 0
+    }
+
+    pub(super) fn why_no_messages(&self) -> String {
+        let status = &self.capture.status;
+        let mut text = match (self.filter.text.is_some(), status.finished) {
+            (true, true) if !self.is_filtering() => "no message matches the filter; press Esc to clear it",
+            (true, _) => "no message matches the filter yet; press Esc to clear it",
+            (false, true) => "no Kafka messages found",
+            (false, false) if !status.opened => "waiting for input",
+            (false, false) => "no messages yet",
+        }
+        .to_owned();
+        if self.filter.text.is_none() {
+            for note in tls_notes(&status.tls, self.subject.has_keys) {
+                text.extend([", ", &note]);
+            }
+        }
+        text
+    }
+
+    fn draw_empty_list(&self, buffer: &mut Buffer) {
+        let text = self.why_no_messages();
+        // If only one pane is visible, it's shown there.
+        let areas = self.panes.areas;
+        let mut area =
+            [areas.list, areas.tree, areas.hex].into_iter().find(|area| !area.is_empty()).unwrap_or_default();
+        let has_focus = self.panes.focus == Pane::List && area == areas.list;
+        let width = usize::from(area.width).saturating_sub(1);
+        let mut lines: Vec<_> = wrap(&text, width, 0).into_iter().map(|line| (line, self.theme.faint())).collect();
+        if let Some(proxy) = &self.subject.proxy {
+            lines.extend(proxy.lines(width, self.theme));
+            area.height = areas.bottom.y.saturating_sub(area.y);
+        }
+        for (at, (y, (line, style))) in (area.y..area.bottom()).zip(lines).enumerate() {
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            pen.put(if has_focus && at == 0 { FOCUS_MARK } else { " " }, self.theme.focused_heading());
+            pen.put(&line, style);
+        }
+    }
+
+    /// Draws the tree, the bytes and the details.
+    fn draw_message(&mut self, buffer: &mut Buffer) {
+        let (areas, theme) = (self.panes.areas, self.theme);
+        let has_focus = |pane| self.panes.focus == pane;
+        let Some(view) = &mut self.message.view else {
+            draw_title(&["tree".to_owned()], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+            draw_title(&["bytes".to_owned()], 0, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+            if let Some(error) = &self.message.unreadable {
+                let area = if areas.tree.is_empty() { areas.hex } else { areas.tree };
+                draw_wrapped(error, theme.warning(), area, buffer);
+            }
+            return;
+        };
+        let message = &*view.message;
+        let key = self.keymap.keys_of(Action::NextPane).into_iter().next();
+        let hint = match key.filter(|_| areas.hex_title.is_empty() && !areas.list.is_empty()) {
+            Some(key) if has_focus(Pane::Tree) => format!(" bytes: {key} "),
+            Some(key) => format!(" bytes: {key} {key} "),
+            None => String::new(),
+        };
+        let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
+        view.tree.draw(message, areas.tree, buffer, self.message.hex.offsets, (theme, has_focus(Pane::Tree)));
+        draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+        Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
+        let (names, at) = view.hex_titles(areas.hex_title.width.into());
+        draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+        let selected = view.tree.selected();
+        let style = (theme, has_focus(Pane::Hex));
+        view.hex.draw_ruler(message, areas.ruler, buffer, self.message.hex, style);
+        view.hex.draw(message, selected, areas.hex, buffer, self.message.hex, style);
+        let is_list = self.panes.focus == Pane::List && self.views.shown.is_list();
+        if is_list && areas.detail.height == 1 {
+            self.list.draw_status(areas.detail, buffer, theme);
+        } else if has_focus(Pane::Hex) {
+            inspector::draw(view, self.message.hex.offsets, areas.detail, buffer, theme);
+        } else if !areas.detail.is_empty() {
+            let node = (selected, self.message.hex.offsets);
+            detail::draw(self.decoding.catalog, message, node, areas.detail, buffer, theme);
+        }
+    }
+
+    /// Draws a prompt, the last notice, or the most important keys. Returns the position of the text cursor.
+    fn draw_bottom(&mut self, area: Rect, buffer: &mut Buffer) -> Option<Position> {
+        let theme = self.theme;
+        let mut pen = Pen::new(buffer, area);
+        pen.skip(1);
+        self.hints.clear();
+        match (&self.mode, &self.notice) {
+            _ if let Some(what) = self.typeahead.obstacle() => {
+                let cancel = self.keymap.keys_of(Action::Cancel).into_iter().next();
+                let cancel = cancel.map(|key| format!("; {key} cancels")).unwrap_or_default();
+                pen.put(&format!("your keys are waiting for {what}{cancel}"), theme.heading());
+            }
+            (Mode::Prompt(prompt), _) => {
+                let (label, (before, after)) = (prompt.question.label(), prompt.parts());
+                if label.len() + MIN_INPUT <= usize::from(area.width) {
+                    pen.put(label, theme.heading());
+                }
+                let start = area.right() - pen.room();
+                let style = if prompt.is_selected { theme.selection(true) } else { Style::new() };
+                pen.put(&keep_end(before, usize::from(pen.room()).saturating_sub(1)), style);
+                let x = area.right() - pen.room();
+                pen.put(after, Style::new());
+                if prompt.question == Question::Filter {
+                    self.draw_filter_help(prompt, Rect { x: start, width: x - start, ..area }, buffer);
+                }
+                return Some(Position::new(x, area.y));
+            }
+            (Mode::Mark { go: true }, _) => pen.put("go to mark: press its letter", theme.heading()),
+            (Mode::Mark { go: false }, _) => pen.put("set mark: press a letter", theme.heading()),
+            (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
+            (Mode::Leave, _) => {
+                let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
+                let text = format!("the captured messages aren't saved: w save and quit, {quit} quit, esc stay");
+                pen.put(&text, theme.warning());
+            }
+            (Mode::Replace(target), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
+            (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
+            _ => {
+                for (action, hint) in self.hints().iter().copied() {
+                    let Some(key) = self.keymap.keys_of(action).into_iter().next() else { continue };
+                    if usize::from(pen.room()) < key.width() + hint.len() + 3 {
+                        break;
+                    }
+                    let start = area.right() - pen.room();
+                    pen.put(&key, theme.heading());
+                    pen.put(&format!(" {hint}  "), theme.faint());
+                    self.hints.push((start..area.right() - pen.room(), action));
+                }
+            }
+        }
+        None
+    }
+
+    /// Marks the invalid part of the filter in `area`, and shows the error or suggestions in the line above.
+    fn draw_filter_help(&self, prompt: &Prompt, area: Rect, buffer: &mut Buffer) {
+        let theme = self.theme;
+        let (before, completion) = (prompt.parts().0, &prompt.completion);
+        // The word that is being typed needn't be valid yet.
+        let error = prompt
+            .error
+            .as_ref()
+            .filter(|error| completion.words.is_empty() || error.at.end <= completion.start && !error.at.is_empty());
+        if let Some(error) = &error
+            && let (Some(valid), Some(invalid)) = (before.get(..error.at.start), before.get(error.at.start..))
+        {
+            let hidden = before.width().saturating_sub(area.width.into());
+            let marked = invalid.get(..error.at.len()).unwrap_or(invalid).width();
+            let start = valid.width().saturating_sub(hidden);
+            let marked = (valid.width() + marked).saturating_sub(hidden) - start;
+            let marked = Rect { x: area.x + start as u16, width: marked as u16, ..area };
+            buffer.set_style(marked.intersection(area), theme.warning().add_modifier(Modifier::UNDERLINED));
+        }
+        let Some(y) = area.y.checked_sub(1).filter(|y| *y > buffer.area.y) else { return };
+        let line = Rect { y, height: 1, ..buffer.area };
+        Clear.render(line, buffer);
+        let mut pen = Pen::new(buffer, line);
+        pen.skip(1);
+        if let Some(notice) = &self.notice {
+            pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() });
+        } else if let Some(error) = error {
+            let is_incomplete = error.at.start >= prompt.text().len();
+            pen.put(&sanitize(&error.message), if is_incomplete { theme.faint() } else { theme.warning() });
+        } else if !completion.words.is_empty() {
+            pen.put("tab: ", theme.heading());
+            // The inserted word has to be visible.
+            let first = completion.selected.unwrap_or_default().saturating_sub(2);
+            for (at, word) in completion.words.iter().enumerate().skip(first) {
+                let is_selected = completion.selected == Some(at);
+                pen.put(word, if is_selected { theme.selection(true) } else { theme.faint() });
+                pen.put("  ", Style::new());
+            }
+            let word = completion.words.get(completion.selected.unwrap_or_default());
+            let field = word.and_then(|word| find_field(word)).filter(|_| completion.words.len() == 1);
+            pen.put(field.map_or("", |field| field.about), Style::new());
+        }
+    }
+
+    fn draw_popup(&mut self, buffer: &mut Buffer) {
+        let theme = self.theme;
+        let items = |items: &[(char, &str)]| items.iter().map(|(key, text)| (*key, (*text).to_owned())).collect();
+        let (title, items, note): (_, Vec<_>, _) = match &mut self.mode {
+            Mode::Help(help) => {
+                help.draw(&self.keymap, self.subject.proxy.as_ref(), buffer, theme);
+                return;
+            }
+            Mode::CopyMenu => {
+                let Some(view) = &self.message.view else { return };
+                let source = self.copy_source(view);
+                let menu = if matches!(source, Source::Range(_)) { range_menu() } else { COPY_MENU };
+                let title = format!("Copy {}", sanitize(&source.label(&view.message)));
+                (title, items(&menu), "capital letter: save to a file; Esc: close")
+            }
+            Mode::ColumnMenu => {
+                let items = Columns::menu(self.list.layout().as_ref());
+                ("Columns".to_owned(), items, "drag a header to resize its column; Esc: close")
+            }
+            Mode::ConditionMenu(conditions, is_excluded) => {
+                let title = if *is_excluded { "Exclude messages with" } else { "List only messages with" };
+                let item =
+                    |(key, condition): &(char, Condition)| (*key, format!("{} {}", condition.field, condition.value));
+                (title.to_owned(), conditions.iter().map(item).collect(), "Esc: close")
+            }
+            Mode::SaveMenu => ("Save".to_owned(), items(&SAVE_MENU), "Esc: close"),
+            Mode::FormatMenu(_, name) => {
+                let name = name.clone();
+                let items = self
+                    .formats()
+                    .into_iter()
+                    .map(|(key, format)| (key, format!("{:8} {}", format.name(), format.about())));
+                (format!("Save {name}"), items.collect(), "Esc: close")
+            }
+            Mode::TableMenu(_, name, format) => {
+                let items = tables()
+                    .into_iter()
+                    .map(|(key, table)| (key, format!("{:10} {}", name_of(&table), help_of(&table))));
+                (format!("Save {name} as {}", name_of(format)), items.collect(), "Esc: close")
+            }
+            _ => return,
+        };
+        menu::draw(&title, &items, note, buffer, theme);
+    }
+}

@@ -1,0 +1,194 @@
+//! Copying fields and saving messages.
+
+use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_base::units::counted;
+use kafkascope_io::os::files::Readers;
+use kafkascope_io::slice::Level;
+use kafkascope_report::ndjson::NdjsonWriter;
+use kafkascope_report::tables::TableFormat;
+
+use super::{App, Mode, Request};
+use crate::input::prompt::Question;
+use crate::jobs::messages::MessageList;
+use crate::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
+use crate::jobs::target::Target;
+use crate::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, Source, copy};
+use crate::panes::view::View;
+
+impl App<'_, '_> {
+    pub(super) fn open_copy_menu(&mut self) {
+        let Some(number) = self.selected() else { return };
+        match self.message.decoded(number) {
+            Some(_) => self.mode = Mode::CopyMenu,
+            None => self.fail("this message isn't decoded"),
+        }
+    }
+
+    /// The selected range of bytes, or else the selected field. The viewer hides the range.
+    pub(super) fn copy_source(&self, view: &View<'_>) -> Source {
+        let range = view.hex.selection().filter(|_| !self.reading.is_open());
+        range.map_or(Source::Node(view.tree.selected()), Source::Range)
+    }
+
+    /// Copies the selection in a form of the menu; with a capital letter, to a file.
+    pub(super) fn copy(&mut self, letter: char) {
+        let (index, decoding) = (self.index, self.decoding.impatient());
+        let form = letter.to_ascii_lowercase();
+        let Some(view) = self.message.view.as_ref().filter(|_| COPY_MENU.iter().any(|(known, _)| *known == form))
+        else {
+            return;
+        };
+        let source = self.copy_source(view);
+        let json = |number| {
+            let mut buffer = MessageBuffer::default();
+            let message = index.message(number, &mut buffer).map_err(|error| error.to_string())?;
+            let mut json = Vec::new();
+            NdjsonWriter::new(decoding).message(&mut json, &message);
+            Ok(json)
+        };
+        let (is_file, rows) = (letter != form, &self.sorting.rows);
+        let copied = if form == 'm' && !rows.is_empty() {
+            rows.iter().copied().map(json).collect::<Result<Vec<_>, _>>().map(|lines| Copied {
+                what: format!("{} as NDJSON", counted(rows.len() as u64, "message", "messages")),
+                file_name: "selected.ndjson".to_owned(),
+                content: lines.concat(),
+            })
+        } else {
+            copy(form, &view.message, source, || json(view.message.number), is_file)
+        };
+        match copied {
+            Ok(copied) => self.deliver(copied, is_file),
+            Err(error) => self.fail(error),
+        }
+    }
+
+    /// Copies to the clipboard, or asks for a file name.
+    pub(crate) fn deliver(&mut self, copied: Copied, is_file: bool) {
+        if is_file || copied.content.len() > MAX_CLIPBOARD {
+            self.ask(if is_file { Question::File } else { Question::LargeFile }, &copied.file_name);
+            self.export.pending = Some(Pending::Copied(copied));
+        } else {
+            self.notify(format!("copied {} ({})", copied.what, bytes(copied.content.len())));
+            self.request = Some(Request::Copy(copied.content));
+        }
+    }
+
+    pub(super) fn open_save_menu(&mut self) {
+        if self.selected().is_some() {
+            self.mode = Mode::SaveMenu;
+        }
+    }
+
+    /// Selects the messages to save by a letter of the menu.
+    pub(super) fn select_messages(&mut self, letter: char) {
+        let Some(number) = self.selected() else { return };
+        let some = |numbers| Selection::Messages(MessageList { total: 0, subset: Some(numbers), order: None });
+        let (selection, name) = match letter {
+            'm' => (some(vec![number]), format!("message-{number}")),
+            'e' => {
+                let mut exchange: Vec<u64> = [number].into_iter().chain(self.index.counterpart(number)).collect();
+                exchange.sort_unstable();
+                let name = format!("exchange-{}", exchange.first().unwrap_or(&number));
+                (some(exchange), name)
+            }
+            's' if !self.sorting.rows.is_empty() => {
+                (some(self.sorting.rows.iter().copied().collect()), "selected".to_owned())
+            }
+            'c' => {
+                let Some(entry) = self.index.entry(number) else { return };
+                (Selection::Connection(entry.connection), format!("connection-{}", entry.connection.0))
+            }
+            'a' => {
+                let name = if self.filter.text.is_some() { "filtered" } else { "messages" };
+                (Selection::Messages(self.list.messages.in_capture_order()), name.to_owned())
+            }
+            _ => return,
+        };
+        self.mode = Mode::FormatMenu(selection, name);
+    }
+
+    /// The formats of the menu. Secrets that went through a proxy are only saved with `--show-secrets`.
+    pub(super) fn formats(&self) -> Vec<(char, SaveFormat)> {
+        let has_secrets = |format: &SaveFormat| matches!(format, SaveFormat::Pcapng(Level::None));
+        let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
+        formats().into_iter().filter(|(_, format)| allows_secrets || !has_secrets(format)).collect()
+    }
+
+    /// The file with the name that the user has entered.
+    pub(super) fn target(&self, name: &str) -> Result<Target, String> {
+        let mut target = Target::new(name, &self.subject.inputs)?;
+        if self.subject.proxy.is_some() {
+            target.readers = Readers::Owner;
+        }
+        Ok(target)
+    }
+
+    pub(super) fn select_format(&mut self, selection: Selection, name: String, letter: char) {
+        let Some((_, format)) = self.formats().into_iter().find(|(key, _)| *key == letter) else { return };
+        if let SaveFormat::Table(format, _) = format {
+            self.mode = Mode::TableMenu(selection, name, format);
+        } else {
+            self.ask_for_file(selection, &name, format);
+        }
+    }
+
+    pub(super) fn select_table(&mut self, selection: Selection, name: &str, format: TableFormat, letter: char) {
+        let Some((_, table)) = tables().into_iter().find(|(key, _)| *key == letter) else { return };
+        let name = match name_of(&table) {
+            // That is the name for all of them.
+            table if name == "messages" => table,
+            table => format!("{name}-{table}"),
+        };
+        self.ask_for_file(selection, &name, SaveFormat::Table(format, table));
+    }
+
+    fn ask_for_file(&mut self, selection: Selection, name: &str, format: SaveFormat) {
+        self.export.pending = Some(Pending::Messages(selection, format));
+        self.ask(Question::File, &format!("{name}.{}", format.name()));
+    }
+
+    /// Saves to the file name that the user has entered.
+    pub(super) fn save(&mut self, target: Target) {
+        match self.export.pending.take() {
+            Some(Pending::Copied(Copied { what, content, .. })) => match target.write(&content) {
+                Ok(()) => self.notify(format!("saved {what} to {target} ({})", bytes(content.len()))),
+                Err(error) => self.fail(error),
+            },
+            Some(Pending::Messages(..)) if self.export.worker.is_busy() => {
+                self.fail("another export is running; press Ctrl-C to cancel it");
+            }
+            Some(Pending::Messages(selection, format)) => {
+                self.notify(format!("saving to {target}"));
+                self.export.progress = None;
+                self.leaving.saving = match &selection {
+                    // Tables leave most fields out.
+                    _ if matches!(format, SaveFormat::Table(..)) => 0,
+                    Selection::Messages(messages) if messages.subset.is_none() => messages.total,
+                    _ => 0,
+                };
+                self.export.worker.start(SaveJob { selection, format, target });
+            }
+            None => {}
+        }
+    }
+
+    pub(super) fn take_save_replies(&mut self) {
+        for reply in self.export.worker.replies() {
+            match reply {
+                SaveReply::Progress(done, all) => self.export.progress = Some((done, all)),
+                SaveReply::Done(Ok(text)) => {
+                    self.notify(text);
+                    self.finish_leaving();
+                }
+                SaveReply::Done(Err(error)) => {
+                    self.leaving.on_success = false;
+                    self.fail(error);
+                }
+            }
+        }
+    }
+}
+
+fn bytes(count: usize) -> String {
+    counted(count as u64, "byte", "bytes")
+}

@@ -1,0 +1,216 @@
+//! Mouse input.
+
+use std::ops::Range;
+
+use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
+use kafkascope_config::action::Action;
+use ratatui::layout::Position;
+
+use super::{App, Mode};
+use crate::draw::layout::{Border, Pane};
+use crate::jobs::sort::SortBy;
+use crate::views::ViewKind;
+
+/// Rows per step of the wheel.
+const WHEEL: u16 = 3;
+
+impl App<'_, '_> {
+    pub(crate) fn mouse(&mut self, event: MouseEvent) {
+        self.filter.anchor = None;
+        let at = Position::new(event.column, event.row);
+        if event.kind != MouseEventKind::Moved {
+            self.capture.piped.is_user_active = true;
+        }
+        let is_click = event.kind == MouseEventKind::Down(MouseButton::Left);
+        if !matches!(self.mode, Mode::Normal) {
+            if is_click {
+                self.mode = Mode::Normal;
+            }
+            return;
+        }
+        if is_click && self.click_hint(at) {
+            return;
+        }
+        if self.reading.is_open() {
+            match event.kind {
+                MouseEventKind::ScrollDown => self.reading.scroll(true, WHEEL.into()),
+                MouseEventKind::ScrollUp => self.reading.scroll(false, WHEEL.into()),
+                _ => {}
+            }
+            return;
+        }
+        match event.kind {
+            _ if is_click => self.click(at),
+            MouseEventKind::Drag(MouseButton::Left) => {
+                self.select_to(at);
+                self.panes.drag_to(at);
+                self.list.columns.drag(at.x);
+            }
+            MouseEventKind::Up(_) => {
+                (self.panes.dragged, self.panes.selecting) = (None, None);
+                if let Some(column) = self.list.columns.release() {
+                    // A second click restores the order of the capture.
+                    self.sort(SortBy::of_column(column).filter(|by| self.sorting.by != Some(*by)));
+                }
+            }
+            MouseEventKind::ScrollDown => self.wheel(at, true),
+            MouseEventKind::ScrollUp => self.wheel(at, false),
+            _ => {}
+        }
+    }
+
+    /// Selects the clicked item. A second click opens it.
+    fn click(&mut self, at: Position) {
+        self.notice = None;
+        let areas = self.panes.areas;
+        let tab = self.views.tabs.iter().find(|(columns, _)| at.y == areas.status_bar.y && columns.contains(&at.x));
+        if let Some((_, view)) = tab {
+            self.show(*view);
+        } else if areas.divider.contains(at) {
+            self.panes.dragged = Some(Border::RightOfTree);
+        } else if !areas.list.is_empty() && areas.tree_title.union(areas.hex_title).contains(at) {
+            self.panes.dragged = Some(Border::BelowList).filter(|_| at.y == areas.list.bottom());
+        }
+        if self.click_page(at) {
+            return;
+        }
+        let Some((pane, inside)) = self.panes.pane_at(at) else { return };
+        let selected = |app: &Self| {
+            (app.panes.focus, app.list.scroll.cursor, app.message.view.as_ref().map(|view| view.tree.selected()))
+        };
+        let before = selected(self);
+        let is_hit = match (pane, &mut self.message.view) {
+            (Pane::List, _) => self.click_list(inside),
+            (Pane::Tree, Some(view)) => {
+                let is_hit = view.tree.click(inside.y);
+                view.sync_hex();
+                is_hit
+            }
+            (Pane::Hex, Some(view)) => {
+                (view.hex.anchor, self.panes.selecting) = (None, Some(Pane::Hex));
+                view.hex.point(&view.message, at, areas.hex, self.message.hex);
+                view.sync_tree(areas.tree.height);
+                false
+            }
+            (_, None) => false,
+        };
+        self.panes.focus(pane);
+        if pane != Pane::List {
+            self.message.remember_field();
+        }
+        if is_hit && before == selected(self) {
+            self.act(Action::Open);
+        }
+    }
+
+    /// Extends a range from where the button was pressed.
+    fn select_to(&mut self, at: Position) {
+        let areas = self.panes.areas;
+        match (self.panes.selecting, &mut self.message.view) {
+            (Some(Pane::Hex), Some(view)) => {
+                let before = view.hex.cursor;
+                view.hex.point(&view.message, at, areas.hex, self.message.hex);
+                view.hex.anchor = view.hex.anchor.or(Some(before).filter(|before| *before != view.hex.cursor));
+                view.sync_tree(areas.tree.height);
+            }
+            (Some(Pane::List), _) => self.views.traffic.drag(at.y),
+            _ => {}
+        }
+    }
+
+    /// Runs the action of a key in the bottom line.
+    fn click_hint(&mut self, at: Position) -> bool {
+        let is_hit = |columns: &Range<u16>| self.panes.areas.bottom.contains(at) && columns.contains(&at.x);
+        let Some(action) = self.hints.iter().find(|(columns, _)| is_hit(columns)).map(|(_, action)| *action) else {
+            return false;
+        };
+        self.notice = None;
+        self.submit(action);
+        true
+    }
+
+    /// Handles a click if a page is there.
+    fn click_page(&mut self, at: Position) -> bool {
+        let is_covered = self.is_covered();
+        let is_inside = self.page_area().contains(at);
+        let is_second = match self.views.shown {
+            ViewKind::Traffic if is_inside => {
+                self.panes.selecting = Some(Pane::List);
+                Some(self.views.traffic.click(at.y))
+            }
+            ViewKind::Records if is_inside => Some(self.click_record(at)),
+            _ => None,
+        };
+        if let Some(is_second) = is_second {
+            self.capture.follow = false;
+            self.panes.focus(Pane::List);
+            if is_second {
+                self.submit(Action::Open);
+            }
+            return true;
+        }
+        let Some(pane) = self.page().filter(|pane| is_covered || pane.page.area().contains(at)) else {
+            return is_covered;
+        };
+        let before = pane.page.position();
+        if pane.page.area().contains(at) && pane.page.click(at.y) {
+            let is_second = pane.page.position() == before;
+            self.panes.focus(Pane::List);
+            if is_second {
+                self.act(Action::Open);
+            }
+        }
+        true
+    }
+
+    /// Returns whether the record was selected already.
+    fn click_record(&mut self, at: Position) -> bool {
+        let Some(y) = at.y.checked_sub(self.views.records.area().y) else { return false };
+        let before = self.views.records.position();
+        self.move_in_records(|scroll, len, height| scroll.jump(scroll.top + u64::from(y), len, height));
+        self.views.records.position() == before
+    }
+
+    fn click_list(&mut self, Position { x, y: row }: Position) -> bool {
+        if row == 0 {
+            self.list.press_header(x);
+            return false;
+        }
+        let row = row.checked_sub(1).map(|row| self.list.scroll.top + u64::from(row));
+        let Some(row) = row.filter(|row| *row < self.list.len()) else { return false };
+        self.list.scroll.cursor = row;
+        self.capture.follow = false;
+        true
+    }
+
+    fn wheel(&mut self, at: Position, down: bool) {
+        if let Some(pane) = self.page().filter(|pane| pane.page.area().contains(at)) {
+            pane.page.scroll(down, WHEEL.into());
+            return;
+        }
+        if matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) && self.page_area().contains(at) {
+            self.capture.follow = false;
+            return match self.views.shown {
+                ViewKind::Traffic => self.views.traffic.scroll(down, WHEEL.into()),
+                _ => self.move_in_records(|scroll, len, height| scroll.scroll(down, WHEEL.into(), len, height)),
+            };
+        }
+        let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
+        let areas = self.panes.areas;
+        match (pane, &mut self.message.view) {
+            (Pane::List, _) => {
+                self.capture.follow = false;
+                self.list.scroll.scroll(down, WHEEL.into(), self.list.len(), self.list_height());
+            }
+            (Pane::Tree, Some(view)) => {
+                view.tree.scroll(down, WHEEL.into(), areas.tree.height);
+                view.sync_hex();
+            }
+            (Pane::Hex, Some(view)) => {
+                view.hex.scroll(down, WHEEL.into(), &view.message, areas.hex, self.message.hex);
+                view.sync_tree(areas.tree.height);
+            }
+            (_, None) => {}
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Going to other messages.
+
+use kafkascope_analysis::index::{Step, Wanted};
+use kafkascope_base::time::Time;
+use kafkascope_report::list::TimeFormat;
+
+use super::App;
+use crate::draw::layout::Pane;
+use crate::input::place::{Offset, Place, message_at};
+use crate::message::pattern::Pattern;
+use crate::panes::view::Destination;
+use crate::views::ViewKind;
+use crate::views::page::Target;
+
+const MAX_HISTORY: usize = 100;
+/// How far after a request its response is looked for while drawing, in messages.
+const MAX_DISTANCE: usize = 1 << 14;
+
+impl App<'_, '_> {
+    /// Goes to a message and remembers where it came from.
+    pub(crate) fn jump(&mut self, number: u64) {
+        if let Some(from) = self.list.selected().filter(|from| *from != number) {
+            self.navigation.history.push(from);
+            if self.navigation.history.len() > MAX_HISTORY {
+                self.navigation.history.remove(0);
+            }
+        }
+        self.select(number);
+    }
+
+    fn select(&mut self, number: u64) {
+        if self.list.messages.order.as_ref().is_some_and(|order| !order.contains(&number)) {
+            (self.sorting.by, self.list.messages.order) = (None, None);
+        }
+        if !self.list.messages.contains(number) {
+            // It stays until the filter changes.
+            self.list.messages.update(&[(number, true)].into());
+            self.notify(format!("#{number} doesn't match the filter, but is listed now"));
+        }
+        self.capture.follow = false;
+        self.filter.anchor = None;
+        self.scroll_to(number);
+        self.views.ladder.page.select(&Target::Message(number));
+    }
+
+    /// Selects the row of a message, or the next one.
+    pub(super) fn scroll_to(&mut self, number: u64) {
+        let request = self.index.entry(number).and_then(|entry| entry.request);
+        let (row, len) = (self.list.row_of(number, request), self.list.len());
+        self.list.scroll.jump(row, len, self.list_height());
+    }
+
+    /// The selected message. Shows a notice if there is none.
+    pub(super) fn selected(&mut self) -> Option<u64> {
+        let number = self.list.selected();
+        if number.is_none() {
+            self.notify("no messages are listed");
+        }
+        number
+    }
+
+    pub(super) fn back(&mut self) {
+        match self.navigation.history.pop() {
+            Some(number) => self.select(number),
+            None => self.notify("no earlier position"),
+        }
+    }
+
+    pub(super) fn go_to_counterpart(&mut self) {
+        let Some(number) = self.selected() else { return };
+        match self.index.counterpart(number) {
+            Some(other) => self.jump(other),
+            None => self.notify(format!("#{number} has no matching request or response in this capture")),
+        }
+    }
+
+    pub(super) fn next_in_connection(&mut self, step: Step) {
+        let Some(number) = self.selected() else { return };
+        let Some(connection) = self.index.entry(number).map(|entry| entry.connection) else { return };
+        match self.next(number, step, Wanted::Connection(connection)) {
+            Some(other) => self.jump(other),
+            None => self.notify("no more messages on this connection"),
+        }
+    }
+
+    /// Goes to the next fault or error code in the selected message, or to the next message with one.
+    pub(super) fn next_problem(&mut self, step: Step) {
+        let Some(number) = self.selected() else { return };
+        let height = self.panes.areas.tree.height;
+        if let Some(view) = self.message.decoded(number)
+            && let Some(problem) = view.message.next_problem(view.tree.selected(), step == Step::Forward)
+        {
+            view.select(problem, height);
+        } else if let Some(other) = self.next(number, step, Wanted::Problem) {
+            self.message.destination = Some((other, Destination::Problem(step)));
+            self.jump(other);
+        } else {
+            self.notify(if step == Step::Forward { "no more faults or errors" } else { "no earlier faults or errors" });
+        }
+    }
+
+    /// The next listed message that is wanted.
+    pub(super) fn next(&self, from: u64, step: Step, wanted: Wanted) -> Option<u64> {
+        self.index.find_next(from, step, wanted, |entry| self.list.messages.contains(entry.index))
+    }
+
+    /// The other message of an exchange, if it's near.
+    pub(super) fn counterpart(&mut self, number: u64) -> Option<u64> {
+        let total = self.list.messages.total;
+        match self.navigation.counterpart {
+            Some((cached, at, found)) if cached == number && (at == total || found.is_some()) => found,
+            _ => {
+                let found = self.index.near_counterpart(number, MAX_DISTANCE);
+                self.navigation.counterpart = Some((number, total, found));
+                found
+            }
+        }
+    }
+
+    pub(super) fn mark(&mut self, letter: char, go: bool) {
+        match (go, self.navigation.marks.get(&letter)) {
+            (true, Some(number)) => self.jump(*number),
+            (true, None) => self.notify(format!("no mark {letter}")),
+            (false, _) => {
+                let Some(number) = self.selected() else { return };
+                self.navigation.marks.insert(letter, number);
+                self.notify(format!("marked #{number} as {letter}"));
+            }
+        }
+    }
+
+    /// Goes to the byte or the message that was entered. Returns false if it may be in the unread part of a file.
+    pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) -> bool {
+        let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
+        let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
+        let (offset, place) = (Offset::parse(text, in_bytes), Place::parse(text, start, end, &self.list.zone));
+        let is_ahead = match place.filter(|_| offset.is_none()) {
+            Some(Place::Message(number)) => number > self.list.messages.total,
+            Some(Place::Time(time)) => time > end,
+            _ => false,
+        };
+        if is_ahead && self.is_reading_file() {
+            return false;
+        }
+        // These views have a row for any message. Others would hide it.
+        let has_row = matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records)
+            && offset.is_none()
+            && !matches!(place, Some(Place::Correlation(_)));
+        if self.is_covered() && !has_row && (offset.is_some() || place.is_some()) {
+            self.show(ViewKind::Messages);
+        }
+        match offset {
+            Some(offset) => self.go_to_offset(offset),
+            None => self.go_to_place(text, place),
+        }
+        if has_row && let Some(entry) = self.list.selected().and_then(|number| self.index.entry(number)) {
+            match place {
+                Some(Place::Time(time)) if time <= end => self.views.traffic.select(time),
+                Some(_) if !is_ahead => self.views.traffic.select(entry.time),
+                _ => return true,
+            }
+            self.views.records.select(Some(entry.index));
+        }
+        true
+    }
+
+    fn go_to_place(&mut self, text: &str, place: Option<Place>) {
+        match place {
+            Some(Place::Message(number)) if (1..=self.index.len()).contains(&number) => self.jump(number),
+            Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.index.len())),
+            Some(Place::Correlation(id)) => {
+                self.search.pattern = Some((format!("correlation id {id}"), Pattern::Correlation(id)));
+                self.search(true);
+            }
+            Some(Place::Time(time)) => match message_at(self.index, time) {
+                Some(number) => {
+                    while text.contains(':') && self.list.time != TimeFormat::Absolute {
+                        self.list.next_time_format();
+                    }
+                    let row = self.list.messages.row_of(number);
+                    self.jump(self.list.messages.number(row).unwrap_or(number));
+                }
+                None => self.fail("the capture ends before that"),
+            },
+            None => self.fail("expected a message (#42), time (18:33:50, +1.2s), id (c42) or offset (0x2a)"),
+        }
+    }
+
+    fn go_to_offset(&mut self, offset: Offset) {
+        let Some(number) = self.selected() else { return };
+        let offsets = self.message.hex.offsets;
+        let Some(view) = self.message.decoded(number) else { return self.fail("this message isn't decoded") };
+        if let Err(error) = view.hex.go_to(&view.message, offset, offsets) {
+            return self.fail(error);
+        }
+        view.sync_tree(self.panes.areas.tree.height);
+        self.message.remember_field();
+        self.capture.follow = false;
+        // Only this pane has a cursor on a byte.
+        self.panes.focus(Pane::Hex);
+    }
+}

@@ -1,0 +1,317 @@
+//! Reading values in the viewer, and comparing messages.
+
+use std::iter::successors;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step, Wanted};
+use kafkascope_base::units::counted;
+use kafkascope_config::action::{Action, Motion};
+use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
+use kafkascope_protocol::protocol::Side;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::{App, Mode};
+use crate::input::prompt::Question;
+use crate::jobs::worker::Worker;
+use crate::message::decoded::DecodedMessage;
+use crate::panes::comparison::Comparison;
+use crate::panes::viewer::Viewer;
+
+/// What covers the panes.
+pub(crate) struct Reading<'p> {
+    /// An open value.
+    pub(super) viewer: Option<Viewer<'p>>,
+    comparison: Option<Comparison<'p>>,
+    /// Compares two messages; true for a request and its response.
+    pub(crate) worker: Worker<(u64, u64, bool), Compared<'p>>,
+}
+
+/// Nodes that are searched for a value to read.
+const MAX_SEARCHED: usize = 100_000;
+
+type Compared<'p> = Result<Box<Comparison<'p>>, String>;
+type Hints = [(Action, &'static str)];
+
+/// Keys for the bottom line.
+const VIEWER_HINTS: &Hints = &[
+    (Action::Escape, "close"),
+    (Action::Search, "search"),
+    (Action::SearchNext, "next match"),
+    (Action::NextMessage, "next value"),
+    (Action::PreviousMessage, "previous value"),
+    (Action::GoTo, "go to value"),
+    (Action::Copy, "copy"),
+];
+const COMPARISON_HINTS: &Hints = &[
+    (Action::Escape, "close"),
+    (Action::Toggle, "fold"),
+    (Action::ToggleAll, "fold all"),
+    (Action::SearchNext, "next difference"),
+    (Action::SearchPrevious, "previous"),
+];
+const EXCHANGE_HINTS: &Hints = &[
+    (Action::Escape, "close"),
+    (Action::Toggle, "fold"),
+    (Action::ToggleAll, "fold all"),
+    (Action::View, "view"),
+    (Action::NextMessage, "next exchange"),
+    (Action::PreviousMessage, "previous"),
+];
+
+impl<'p> Reading<'p> {
+    pub(super) fn new(worker: Worker<(u64, u64, bool), Compared<'p>>) -> Self {
+        Self { viewer: None, comparison: None, worker }
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.viewer.is_some() || self.comparison.is_some()
+    }
+
+    pub(super) fn scroll(&mut self, down: bool, rows: u64) {
+        if let Some(viewer) = &mut self.viewer {
+            viewer.scroll(down, rows);
+        } else if let Some(comparison) = &mut self.comparison {
+            comparison.scroll(down, rows);
+        }
+    }
+
+    pub(super) fn hints(&self) -> Option<&'static Hints> {
+        let comparison = self
+            .comparison
+            .as_ref()
+            .map(|comparison| if comparison.is_exchange { EXCHANGE_HINTS } else { COMPARISON_HINTS });
+        self.viewer.as_ref().map(|_| VIEWER_HINTS).or(comparison)
+    }
+}
+
+/// Decodes and compares two messages.
+pub(super) fn compare<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    (left, right, is_exchange): (u64, u64, bool),
+    cancelled: &Arc<AtomicBool>,
+) -> Compared<'p> {
+    let mut buffer = MessageBuffer::default();
+    let mut decode = |number| {
+        let message = index.message(number, &mut buffer).map_err(|error| format!("#{number}: {error}"))?;
+        Ok::<_, String>(DecodedMessage::new(&message, decoding, index, cancelled))
+    };
+    Ok(Box::new(Comparison::new(decode(left)?, decode(right)?, is_exchange)))
+}
+
+impl App<'_, '_> {
+    /// Opens the selected value, or the first record or longest text in the selected node.
+    pub(super) fn view_value(&mut self) {
+        let Some(number) = self.selected() else { return };
+        let Some(view) = self.message.decoded(number) else { return };
+        let node = view.tree.selected();
+        // An error code stands for the text next to it.
+        let field = view.message.kind(node).and_then(NodeKind::member).and_then(Member::field);
+        let scope = view.message.parent(node).filter(|_| field.is_some_and(|field| field.is_error_code));
+        if let Some(found) = readable(&view.message, scope.unwrap_or(node)) {
+            self.open_value(found);
+        } else {
+            let name = view.message.name(node);
+            let reason = if view.message.contains_secret(node) { "is a secret" } else { "has no text" };
+            self.notify(format!("{name} {reason}"));
+        }
+    }
+
+    /// Opens the same field in another element of the enclosing array: `7` for `records[7]`.
+    pub(super) fn go_to_element(&mut self, text: &str) {
+        let Some(view) = &self.message.view else { return };
+        match text.parse().ok().and_then(|index| value_in_element(&view.message, view.tree.selected(), index)) {
+            Some(node) => self.open_value(node),
+            None => self.fail(format!("element {text} doesn't have this field")),
+        }
+    }
+
+    fn open_value(&mut self, node: u32) {
+        let height = self.panes.areas.tree.height;
+        let Some(view) = &mut self.message.view else { return };
+        let Some(viewer) = Viewer::new(&view.message, node) else { return };
+        view.select(node, height);
+        self.reading.viewer = Some(viewer);
+        self.message.remember_field();
+        self.capture.follow = false;
+    }
+
+    pub(super) fn draw_reading(&mut self, buffer: &mut Buffer) {
+        let areas = self.panes.areas;
+        let y = areas.status_bar.bottom();
+        let area = Rect { y, height: areas.bottom.y.saturating_sub(y), ..buffer.area };
+        if let Some(viewer) = &mut self.reading.viewer {
+            viewer.draw(area, buffer, self.theme, self.message.hex.offsets);
+        } else if let Some(comparison) = &mut self.reading.comparison {
+            comparison.draw(area, buffer, self.theme);
+        }
+    }
+
+    /// Shows the request and response of the selected exchange side by side.
+    pub(super) fn show_exchange(&mut self) {
+        let Some(number) = self.selected() else { return };
+        let is_request = self.index.entry(number).is_some_and(|entry| entry.side == Side::Request);
+        match self.index.counterpart(number) {
+            Some(response) if is_request => self.reading.worker.start((number, response, true)),
+            Some(request) => self.reading.worker.start((request, number, true)),
+            None => self.notify(format!("#{number} has no matching request or response in this capture")),
+        }
+    }
+
+    fn next_exchange(&mut self, step: Step) {
+        let Some(number) = self.selected() else { return };
+        // Responses are shown with their requests.
+        let from = self.index.entry(number).and_then(|entry| entry.request).unwrap_or(number);
+        match self.next(from, step, Wanted::Request) {
+            Some(request) => {
+                self.jump(request);
+                self.show_exchange();
+            }
+            None => self.notify("no more requests"),
+        }
+    }
+
+    /// Compares the selected message with a marked one, and asks for the letter if there are several.
+    pub(super) fn compare_with_mark(&mut self) {
+        let Some(number) = self.selected() else { return };
+        let mut others = self.navigation.marks.iter().filter(|(_, marked)| **marked != number);
+        match (others.next(), others.next()) {
+            (Some((letter, _)), None) => self.compare_with(*letter),
+            (Some(_), Some(_)) => self.mode = Mode::Compare,
+            (None, _) => self.notify("mark another message first: press m and a letter"),
+        }
+    }
+
+    pub(super) fn compare_with(&mut self, letter: char) {
+        let Some(number) = self.selected() else { return };
+        match self.navigation.marks.get(&letter) {
+            Some(marked) => self.reading.worker.start((*marked, number, false)),
+            None => self.notify(format!("no mark {letter}")),
+        }
+    }
+
+    pub(super) fn take_comparison(&mut self) {
+        for reply in self.reading.worker.replies() {
+            match reply {
+                Ok(comparison) => {
+                    if let Some(count) = comparison.differences() {
+                        self.notify(match count {
+                            0 => "no differences".to_owned(),
+                            _ => counted(count, "difference", "differences"),
+                        });
+                    }
+                    self.reading.comparison = Some(*comparison);
+                }
+                Err(error) => self.fail(error),
+            }
+        }
+    }
+
+    /// Runs an action in the viewer or comparison. Returns false if it's the same as elsewhere.
+    pub(super) fn act_while_reading(&mut self, action: Action) -> bool {
+        let is_general =
+            matches!(action, Action::Help | Action::Mouse | Action::Redraw | Action::Suspend | Action::Cancel);
+        if is_general || !self.reading.is_open() {
+            return false;
+        }
+        if self.reading.viewer.is_some() { self.act_in_viewer(action) } else { self.act_in_comparison(action) }
+    }
+
+    fn act_in_comparison(&mut self, action: Action) -> bool {
+        let Some(comparison) = &mut self.reading.comparison else { return false };
+        match action {
+            Action::Move(motion) => comparison.apply(motion),
+            Action::Open | Action::View if comparison.leaf().is_some() => {
+                let found = comparison.leaf().and_then(|(message, node)| Viewer::new(message, node));
+                if found.is_none() {
+                    self.notify("this value has no text");
+                }
+                self.reading.viewer = found;
+            }
+            Action::Toggle | Action::Open => comparison.toggle(),
+            Action::NextMessage | Action::PreviousMessage if comparison.is_exchange => {
+                self.next_exchange(if action == Action::NextMessage { Step::Forward } else { Step::Backward });
+            }
+            Action::ToggleAll => comparison.toggle_all(),
+            Action::SearchNext if comparison.next_difference(true) => {}
+            Action::SearchPrevious if comparison.next_difference(false) => {}
+            Action::SearchNext | Action::SearchPrevious => self.notify("no more differences"),
+            Action::Escape | Action::Quit | Action::SideBySide | Action::Compare => self.reading.comparison = None,
+            _ => {}
+        }
+        true
+    }
+
+    fn act_in_viewer(&mut self, action: Action) -> bool {
+        let Some(viewer) = &mut self.reading.viewer else { return false };
+        match action {
+            // The value may be of a message that isn't selected.
+            Action::NextMessage | Action::PreviousMessage | Action::GoTo | Action::Copy
+                if self.reading.comparison.is_some() =>
+            {
+                self.notify("close the comparison first");
+            }
+            Action::Move(motion) => viewer.apply(motion),
+            Action::Toggle => viewer.apply(Motion::PageDown),
+            Action::Escape | Action::Quit | Action::Open | Action::View => self.reading.viewer = None,
+            Action::SearchNext | Action::SearchPrevious => {
+                let found = viewer.next_match(action == Action::SearchNext);
+                self.notify(found.unwrap_or_else(|| "no matches".to_owned()));
+            }
+            Action::NextMessage | Action::PreviousMessage => {
+                let Some(view) = &self.message.view else { return true };
+                match next_value(&view.message, view.tree.selected(), action == Action::NextMessage) {
+                    Some(node) => self.open_value(node),
+                    None => self.notify("no more values of this field in the message"),
+                }
+            }
+            Action::GoTo => self.ask(Question::Element, ""),
+            Action::Search | Action::Copy | Action::Offsets => return false,
+            _ => {}
+        }
+        true
+    }
+}
+
+/// Whether a node has a text or bytes to read.
+fn is_readable(message: &DecodedMessage<'_>, node: u32) -> bool {
+    message.content(node).is_some_and(|content| !content.is_empty())
+}
+
+/// The value to open for a node: itself, or the value of the first record in it, or the longest text.
+fn readable(message: &DecodedMessage<'_>, node: u32) -> Option<u32> {
+    let end = node + message.tree.nodes().get(node as usize)?.descendants;
+    let is_record_value = |node: &u32| {
+        let field = message.kind(*node).and_then(NodeKind::member).and_then(Member::field);
+        field.is_some_and(|field| &*field.name == "Value" && field.path.starts_with("RecordBatch."))
+    };
+    let all = || (node..=end).take(MAX_SEARCHED).filter(|node| is_readable(message, *node));
+    let length = |node: &u32| message.span(*node).map_or(0, |span| span.len);
+    all().find(is_record_value).or_else(|| all().max_by_key(length))
+}
+
+/// The next or previous value of the same field.
+fn next_value(message: &DecodedMessage<'_>, node: u32, forward: bool) -> Option<u32> {
+    let path = |node: u32| message.kind(node)?.member()?.field().map(|field| &*field.path);
+    let wanted = path(node);
+    let is_same = |other: &u32| {
+        let is_element = wanted.is_none() && message.parent(*other) == message.parent(node);
+        path(*other) == wanted && (wanted.is_some() || is_element) && is_readable(message, *other)
+    };
+    let count = message.tree.nodes().len() as u32;
+    if forward { (node + 1..count).find(is_same) } else { (0..node).rfind(is_same) }
+}
+
+/// The nearest value of the same field in an array element with this index.
+fn value_in_element(message: &DecodedMessage<'_>, node: u32, index: u32) -> Option<u32> {
+    let index_of = |node: u32| {
+        successors(Some(node), |node| message.parent(*node)).find_map(|node| match message.kind(node)?.member()? {
+            Member::Element(_, index) => Some(index),
+            Member::Field(_) => None,
+        })
+    };
+    let forward = index > index_of(node)?;
+    successors(Some(node), |node| next_value(message, *node, forward)).find(|node| index_of(*node) == Some(index))
+}

@@ -1,0 +1,249 @@
+//! The top of the window: the views, the name of the capture, totals and problems, and the position in the list.
+
+use kafkascope_base::text::sanitize;
+use kafkascope_base::units::counted;
+use kafkascope_base::width::start;
+use kafkascope_config::action::Action;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use unicode_width::UnicodeWidthStr;
+
+use super::App;
+use crate::draw::text::{Pen, keep_end};
+use crate::views::ViewKind;
+use crate::views::findings::severity_style;
+
+/// Priority of the number of messages. What has a higher one matters more than the name of the capture.
+const TOTAL: u8 = 20;
+/// Priority of the number of connections.
+const CONNECTIONS: u8 = 10;
+/// Less of the capture's name wouldn't identify it.
+const MIN_NAME: usize = 8;
+/// This much of the name is kept when it competes with minor problems.
+const SHORT_NAME: usize = 16;
+
+/// How the views are named. It doesn't depend on the status, so that they stay in their places.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Tabs {
+    None,
+    /// Only the shown view has a name.
+    Keys,
+    Short,
+    /// Only the longest name is shortened.
+    Long,
+    Full,
+}
+
+/// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
+pub(super) fn needs_status_line(window: Rect) -> bool {
+    (60..160).contains(&window.width) && window.height >= 20
+}
+
+impl App<'_, '_> {
+    pub(super) fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
+        buffer.set_style(area, self.theme.status_bar());
+        let tabs = match (area.width, area.height > 1) {
+            (..60, _) => Tabs::None,
+            (..68, true) | (..120, false) => Tabs::Keys,
+            (..100, true) | (..160, false) => Tabs::Short,
+            (..180, false) => Tabs::Long,
+            _ => Tabs::Full,
+        };
+        let mut status = Rect { height: area.height.min(1), ..area };
+        let used = self.draw_tabs(tabs, status, buffer);
+        if area.height > 1 {
+            status.y += 1;
+        } else if used > 0 {
+            let rest = Rect { x: area.x + used, width: area.width - used, ..status };
+            Pen::new(buffer, rest).put("│", self.theme.faint());
+            status = Rect { x: rest.x + 1, width: rest.width.saturating_sub(1), ..rest };
+        }
+        self.draw_status(status, buffer);
+    }
+
+    /// Draws the keys and names of the views, and returns their width.
+    fn draw_tabs(&mut self, tabs: Tabs, area: Rect, buffer: &mut Buffer) -> u16 {
+        self.views.tabs.clear();
+        if tabs == Tabs::None {
+            return 0;
+        }
+        let mut pen = Pen::new(buffer, area);
+        for (view, name) in ViewKind::ALL {
+            let name = match tabs {
+                Tabs::Keys if view != self.views.shown => "",
+                Tabs::Long if view != ViewKind::Connections => name,
+                Tabs::Full => name,
+                _ => view.short_name(),
+            };
+            let key = self.keymap.keys_of(Action::Show(view)).into_iter().next().unwrap_or_default();
+            let start = area.right() - pen.room();
+            pen.put(&format!(" {key}"), self.theme.heading());
+            if !name.is_empty() {
+                pen.put(&format!(" {name}"), Style::new());
+            }
+            pen.skip(u16::from(tabs == Tabs::Full));
+            self.views.tabs.push((start..area.right() - pen.room(), view));
+        }
+        pen.skip(u16::from(tabs != Tabs::Full));
+        let used = area.width - pen.room();
+        if let Some((columns, _)) = self.views.tabs.iter().find(|(_, view)| *view == self.views.shown) {
+            // Without gaps, neighbors share the space between them.
+            let width = columns.end - columns.start + u16::from(tabs != Tabs::Full);
+            buffer.set_style(Rect { x: columns.start, width, ..area }, self.theme.shown_view());
+        }
+        used
+    }
+
+    fn draw_status(&mut self, area: Rect, buffer: &mut Buffer) {
+        let (position, reserved) = self.position(area.width.into());
+        let room = usize::from(area.width).saturating_sub(reserved);
+        let mut items = self.status_items();
+        let width_of = |items: &[StatusItem]| items.iter().map(|item| 2 + item.text.width()).sum::<usize>();
+        let path = self.subject.name.as_str();
+        let file = path.rsplit('/').next().unwrap_or(path);
+        let name = if path.width() + width_of(&items) + 2 <= room { path } else { file };
+        // The totals give way to the name, and the name to problems and progress.
+        let kept_of_name = |priority| match priority {
+            CONNECTIONS | TOTAL => name.width() + 2,
+            ..TOTAL => name.width().min(SHORT_NAME) + 2,
+            _ => 0,
+        };
+        while let Some(lowest) = items.iter().map(|item| item.priority).min()
+            && width_of(&items) + kept_of_name(lowest) > room
+        {
+            items.retain(|item| item.priority != lowest);
+        }
+        let left = room.saturating_sub(width_of(&items) + 2);
+        let name = (left >= name.width().min(MIN_NAME)).then(|| StatusItem {
+            priority: TOTAL,
+            text: start(name, left).into_owned(),
+            style: self.theme.heading(),
+        });
+        let mut pen = Pen::new(buffer, area);
+        pen.reserve(position.width() as u16);
+        for item in name.into_iter().chain(items) {
+            pen.skip(1);
+            pen.put(&item.text, item.style);
+            pen.skip(1);
+        }
+        pen.put_right(&position, Style::new());
+    }
+
+    /// The position in the list, and what determines the list. Also returns its width in the last row.
+    fn position(&mut self, columns: usize) -> (String, usize) {
+        let (mut len, total) = (self.list.len(), self.list.messages.total);
+        let mut at = (self.list.scroll.cursor + 1).min(len);
+        match self.views.shown {
+            ViewKind::Traffic => (at, len) = self.views.traffic.position(),
+            ViewKind::Records => (at, len) = self.views.records.position(),
+            _ => (at, len) = self.page().map_or((at, len), |pane| pane.page.position()),
+        }
+        let mut position = String::new();
+        if len > 0 || self.filter.text.is_some() {
+            position = format!("{at}/{len}");
+        }
+        if let Some(filter) = &self.filter.text {
+            let filter = sanitize(filter);
+            let total = if self.views.shown.is_list() { format!(" of {total}") } else { String::new() };
+            position = format!("{position}{total}  filter: {}", keep_end(&filter, columns / 2));
+        }
+        if let Some(by) = self.sorting.by {
+            position = format!("{position}  by {}", by.name());
+            let messages = &self.list.messages;
+            let listed = messages.subset.as_ref().map_or(total, |subset| subset.len() as u64);
+            if let newer @ 1.. = listed.saturating_sub(messages.len()) {
+                position = format!("{position}, without {newer} newer");
+            }
+        }
+        position += match (self.capture.paused, self.capture.follow) {
+            (true, _) => "  paused ",
+            (_, true) => "  following ",
+            _ => " ",
+        };
+        let reserved = position.width() + len.to_string().len().saturating_sub(at.to_string().len());
+        (position, reserved)
+    }
+
+    fn status_items(&self) -> Vec<StatusItem> {
+        let (theme, status) = (self.theme, &self.capture.status);
+        let mut items = Vec::new();
+        let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
+        let total = self.list.messages.total;
+        add(TOTAL, counted(total, "message", "messages"), Style::new());
+        let connections = status.conversation.connections;
+        if connections > 0 {
+            add(CONNECTIONS, counted(connections, "connection", "connections"), Style::new());
+        }
+        let reading = || match status.total.filter(|total| *total > 0) {
+            _ if status.finished => None,
+            Some(total) => Some(progress(status.bytes, total)),
+            None => Some("live".to_owned()),
+        };
+        let current = match self.export.progress.filter(|_| self.export.worker.is_busy()) {
+            Some((done, all)) => Some(format!("saving {}", progress(done, all))),
+            None if self.search.worker.is_busy() => Some(progress(self.search.progress, self.list.messages.len())),
+            None if self.is_filtering() => Some(progress(self.filter.progress, total)),
+            None => reading(),
+        };
+        if let Some(current) = current {
+            add(30, current, theme.heading());
+        }
+        if let Some(matches) = self.match_count() {
+            add(29, matches, Style::new());
+        }
+        if let Some(rate) = &self.capture.rate {
+            add(21, rate.text(), Style::new());
+        }
+        if self.subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed()) {
+            add(26, "recording failed".to_owned(), theme.error());
+        } else if let Some(file) = &self.subject.recording {
+            add(12, format!("recording to {}", sanitize(file)), Style::new());
+        }
+        match self.views.findings.findings() {
+            Some((count, Some(worst))) => add(22, counted(count, "finding", "findings"), severity_style(worst, theme)),
+            Some(_) if total > 0 => add(22, "no findings".to_owned(), Style::new()),
+            None if self.views.findings.worker.is_busy() => add(22, "checking…".to_owned(), theme.faint()),
+            None if self.views.is_check_cancelled => add(22, "not checked".to_owned(), theme.faint()),
+            _ => {}
+        }
+        for (priority, count, one, many) in [
+            (25, status.drops, "dropped", "dropped"),
+            (24, status.faulty, "fault", "faults"),
+            (18, status.conversation.truncated, "truncated", "truncated"),
+            (17, status.streams.gaps, "gap", "gaps"),
+            (16, status.conversation.unconfirmed, "guess", "guesses"),
+            (15, status.streams.translated, "NAT copy merged", "NAT copies merged"),
+            (15, status.streams.before_start, "packet ignored", "packets ignored"),
+        ] {
+            if count > 0 {
+                add(priority, counted(count, one, many), theme.warning());
+            }
+        }
+        if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {
+            add(14, "clocks aligned".to_owned(), theme.warning());
+        }
+        if !status.errors.is_empty() {
+            add(23, "damaged".to_owned(), theme.warning());
+        }
+        let undecrypted = status.tls.undecrypted();
+        if undecrypted > 0 {
+            add(11, format!("{undecrypted} TLS not decrypted"), Style::new());
+        }
+        items
+    }
+}
+
+/// A part of the status bar. In a narrow window, the lowest priorities are left out.
+struct StatusItem {
+    priority: u8,
+    text: String,
+    style: Style,
+}
+
+/// A progress bar of constant width: `[#####-----]  50 %`.
+fn progress(done: u64, total: u64) -> String {
+    let percent = (u128::from(done) * 100 / u128::from(total.max(1))).min(100) as usize;
+    let full = percent / 10;
+    format!("[{}{}] {percent:>3} %", "#".repeat(full), "-".repeat(10 - full))
+}

@@ -1,0 +1,354 @@
+//! Where the panes are.
+
+use kafkascope_config::screen::{Arrangement, HexWidth};
+use ratatui::layout::{Position, Rect};
+
+/// A pane that can have the focus.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pane {
+    List,
+    Tree,
+    Hex,
+}
+
+impl Pane {
+    pub(crate) fn next(self) -> Self {
+        match self {
+            Self::List => Self::Tree,
+            Self::Tree => Self::Hex,
+            Self::Hex => Self::List,
+        }
+    }
+}
+
+/// The default for a window size. If the user wants long rows of bytes, they may need the whole width.
+fn fitting_arrangement(window: Rect, hex_width: HexWidth) -> Arrangement {
+    let hex = if matches!(hex_width, HexWidth::Fixed(16..)) { WIDE_HEX } else { NARROW_HEX };
+    match (window.width, window.height) {
+        (..40, _) | (_, ..16) => Arrangement::Alone,
+        (width, _) if width >= NARROW_TREE + hex => Arrangement::Beside,
+        (_, 34..) => Arrangement::Stacked,
+        _ => Arrangement::Shared,
+    }
+}
+
+/// The panes, and which of them has the focus.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Panes {
+    pub(crate) layout: Layout,
+    /// The areas as last drawn.
+    pub(crate) areas: Areas,
+    pub(crate) focus: Pane,
+    /// The pane below the list that had the focus last.
+    pub(crate) lower: Pane,
+    /// The border that the mouse is dragging.
+    pub(crate) dragged: Option<Border>,
+    /// The pane in which the mouse is selecting a range.
+    pub(crate) selecting: Option<Pane>,
+}
+
+/// A border between panes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Border {
+    BelowList,
+    RightOfTree,
+}
+
+impl Panes {
+    pub(crate) fn new(layout: Layout) -> Self {
+        Self { layout, areas: Areas::default(), focus: Pane::List, lower: Pane::Tree, dragged: None, selecting: None }
+    }
+
+    pub(crate) fn focus(&mut self, pane: Pane) {
+        self.focus = pane;
+        if pane != Pane::List {
+            self.lower = pane;
+        }
+    }
+
+    pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
+        self.layout.demands = demands;
+        self.areas = self.layout.areas(window, self.focus, self.lower);
+    }
+
+    /// The pane at a position, and the position relative to it.
+    pub(crate) fn pane_at(&self, at: Position) -> Option<(Pane, Position)> {
+        let areas = [(Pane::List, self.areas.list), (Pane::Tree, self.areas.tree), (Pane::Hex, self.areas.hex)];
+        let (pane, area) = areas.into_iter().find(|(_, area)| area.contains(at))?;
+        Some((pane, Position::new(at.x - area.x, at.y - area.y)))
+    }
+
+    /// Changes the width of the tree by thousandths of the window.
+    pub(crate) fn widen_tree(&mut self, by: i16) -> Result<(), &'static str> {
+        let (tree, all) = (self.areas.tree.width, self.areas.window().width);
+        if self.areas.divider.is_empty() {
+            return Err("tree and bytes aren't side by side");
+        }
+        self.layout.tree = Some(thousandths(tree, all).saturating_add_signed(by).clamp(50, 950));
+        Ok(())
+    }
+
+    /// Changes the height of the list by thousandths of the window.
+    pub(crate) fn heighten_list(&mut self, by: i16) -> Result<(), &'static str> {
+        if self.layout.arrangement(self.areas.window()) == Arrangement::Alone {
+            return Err("only one pane is shown");
+        }
+        let list = thousandths(self.areas.list.height, self.areas.panes_height());
+        self.layout.list = Some(list.saturating_add_signed(by).clamp(50, 900));
+        Ok(())
+    }
+
+    /// Moves the dragged border to a position.
+    pub(crate) fn drag_to(&mut self, at: Position) {
+        let window = self.areas.window();
+        match self.dragged {
+            Some(Border::RightOfTree) => {
+                self.layout.tree = Some(thousandths(at.x + 1, window.width).clamp(50, 950));
+            }
+            Some(Border::BelowList) => {
+                let list = (at.y + 1).saturating_sub(self.areas.status_bar.bottom());
+                self.layout.list = Some(thousandths(list, self.areas.panes_height()).clamp(50, 900));
+            }
+            None => {}
+        }
+    }
+}
+
+fn thousandths(part: u16, whole: u16) -> u16 {
+    (u32::from(part) * 1000 / u32::from(whole.max(1))) as u16
+}
+
+/// What determines the areas, besides the size of the window.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Layout {
+    /// `None`: chosen by window size.
+    pub(crate) arrangement: Option<Arrangement>,
+    /// Only the focused pane is shown.
+    pub(crate) zoomed: bool,
+    /// Height of the list in thousandths. `None`: chosen by the arrangement, whatever the message needs.
+    pub(crate) list: Option<u16>,
+    /// Width of the tree in thousandths. `None`: what the bytes leave.
+    pub(crate) tree: Option<u16>,
+    /// Field details are a pane instead of one line.
+    pub(crate) detail: bool,
+    pub(crate) demands: Demands,
+}
+
+/// What the contents ask of the layout.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Demands {
+    /// The status has a line of its own below the names of the views.
+    pub(crate) status_line: bool,
+    pub(crate) hex_width: HexWidth,
+}
+
+/// Areas of the window. A pane's title is the line above it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Areas {
+    pub(crate) status_bar: Rect,
+    pub(crate) list: Rect,
+    pub(crate) tree_title: Rect,
+    pub(crate) tree: Rect,
+    pub(crate) hex_title: Rect,
+    /// The column numbers above the bytes. Empty in a low pane.
+    pub(crate) ruler: Rect,
+    pub(crate) hex: Rect,
+    pub(crate) detail: Rect,
+    /// Keys, messages and prompts.
+    pub(crate) bottom: Rect,
+    /// The line between tree and bytes if they are side by side.
+    pub(crate) divider: Rect,
+}
+
+/// Window width from which field details have two columns.
+pub(crate) const TWO_COLUMNS: u16 = 100;
+/// Width of the tree from which its rows have room for offsets.
+pub(crate) const WIDE_TREE: u16 = 76;
+/// Width of the tree in which names and values are still readable.
+const NARROW_TREE: u16 = 48;
+/// Width of 16 bytes per row with their text, and of 8 without it. Both include the divider.
+const WIDE_HEX: u16 = 76;
+const NARROW_HEX: u16 = 32;
+/// Rows that the tree and the bytes keep, with their title, before the list gets more than a third.
+const LOWER_PANES: u16 = 8;
+const MIN_HEIGHT: u16 = 3;
+const MIN_WIDTH: u16 = 20;
+
+impl Layout {
+    pub(crate) fn arrangement(&self, window: Rect) -> Arrangement {
+        let fitting = fitting_arrangement(window, self.demands.hex_width);
+        if self.zoomed { Arrangement::Alone } else { self.arrangement.unwrap_or(fitting) }
+    }
+
+    /// The next arrangement that looks different; `None` for the default, which comes after the last one.
+    pub(crate) fn next(&self, window: Rect) -> Option<Arrangement> {
+        let current = Arrangement::ALL.iter().position(|arrangement| Some(*arrangement) == self.arrangement);
+        let mut others = Arrangement::ALL.into_iter().skip(current.map_or(0, |at| at + 1));
+        others.find(|arrangement| *arrangement != fitting_arrangement(window, self.demands.hex_width))
+    }
+
+    fn areas(&self, window: Rect, focus: Pane, lower: Pane) -> Areas {
+        let mut areas = Areas::default();
+        let (status_bar, rest) = split(window, 1 + u16::from(self.demands.status_line));
+        let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
+        let detail_rows = if window.width >= TWO_COLUMNS { 8 } else { 10 };
+        let detail = match self.detail {
+            _ if rest.height <= MIN_HEIGHT + 1 => 0,
+            true => (window.height / 3).min(detail_rows),
+            false => 1,
+        };
+        let (panes, detail) = split(rest, rest.height.saturating_sub(detail));
+        (areas.status_bar, areas.bottom, areas.detail) = (status_bar, bottom, detail);
+        let arrangement = self.arrangement(window);
+        if arrangement == Arrangement::Alone {
+            areas.place(panes, focus);
+            return areas;
+        }
+        let max_list = panes.height.saturating_sub(MIN_HEIGHT + 1).max(1);
+        let list = match self.list {
+            Some(list) => (u32::from(panes.height) * u32::from(list) / 1000) as u16,
+            None if arrangement == Arrangement::Stacked => panes.height / 3,
+            // Details take their rows from the panes above them, unless those get too low.
+            None => (rest.height.saturating_sub(1) * 2 / 5)
+                .min(panes.height.saturating_sub(LOWER_PANES).max(panes.height / 3)),
+        };
+        let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
+        areas.list = list;
+        match arrangement {
+            Arrangement::Alone | Arrangement::Shared => areas.place(below, lower),
+            Arrangement::Stacked => {
+                let (tree, hex) = split(below, below.height / 2);
+                areas.place(tree, Pane::Tree);
+                areas.place(hex, Pane::Hex);
+            }
+            Arrangement::Beside => {
+                let width = match self.tree {
+                    Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
+                    None => tree_width(below.width, self.demands.hex_width),
+                };
+                let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
+                let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
+                let (divider, hex) = split_columns(rest, 1);
+                areas.divider = divider;
+                areas.place(tree, Pane::Tree);
+                areas.place(hex, Pane::Hex);
+                // An empty column after the divider.
+                [areas.ruler, areas.hex] = [areas.ruler, areas.hex].map(|area| split_columns(area, 1).1);
+            }
+        }
+        areas
+    }
+}
+
+/// The width that the bytes leave for the tree. Values matter more than long rows of bytes, unless the user has asked
+/// for those.
+fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
+    /// Bytes per row, and their width with offsets, text and the divider.
+    const WITH_TEXT: [(u32, u16); 3] = [(32, 144), (16, WIDE_HEX), (8, 41)];
+    let fits = |(bytes, width): &(u32, u16)| {
+        let tree = window.saturating_sub(*width);
+        match hex_width {
+            HexWidth::Auto if *bytes > 8 => tree >= WIDE_TREE,
+            HexWidth::Fixed(wanted) if *bytes > wanted => false,
+            _ => tree >= NARROW_TREE,
+        }
+    };
+    let hex = WITH_TEXT.into_iter().find(fits).map_or(NARROW_HEX, |(_, width)| width);
+    let tree = window.saturating_sub(hex);
+    if hex == NARROW_HEX { tree.max(window / 2) } else { tree }
+}
+
+impl Areas {
+    /// Rows that the list, the tree and the bytes share.
+    fn panes_height(&self) -> u16 {
+        self.bottom.y.saturating_sub(self.status_bar.bottom() + self.detail.height)
+    }
+
+    pub(crate) fn window(&self) -> Rect {
+        self.status_bar.union(self.bottom)
+    }
+
+    fn place(&mut self, area: Rect, pane: Pane) {
+        let (title, below) = split(area, 1);
+        match pane {
+            Pane::List => self.list = area,
+            Pane::Tree => (self.tree_title, self.tree) = (title, below),
+            Pane::Hex => {
+                self.hex_title = title;
+                (self.ruler, self.hex) = split(below, (below.height > MIN_HEIGHT).into());
+            }
+        }
+    }
+}
+
+/// The upper rows of an area, and the rest.
+fn split(area: Rect, height: u16) -> (Rect, Rect) {
+    let height = height.min(area.height);
+    (Rect { height, ..area }, Rect { y: area.y + height, height: area.height - height, ..area })
+}
+
+/// The left columns of an area, and the rest.
+fn split_columns(area: Rect, width: u16) -> (Rect, Rect) {
+    let width = width.min(area.width);
+    (Rect { width, ..area }, Rect { x: area.x + width, width: area.width - width, ..area })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wide_windows_have_room_for_32_bytes() {
+        assert_eq!([152, 219, 220, 300].map(|window| window - tree_width(window, HexWidth::Auto)), [76, 76, 144, 144]);
+    }
+
+    #[test]
+    fn cycles_through_all_arrangements() {
+        for (width, height) in [(40, 12), (80, 24), (80, 40), (120, 40)] {
+            let window = Rect::new(0, 0, width, height);
+            let mut layout = Layout::default();
+            let mut seen = vec![layout.arrangement(window)];
+            while let Some(next) = layout.next(window) {
+                layout.arrangement = Some(next);
+                seen.push(layout.arrangement(window));
+                assert!(seen.len() <= 4);
+            }
+            assert!(Arrangement::ALL.iter().all(|arrangement| seen.contains(arrangement)), "{seen:?}");
+        }
+    }
+
+    #[test]
+    fn areas_are_inside_the_window_and_do_not_overlap() {
+        let arrangements = [None].into_iter().chain(Arrangement::ALL.map(Some));
+        for arrangement in arrangements {
+            for (width, height) in [(0, 0), (1, 1), (20, 4), (40, 12), (80, 24), (120, 40), (200, 60), (400, 9)] {
+                for (list, tree, detail) in
+                    [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
+                {
+                    let demands = Demands { status_line: detail, ..Demands::default() };
+                    let layout = Layout { arrangement, zoomed: false, list, tree, detail, demands };
+                    let window = Rect::new(0, 0, width, height);
+                    let areas = layout.areas(window, Pane::Tree, Pane::Tree);
+                    let all = [
+                        areas.status_bar,
+                        areas.list,
+                        areas.tree_title,
+                        areas.tree,
+                        areas.hex_title,
+                        areas.ruler,
+                        areas.hex,
+                        areas.detail,
+                        areas.bottom,
+                        areas.divider,
+                    ];
+                    for (at, area) in all.iter().enumerate().filter(|(_, area)| !area.is_empty()) {
+                        assert_eq!(window.intersection(*area), *area, "{layout:?} {width}x{height}");
+                        for other in all.iter().skip(at + 1) {
+                            assert!(area.intersection(*other).is_empty(), "{layout:?} {width}x{height} {areas:?}");
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

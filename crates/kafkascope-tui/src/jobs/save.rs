@@ -1,0 +1,256 @@
+//! Saving messages to files in the background.
+
+use std::io;
+
+use clap::ValueEnum;
+use kafkascope_analysis::index::{IndexError, MessageIndex, Step};
+use kafkascope_analysis::pipeline::{Input, Summary};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::text::sanitize;
+use kafkascope_base::units::counted;
+use kafkascope_io::os::files::Output;
+use kafkascope_io::slice::{self, Level};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_report::format::{Format, FormatOptions};
+use kafkascope_report::tables::{self, Table, TableFormat, TableLayout};
+use kafkascope_report::{EXPORT_FORMATS, exchanges};
+use kafkascope_traffic::stream::ConnectionId;
+
+use super::messages::{MessageList, pipeline_input};
+use super::target::{Target, sentence};
+use super::worker::{JobContext, Worker};
+use crate::message::copy::Copied;
+
+/// Messages to save, and where.
+pub(crate) struct SaveJob {
+    pub(crate) selection: Selection,
+    pub(crate) format: SaveFormat,
+    pub(crate) target: Target,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Selection {
+    Messages(MessageList),
+    Connection(ConnectionId),
+}
+
+/// A file format for messages.
+#[derive(Clone, Copy)]
+pub(crate) enum SaveFormat {
+    /// Packets are generated from the messages. They depend on each other, so this isn't a report of the pipeline.
+    Pcapng(Level),
+    Report(&'static Format),
+    Table(TableFormat, Table),
+}
+
+impl SaveFormat {
+    pub(crate) fn name(self) -> String {
+        match self {
+            Self::Pcapng(_) => "pcapng".to_owned(),
+            Self::Report(format) => format.name.to_owned(),
+            Self::Table(format, _) => name_of(&format),
+        }
+    }
+
+    pub(crate) fn about(self) -> &'static str {
+        match self {
+            Self::Pcapng(Level::Secrets) => "A capture without passwords and tokens",
+            Self::Pcapng(Level::Records) => "Without keys, values and headers of records, too",
+            Self::Pcapng(Level::All) => "Without names, too",
+            Self::Pcapng(Level::None) => "Unchanged, with all secrets",
+            Self::Report(format) => format.about,
+            Self::Table(TableFormat::Csv, _) => "A table as comma-separated values…",
+            Self::Table(TableFormat::Ndjson, _) => "A table with one line of JSON per row…",
+            #[cfg(feature = "parquet")]
+            Self::Table(TableFormat::Parquet, _) => "A table as Apache Parquet…",
+        }
+    }
+}
+
+/// All formats with their keys in the menu. The table is chosen afterwards.
+pub(crate) fn formats() -> Vec<(char, SaveFormat)> {
+    let levels = [('p', Level::Secrets), ('r', Level::Records), ('a', Level::All), ('u', Level::None)];
+    let mut menu: Vec<_> = levels.into_iter().map(|(key, level)| (key, SaveFormat::Pcapng(level))).collect();
+    let reports = EXPORT_FORMATS.iter().map(|format| SaveFormat::Report(format));
+    let tables = TableFormat::value_variants().iter().map(|format| SaveFormat::Table(*format, Table::Messages));
+    for format in reports.chain(tables) {
+        menu.push((free_key(&format.name(), &menu), format));
+    }
+    menu
+}
+
+/// All tables with their keys in the menu.
+pub(crate) fn tables() -> Vec<(char, Table)> {
+    let mut menu = Vec::new();
+    for table in Table::value_variants() {
+        menu.push((free_key(&name_of(table), &menu), *table));
+    }
+    menu
+}
+
+/// The first letter of a name that isn't a key of the menu yet.
+fn free_key<T>(name: &str, menu: &[(char, T)]) -> char {
+    name.chars().find(|letter| menu.iter().all(|(used, _)| used != letter)).unwrap_or('?')
+}
+
+/// The name of a value on the command line.
+pub(crate) fn name_of(value: &impl ValueEnum) -> String {
+    value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+}
+
+/// The help for a value on the command line.
+pub(crate) fn help_of(value: &impl ValueEnum) -> String {
+    value.to_possible_value().and_then(|value| value.get_help().map(ToString::to_string)).unwrap_or_default()
+}
+
+pub(crate) enum SaveReply {
+    /// Number of messages saved so far, and of all.
+    Progress(u64, u64),
+    /// The outcome, as a sentence.
+    Done(Result<String, String>),
+}
+
+/// The running export, and the next one.
+pub(crate) struct Export {
+    pub(crate) worker: Worker<SaveJob, SaveReply>,
+    /// Number of messages saved so far, and of all.
+    pub(crate) progress: Option<(u64, u64)>,
+    /// What to save when the user has entered a file name.
+    pub(crate) pending: Option<Pending>,
+}
+
+/// Something to save.
+pub(crate) enum Pending {
+    Copied(Copied),
+    Messages(Selection, SaveFormat),
+}
+
+/// Saves messages of an index.
+pub(crate) struct Saver<'b, 'p> {
+    pub(crate) index: &'b MessageIndex<'p>,
+    pub(crate) decoding: DecodeOptions<'p>,
+    pub(crate) zone: Zone,
+}
+
+type Context<'a> = JobContext<'a, SaveReply>;
+
+impl<'p> Saver<'_, 'p> {
+    pub(crate) fn run(&self, job: &SaveJob, context: &Context<'_>) {
+        context.reply(SaveReply::Done(self.save(job, context)));
+    }
+
+    fn save(&self, SaveJob { selection, format, target }: &SaveJob, context: &Context<'_>) -> Result<String, String> {
+        let mut messages = match selection {
+            Selection::Messages(messages) => messages.clone(),
+            Selection::Connection(connection) => {
+                let entries = self.index.entries(0, Step::Forward).filter(|entry| entry.connection == *connection);
+                MessageList { total: 0, subset: Some(entries.map(|entry| entry.index).collect()), order: None }
+            }
+        };
+        let mut file = target.create()?;
+        let saved = messages.len();
+        let mut text = format!("saved {} to {target}", counted(saved, "message", "messages"));
+        match format {
+            SaveFormat::Report(format) => {
+                self.write_report(&messages, context, |input, options| (format.write)(input, options, &mut file))?;
+            }
+            SaveFormat::Table(format, table) => {
+                self.write_table(&messages, (*format, *table), &mut file, context)?;
+                if *table != Table::Messages {
+                    text = format!(
+                        "saved the {} of {} to {target}",
+                        name_of(table),
+                        counted(saved, "message", "messages")
+                    );
+                }
+            }
+            SaveFormat::Pcapng(level) => {
+                if let Some(numbers) = &mut messages.subset {
+                    slice::add_required(self.index, numbers)?;
+                }
+                let numbers = (0..messages.len()).map_while(|row| messages.number(row));
+                let mut go_on = |done| {
+                    context.report_progress(|| SaveReply::Progress(done, messages.len()));
+                    !context.is_cancelled()
+                };
+                let (mut written, withheld) = slice::write(self.index, &numbers, self.decoding, *level, &mut go_on)?;
+                io::copy(&mut written, &mut file).map_err(|error| sentence(&error))?;
+                let added = messages.len() - saved;
+                if added > 0 {
+                    text.extend([", and ", &counted(added, "message", "messages"), " needed to decode them"]);
+                }
+                text.extend(["; ", &withheld.describe(*level)]);
+            }
+        }
+        if context.is_cancelled() {
+            return Err("cancelled".to_owned());
+        }
+        file.publish().map_err(|error| sentence(&error))?;
+        Ok(text)
+    }
+
+    /// Writes the table that `export --table` writes for these messages.
+    fn write_table(
+        &self,
+        messages: &MessageList,
+        (format, table): (TableFormat, Table),
+        file: &mut Output,
+        context: &Context<'_>,
+    ) -> Result<(), String> {
+        let layout = TableLayout { table, format, fields: Vec::new(), sources: self.index.capture_names() };
+        match (table, &messages.subset) {
+            (Table::Exchanges, _) => self.write_report(&self.whole_exchanges(messages), context, |input, options| {
+                exchanges::write_table(input, layout, options, file)
+            }),
+            // Offsets, errors and the outcome of transactions are in other messages than the records.
+            (_, Some(numbers)) if table.has_records() => {
+                let all = MessageList { total: self.index.len(), ..MessageList::default() };
+                self.write_report(&all, context, |input, options| {
+                    tables::write_only(input, layout, Some(numbers), options, file)
+                })
+            }
+            _ => self.write_report(messages, context, |input, options| tables::write(input, layout, options, file)),
+        }
+    }
+
+    /// Adds the requests of responses and the responses to requests. Without them, exchanges would seem unanswered.
+    fn whole_exchanges(&self, messages: &MessageList) -> MessageList {
+        let Some(mut numbers) = messages.subset.clone() else { return messages.clone() };
+        for entry in self.index.entries(0, Step::Forward) {
+            if let Some(request) = entry.request
+                && (messages.contains(request) || messages.contains(entry.index))
+            {
+                numbers.extend([request, entry.index]);
+            }
+        }
+        numbers.sort_unstable();
+        numbers.dedup();
+        MessageList { subset: Some(numbers), ..MessageList::default() }
+    }
+
+    fn write_report(
+        &self,
+        messages: &MessageList,
+        context: &Context<'_>,
+        write: impl FnOnce(Input<'_, 'p>, &FormatOptions<'p>) -> io::Result<Summary>,
+    ) -> Result<(), String> {
+        let (mut done, mut failed) = (0, None);
+        let numbers = (0..messages.len()).map_while(|row| messages.number(row));
+        let mut input = pipeline_input(self.index, numbers, |number, outcome| {
+            done += 1;
+            context.report_progress(|| SaveReply::Progress(done, messages.len()));
+            failed = outcome.err().map(|error| unreadable(number, &error));
+            failed.is_none() && !context.is_cancelled()
+        });
+        if let Input::Messages(input) = &mut input {
+            // They say why a request has no response.
+            input.events = self.index.events(0, u64::MAX).0;
+        }
+        write(input, &FormatOptions::plain(self.decoding, self.zone.clone())).map_err(|error| sentence(&error))?;
+        failed.map_or(Ok(()), Err)
+    }
+}
+
+fn unreadable(number: u64, error: &IndexError) -> String {
+    format!("#{number}: {}", sanitize(&error.to_string()))
+}

@@ -1,0 +1,256 @@
+//! Searching all messages in the background, on all cores.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use kafkascope_analysis::index::scan::scan;
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_analysis::pipeline::{Part, Renderer, Report};
+use kafkascope_analysis::row::{Row, RowBuilder};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_traffic::conversation::Message;
+
+use super::messages::MessageList;
+use super::worker::{JobContext, Worker};
+use crate::message::decoded::DecodedMessage;
+use crate::message::pattern::Pattern;
+
+/// The last search.
+pub(crate) struct Search {
+    pub(crate) worker: Worker<SearchJob, SearchReply>,
+    /// The pattern as typed and parsed.
+    pub(crate) pattern: Option<(String, Pattern)>,
+    /// Number of messages searched.
+    pub(crate) progress: u64,
+    pub(crate) counter: Worker<CountJob, CountReply>,
+    pub(crate) count: Option<Count>,
+}
+
+/// Matching messages of a search.
+#[derive(Debug)]
+pub(crate) struct Count {
+    /// The pattern, and the length of the list.
+    pub(crate) of: (String, u64),
+    pub(crate) matches: CountReply,
+}
+
+/// Messages to search completely.
+#[derive(Debug)]
+pub(crate) struct CountJob {
+    pub(crate) pattern: Pattern,
+    pub(crate) messages: MessageList,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct CountReply {
+    pub(crate) count: u64,
+    /// All matching messages, when the search is complete.
+    pub(crate) all: Option<Vec<u64>>,
+}
+
+/// The next match to find.
+#[derive(Debug)]
+pub(crate) struct SearchJob {
+    pub(crate) pattern: Pattern,
+    /// The message to start in.
+    pub(crate) start: u64,
+    /// The node in that message to start after or before; `None` to search all of it.
+    pub(crate) node: Option<u32>,
+    pub(crate) forward: bool,
+    pub(crate) messages: MessageList,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SearchReply {
+    /// Number of messages searched so far.
+    Progress(u64),
+    /// A match. `wrapped` if the search continued at the other end of the list.
+    Found { message: u64, node: u32, wrapped: bool },
+    /// No match. Some messages couldn't be read, and some were only decoded in part because of a limit.
+    NotFound { unreadable: u64, partial: u64 },
+}
+
+/// Finds the next match, continuing at the other end of the list until the whole start message was searched again.
+pub(crate) fn search<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    job: &SearchJob,
+    context: &JobContext<'_, SearchReply>,
+) {
+    let SearchJob { pattern, start, node, forward, messages } = job;
+    let (start, forward, cancelled) = (*start, *forward, &context.cancelled);
+    if let Ok(message) = index.message(start, &mut MessageBuffer::default()) {
+        let decoded = DecodedMessage::new(&message, decoding, index, cancelled);
+        let found = if pattern.may_match(&message) { pattern.find(&decoded, *node, forward, cancelled) } else { None };
+        // Only the first match in a message can be in its row.
+        let is_in_row = || node.is_none() && pattern.matches_row(&RowBuilder::new(index.catalog()).row(&message));
+        if let Some(node) = found.or_else(|| is_in_row().then_some(0)) {
+            context.reply(SearchReply::Found { message: start, node, wrapped: false });
+            return;
+        }
+    }
+    let nearest = AtomicU64::new(u64::MAX);
+    let searcher = Searcher { index, decoding, pattern, start, forward, nearest: Some(&nearest), cancelled };
+    let mut report = SearchReport { searcher, matches: Matches::default() };
+    let (count, first) = (messages.len(), messages.row_of(start));
+    let row = |step: u64| if forward { (first + step) % count } else { (first + count - step) % count };
+    let numbers = (1..=count).map_while(|step| messages.number(row(step)));
+    let unreadable = scan(index, numbers, cancelled, &mut report, |progress| {
+        context.report_progress(|| SearchReply::Progress(progress.done));
+    })
+    .unreadable;
+    context.reply(match report.matches.found {
+        Some((message, node)) => {
+            SearchReply::Found { message, node, wrapped: if forward { message <= start } else { message >= start } }
+        }
+        None => SearchReply::NotFound { unreadable, partial: report.matches.partial },
+    });
+}
+
+/// Finds all matching messages.
+pub(crate) fn count<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    CountJob { pattern, messages }: &CountJob,
+    context: &JobContext<'_, CountReply>,
+) {
+    let cancelled = &context.cancelled;
+    let searcher = Searcher { index, decoding, pattern, start: 0, forward: true, nearest: None, cancelled };
+    let mut report = CountReport { searcher, context, all: Vec::new() };
+    let numbers = (0..messages.len()).map_while(|row| messages.number(row));
+    scan(index, numbers, cancelled, &mut report, |_| {});
+    context.reply(CountReply { count: report.all.len() as u64, all: Some(report.all) });
+}
+
+struct CountReport<'a, 'p> {
+    searcher: Searcher<'a, 'p>,
+    context: &'a JobContext<'a, CountReply>,
+    all: Vec<u64>,
+}
+
+impl<'a, 'p> Report<'p> for CountReport<'a, 'p> {
+    type Renderer = SearchRenderer<'a, 'p>;
+
+    fn renderer(&self) -> Self::Renderer {
+        self.searcher.renderer()
+    }
+
+    fn merge(&mut self, part: &mut Matches) -> io::Result<()> {
+        self.all.append(&mut part.all);
+        self.context.report_progress(|| CountReply { count: self.all.len() as u64, all: None });
+        Ok(())
+    }
+}
+
+/// Searches messages on any thread.
+#[derive(Clone, Copy)]
+struct Searcher<'a, 'p> {
+    index: &'a MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    pattern: &'a Pattern,
+    start: u64,
+    forward: bool,
+    /// Distance from the start to the nearest match so far. Messages after it needn't be searched. `None` to find all.
+    nearest: Option<&'a AtomicU64>,
+    cancelled: &'a Arc<AtomicBool>,
+}
+
+struct SearchReport<'a, 'p> {
+    searcher: Searcher<'a, 'p>,
+    matches: Matches,
+}
+
+#[derive(Default)]
+struct Matches {
+    /// Message and node of the first match.
+    found: Option<(u64, u32)>,
+    /// All messages with matches, if they are counted.
+    all: Vec<u64>,
+    partial: u64,
+}
+
+impl Part for Matches {
+    fn size(&self) -> usize {
+        0
+    }
+}
+
+impl<'a, 'p> Searcher<'a, 'p> {
+    fn renderer(self) -> SearchRenderer<'a, 'p> {
+        SearchRenderer { searcher: self, rows: RowBuilder::new(self.index.catalog()), row: Row::default() }
+    }
+}
+
+struct SearchRenderer<'a, 'p> {
+    searcher: Searcher<'a, 'p>,
+    rows: RowBuilder<'p>,
+    row: Row,
+}
+
+impl<'p> SearchRenderer<'_, 'p> {
+    /// Whether the message matches as it is listed.
+    fn is_in_row(&mut self, message: &Message<'_, 'p>) -> bool {
+        self.rows.fill(&mut self.row, message);
+        self.searcher.pattern.matches_row(&self.row)
+    }
+
+    /// The first matching node, in the direction of the search.
+    fn find(&self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<u32> {
+        let Searcher { index, decoding, pattern, forward, cancelled, .. } = self.searcher;
+        let decoded = DecodedMessage::new(message, decoding, index, cancelled);
+        let node = pattern.find(&decoded, None, forward, cancelled);
+        *partial += u64::from(decoded.is_partial());
+        node
+    }
+}
+
+impl<'a, 'p> Report<'p> for SearchReport<'a, 'p> {
+    type Renderer = SearchRenderer<'a, 'p>;
+
+    fn renderer(&self) -> Self::Renderer {
+        self.searcher.renderer()
+    }
+
+    fn merge(&mut self, part: &mut Matches) -> io::Result<()> {
+        self.matches.found = self.matches.found.or(part.found.take());
+        self.matches.partial += std::mem::take(&mut part.partial);
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.matches.found.is_some()
+    }
+}
+
+impl<'p> Renderer<'p> for SearchRenderer<'_, 'p> {
+    type Part = Matches;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Matches,
+        _: &mut dyn FnMut(&mut Matches),
+    ) -> FaultSummary {
+        let Searcher { pattern, start, forward, nearest, cancelled, .. } = self.searcher;
+        if cancelled.load(Ordering::Relaxed) || !pattern.may_match(message) {
+            return FaultSummary::default();
+        }
+        let Some(nearest) = nearest else {
+            if self.is_in_row(message) || self.find(message, &mut part.partial).is_some() {
+                part.all.push(message.index);
+            }
+            return FaultSummary::default();
+        };
+        // The start message comes last, and its distance wraps around to the maximum.
+        let distance =
+            if forward { message.index.wrapping_sub(start + 1) } else { (start - 1).wrapping_sub(message.index) };
+        if distance <= nearest.load(Ordering::Relaxed)
+            && let Some(node) = self.find(message, &mut part.partial).or_else(|| self.is_in_row(message).then_some(0))
+        {
+            nearest.fetch_min(distance, Ordering::Relaxed);
+            part.found = part.found.or(Some((message.index, node)));
+        }
+        FaultSummary::default()
+    }
+}

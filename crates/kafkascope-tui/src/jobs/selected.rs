@@ -1,0 +1,41 @@
+//! Decodes the selected message.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::values::FailureKind;
+
+use super::worker::JobContext;
+use crate::message::decoded::DecodedMessage;
+
+/// Time between checks for answers of the schema registry.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Replies at once, and again whenever the registry has sent a schema that the message may need.
+pub(crate) fn decode<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    number: u64,
+    context: &JobContext<'_, Result<Box<DecodedMessage<'p>>, String>>,
+) {
+    let mut buffer = MessageBuffer::default();
+    let message = match index.message(number, &mut buffer) {
+        Ok(message) => message,
+        Err(error) => return context.reply(Err(error.to_string())),
+    };
+    let answered = || decoding.decoders.map(Decoders::answered);
+    while !context.is_cancelled() {
+        let before = answered();
+        let decoded = DecodedMessage::new(&message, decoding.impatient(), index, &context.cancelled);
+        let is_pending = decoded.tree.failure(FailureKind::Pending).is_some();
+        context.reply(Ok(Box::new(decoded)));
+        if !is_pending {
+            return;
+        }
+        while answered() == before && !context.is_cancelled() {
+            sleep(POLL_INTERVAL);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Files that the user saves to.
+
+use std::fmt;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use kafkascope_base::text::sanitize;
+use kafkascope_io::os::files::{Output, Readers, find_same};
+
+/// A file to save to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Target {
+    path: PathBuf,
+    /// The name as typed.
+    shown: String,
+    /// The file exists and will be replaced.
+    pub(crate) exists: bool,
+    pub(crate) readers: Readers,
+}
+
+impl Target {
+    /// Takes a path, in which `~/` is the home folder. `inputs` can't be written to.
+    ///
+    /// # Errors
+    /// Why the file can't be written, as a sentence.
+    pub(crate) fn new(text: &str, inputs: &[PathBuf]) -> Result<Self, String> {
+        if text.is_empty() {
+            return Err("not saved: no file name".to_owned());
+        }
+        let shown = sanitize(text);
+        let home = || std::env::var_os("HOME").filter(|home| !home.is_empty());
+        let path = match (text.strip_prefix("~/"), home()) {
+            (Some(rest), Some(home)) => Path::new(&home).join(rest),
+            _ => PathBuf::from(text),
+        };
+        let exists = match fs::metadata(&path) {
+            Ok(about) if about.is_dir() => return Err(format!("{shown} is a folder; give the name of a file")),
+            Ok(about) if !about.is_file() => return Err(format!("{shown} isn't a regular file; choose another name")),
+            Ok(_) if find_same(Some(&path), inputs).is_some() => {
+                return Err(format!("{shown} is in use; choose another name"));
+            }
+            outcome => outcome.is_ok(),
+        };
+        Ok(Self { path, shown, exists, readers: Readers::Usual })
+    }
+
+    /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
+    pub(crate) fn create(&self) -> Result<Output, String> {
+        Output::create_for(self.readers, &self.path, self.exists).map_err(|error| sentence(&error))
+    }
+
+    /// Writes the whole file.
+    pub(crate) fn write(&self, content: &[u8]) -> Result<(), String> {
+        let mut file = self.create()?;
+        file.write_all(content).and_then(|()| file.publish()).map_err(|error| sentence(&error))
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.shown)
+    }
+}
+
+/// An error of an [`Output`] as it is shown.
+pub(crate) fn sentence(error: &io::Error) -> String {
+    sanitize(&error.to_string())
+}

@@ -1,0 +1,66 @@
+//! The terminal UI: a list of messages above a tree of fields and their bytes.
+//!
+//! [`App`](app::App) is the state. Keys change it through one table of [actions](kafkascope_config::action), and drawing
+//! shows it. Everything that can take long runs as [`jobs`] on other threads, so the UI always responds.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, reason = "it has no users outside of the workspace")]
+
+use std::path::PathBuf;
+
+use kafkascope_analysis::filter::Filter;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_config::Config;
+use kafkascope_protocol::dissect::DecodeOptions;
+
+mod app;
+mod draw;
+mod input;
+mod jobs;
+mod message;
+mod panes;
+mod proxy_info;
+mod terminal;
+mod views;
+
+pub use proxy_info::ProxyInfo;
+pub use terminal::{prepare, run};
+
+#[cfg(test)]
+mod tests;
+
+/// What the UI shows.
+#[derive(Debug, Clone, Default)]
+pub struct Subject {
+    /// Name of the capture.
+    pub name: String,
+    /// Whether a key log was given.
+    pub has_keys: bool,
+    /// Name of the file that live packets are saved to.
+    pub recording: Option<String>,
+    /// The input can't be read again, so the messages are lost when the UI ends.
+    pub is_transient: bool,
+    /// Files that the user can't save to because they are in use.
+    pub inputs: Vec<PathBuf>,
+    /// Set if the packets are those of a proxy. Saved files are then private.
+    pub proxy: Option<ProxyInfo>,
+}
+
+/// Options of the UI.
+#[derive(Debug)]
+pub struct Options<'p> {
+    /// What to show.
+    pub subject: Subject,
+    /// How records are decoded.
+    pub decoding: DecodeOptions<'p>,
+    /// Whether to use colors.
+    pub colored: bool,
+    /// Whether to follow the newest message from the start.
+    pub follow: bool,
+    /// The filter to start with.
+    pub filter: Option<Filter>,
+    /// The user's settings.
+    pub config: Config,
+    /// Time zone for display.
+    pub zone: Zone,
+}

@@ -1,0 +1,212 @@
+//! The forms in which a field or a range of bytes can be copied.
+
+use kafkascope_base::text::is_unsafe;
+use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
+use kafkascope_report::tree_json;
+
+use super::decoded::DecodedMessage;
+use super::node_path;
+
+/// The copy menu.
+pub(crate) const COPY_MENU: [(char, &str); 9] = [
+    ('h', "hex"),
+    ('v', "value"),
+    ('p', "path"),
+    ('j', "JSON, including everything below"),
+    ('r', "bytes as Rust code"),
+    ('g', "bytes as Go code"),
+    ('y', "bytes as Python code"),
+    ('c', "bytes as C code"),
+    ('m', "the message, or all selected ones, as NDJSON"),
+];
+
+/// The menu for a range of bytes. It has the same keys.
+pub(crate) fn range_menu() -> [(char, &'static str); COPY_MENU.len()] {
+    COPY_MENU.map(|(key, text)| match key {
+        'v' => (key, "text, or the bytes themselves in a file"),
+        'p' => (key, "path of the field that contains them"),
+        'j' => (key, "JSON array of numbers"),
+        _ => (key, text),
+    })
+}
+
+/// What is copied.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Source {
+    Node(u32),
+    Range(Span),
+}
+
+impl Source {
+    pub(crate) fn label(self, message: &DecodedMessage<'_>) -> String {
+        match self {
+            Self::Node(0) => message.title.0.clone(),
+            Self::Node(node) => message.name(node),
+            Self::Range(_) => "the selection".to_owned(),
+        }
+    }
+
+    fn bytes<'m>(self, message: &'m DecodedMessage<'_>, label: &str) -> Result<&'m [u8], String> {
+        let (bytes, has_secret) = match self {
+            Self::Node(node) => (message.bytes(node), message.contains_secret(node)),
+            Self::Range(span) => {
+                (message.tree.bytes(&message.frame, span), message.overlaps_secret(span.buffer, span.start, span.len))
+            }
+        };
+        match bytes {
+            _ if has_secret => Err(format!("{label} contains a secret; use --show-secrets to copy it")),
+            [] => Err(format!("{label} has no bytes")),
+            bytes => Ok(bytes),
+        }
+    }
+}
+
+/// Maximum number of bytes to copy to the clipboard. Terminals ignore sequences of more than 100,000 characters, and
+/// Base64 has four for three bytes.
+pub(crate) const MAX_CLIPBOARD: usize = 74_000;
+
+/// Something to copy to the clipboard or a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Copied {
+    /// A description for the user.
+    pub(crate) what: String,
+    /// The proposed file name.
+    pub(crate) file_name: String,
+    pub(crate) content: Vec<u8>,
+}
+
+/// Renders a source in one of the [`COPY_MENU`]. `json` is the whole message as NDJSON. `is_file` allows binary content.
+///
+/// # Errors
+/// Why the source doesn't have this form, as a sentence.
+pub(crate) fn copy(
+    form: char,
+    message: &DecodedMessage<'_>,
+    source: Source,
+    json: impl FnOnce() -> Result<Vec<u8>, String>,
+    is_file: bool,
+) -> Result<Copied, String> {
+    let label = source.label(message);
+    let number = message.number;
+    let copied = |what: &str, extension: &str, content: Vec<u8>| {
+        let name = match source {
+            Source::Node(0) => String::new(),
+            Source::Node(_) => format!("-{}", file_name(&label)),
+            Source::Range(_) => "-bytes".to_owned(),
+        };
+        Ok(Copied {
+            what: format!("{what} of {label}"),
+            file_name: format!("message-{number}{name}.{extension}"),
+            content,
+        })
+    };
+    let code = |language: &str, extension: &str, start: &str, indent: &str, end: &str| {
+        let bytes = source.bytes(message, &label)?;
+        let start = start.replace("LEN", &bytes.len().to_string());
+        let rows = bytes.chunks(12).map(|row| format!("{indent}{}\n", hex_row(row, "0x", ",")));
+        copied(language, extension, format!("{start}\n{}{end}\n", rows.collect::<String>()).into_bytes())
+    };
+    let text = |content: Vec<u8>| match std::str::from_utf8(&content) {
+        // In a range of the wire format, control characters are numbers.
+        Ok(text) if matches!(source, Source::Node(_)) || !text.contains(is_unsafe) => copied("value", "txt", content),
+        _ if is_file => copied("value", "bin", content),
+        _ => copied("binary value (as hex)", "hex", hex(&content)),
+    };
+    let path = |node: u32| match node_path::path(message, node) {
+        path if path.is_empty() => Err("the whole message has no path".to_owned()),
+        path => copied("path", "txt", path.into_bytes()),
+    };
+    match (form, source) {
+        ('h', _) => copied("hex", "hex", hex(source.bytes(message, &label)?)),
+        ('r', _) => code("Rust code", "rs", "let bytes: [u8; LEN] = [", "    ", "];"),
+        ('g', _) => code("Go code", "go", "bytes := []byte{", "\t", "}"),
+        ('y', _) => code("Python code", "py", "data = bytes([", "    ", "])"),
+        ('c', _) => code("C code", "c", "static const unsigned char bytes[LEN] = {", "    ", "};"),
+        ('v', Source::Node(node)) => text(value(message, node)?),
+        ('v', Source::Range(_)) => text(source.bytes(message, &label)?.to_vec()),
+        ('p', Source::Node(node)) => path(node),
+        ('p', Source::Range(span)) => path(message.node_with(span).unwrap_or(0)),
+        ('j', Source::Node(node)) => {
+            // Fields that aren't part of the message's JSON, such as lengths, are copied as tree nodes.
+            let mut content = node_path::find_json(message, node, &json()?).unwrap_or_default().into_bytes();
+            if content.is_empty() {
+                tree_json::write_subtree(&mut content, &message.describer(), node as usize);
+            }
+            copied("JSON", "json", content)
+        }
+        ('j', Source::Range(_)) => copied("JSON", "json", format!("{:?}", source.bytes(message, &label)?).into_bytes()),
+        _ => Ok(Copied {
+            what: format!("message {number} as NDJSON"),
+            file_name: format!("message-{number}.ndjson"),
+            content: json()?,
+        }),
+    }
+}
+
+/// The value of a node without quotes or length.
+fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, String> {
+    let (bytes, name) = (message.bytes(node), message.name(node));
+    if message.is_secret(node) {
+        return Err(format!("{name} is a secret; use --show-secrets to copy it"));
+    }
+    let describer = message.describer();
+    if message.tree.value_plan(node as usize).is_some() {
+        let json = describer.decoded(node as usize).and_then(|decoded| decoded.value);
+        let json = json.map(|(DecodedValue::Json(text) | DecodedValue::Text(text))| text);
+        if let Some(text) = json.or_else(|| describer.label_of(node as usize)) {
+            return Ok(text.into_bytes());
+        }
+    }
+    let text = match message.kind(node) {
+        Some(NodeKind::Value(member)) => match value_of(member.ty(), bytes) {
+            None | Some(Value::Withheld(_)) => return Err(format!("{name} can't be decoded")),
+            Some(Value::Bool(flag)) => flag.to_string(),
+            Some(Value::Int(number)) => number.to_string(),
+            Some(Value::Uint(number)) => number.to_string(),
+            Some(Value::Float(_)) => describer.line(node as usize).value,
+            Some(Value::Uuid(uuid)) => uuid_text(uuid),
+            Some(Value::String(Some(content)) | Value::Bytes(Some(content)) | Value::Records(Some(content))) => {
+                return Ok(content.to_vec());
+            }
+            Some(Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct) => {
+                "null".to_owned()
+            }
+        },
+        Some(NodeKind::Null(_) | NodeKind::Part(Part::ArrayLength { count: None, .. })) => "null".to_owned(),
+        Some(NodeKind::Part(part)) => match part {
+            Part::Size(size) => size.to_string(),
+            Part::ArrayLength { count: Some(number), .. }
+            | Part::TaggedCount { count: number, .. }
+            | Part::Tag(number)
+            | Part::TagSize(number)
+            | Part::FieldKey { number, .. }
+            | Part::FieldSize(number)
+            | Part::ByteLength { length: number, .. } => number.to_string(),
+            Part::Prefix(_, value) => value.to_string(),
+            Part::Marker(marker, value) if marker.is_number() => value.to_string(),
+            Part::Marker(..) => describer.line(node as usize).value,
+            _ => return Ok(bytes.to_vec()),
+        },
+        Some(NodeKind::Fault(_)) => describer.line(node as usize).value,
+        Some(NodeKind::Scope(_)) | None => {
+            return Err(format!("{name} has no value of its own; copy it as JSON (j) or hex (h)"));
+        }
+    };
+    Ok(text.into_bytes())
+}
+
+/// 16 bytes per line.
+fn hex(bytes: &[u8]) -> Vec<u8> {
+    bytes.chunks(16).map(|row| hex_row(row, "", "")).collect::<Vec<_>>().join("\n").into_bytes()
+}
+
+fn hex_row(bytes: &[u8], prefix: &str, suffix: &str) -> String {
+    bytes.iter().map(|byte| format!("{prefix}{byte:02x}{suffix}")).collect::<Vec<_>>().join(" ")
+}
+
+/// Turns the name of a field into a part of a file name.
+fn file_name(name: &str) -> String {
+    let words = name.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    let name = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
+    name.chars().take(60).collect()
+}

@@ -1,0 +1,329 @@
+//! The decoded message that the tree and hex panes show.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::zone::Zone;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Member, Node, NodeKind, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
+};
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::render::regions::{Region, region_of};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
+use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::conversation::{Chunk, Message};
+
+/// A message with its tree, and the mapping between nodes and bytes.
+#[derive(Debug)]
+pub(crate) struct DecodedMessage<'p> {
+    pub(crate) number: u64,
+    pub(crate) frame: Vec<u8>,
+    pub(crate) tree: Tree<'p>,
+    pub(crate) side: Side,
+    /// Message name and version.
+    pub(crate) title: (String, String),
+    /// Number, time and endpoints.
+    pub(crate) heading: String,
+    /// Position of the first byte in its TCP stream.
+    pub(crate) stream_offset: u64,
+    /// Where the bytes were captured.
+    chunks: Vec<Chunk>,
+    /// Number of captures. Later sources of chunks are temporary files.
+    captures: usize,
+    pub(crate) names: Names,
+    /// Comments of the packets before the end of this message.
+    pub(crate) comments: Vec<String>,
+    topics: TopicNames,
+    catalog: &'p Catalog,
+    has_secrets: bool,
+    /// The non-empty leaves of each buffer, in order. They cover it without gaps.
+    leaves: Vec<Vec<u32>>,
+    /// Error codes other than 0.
+    errors: Vec<u32>,
+}
+
+impl<'p> DecodedMessage<'p> {
+    /// Decodes a message. If `cancelled` is set meanwhile, the result is incomplete.
+    pub(crate) fn new(
+        message: &Message<'_, 'p>,
+        decoding: DecodeOptions<'p>,
+        index: &MessageIndex<'p>,
+        cancelled: &Arc<AtomicBool>,
+    ) -> Self {
+        let mut tree = Tree::with_options(decoding).with_cancel(Arc::clone(cancelled));
+        dissect(&message.layout, message.frame, &mut tree);
+        let mut leaves = vec![Vec::new(); tree.buffers().len() + 1];
+        for (number, node) in (0..).zip(tree.nodes()) {
+            if node.is_leaf()
+                && node.span.len > 0
+                && let Some(leaves) = leaves.get_mut(node.span.buffer as usize)
+            {
+                leaves.push(number);
+            }
+        }
+        let is_error = |node: &Node<'_>| {
+            let field = node.kind.member().and_then(Member::field);
+            field.filter(|field| field.is_error_code).is_some_and(
+                |field| matches!(tree.value(message.frame, node), Some(Value::Int(code)) if field.is_failure(code)),
+            )
+        };
+        let errors = (0..).zip(tree.nodes()).filter(|(_, node)| is_error(node)).map(|(number, _)| number).collect();
+        let has_secrets = tree.nodes().iter().any(|node| node.is_withheld);
+        let mut heading = String::new();
+        kafkascope_report::tree_text::heading(&mut heading, message, &Zone::utc());
+        Self {
+            number: message.index,
+            frame: message.frame.to_vec(),
+            tree,
+            side: message.side(),
+            title: title(decoding.catalog, message),
+            heading: heading.trim_end().to_owned(),
+            stream_offset: message.stream_offset,
+            chunks: message.chunks.to_vec(),
+            captures: index.capture_names().len(),
+            names: message.names.clone(),
+            // A message can be read even if its comments can't.
+            comments: index.comments_before(message.index).unwrap_or_default(),
+            topics: message.topics.clone(),
+            catalog: decoding.catalog,
+            has_secrets,
+            leaves,
+            errors,
+        }
+    }
+
+    pub(crate) fn describer(&self) -> TreeFormatter<'_, 'p> {
+        TreeFormatter {
+            catalog: self.catalog,
+            tree: &self.tree,
+            frame: &self.frame,
+            title: (&self.title.0, &self.title.1),
+            sample: false,
+            topics: Some(&self.topics),
+            is_brief: false,
+        }
+    }
+
+    /// The frame (buffer 0) or decompressed data.
+    pub(crate) fn buffer(&self, number: u32) -> &[u8] {
+        match number.checked_sub(1) {
+            None => &self.frame,
+            Some(index) => self.tree.buffers().get(index as usize).map(Vec::as_slice).unwrap_or_default(),
+        }
+    }
+
+    /// Number of buffers, including the frame.
+    pub(crate) fn buffers(&self) -> u32 {
+        self.tree.buffers().len() as u32 + 1
+    }
+
+    /// The captured chunk that contains a byte of the frame.
+    pub(crate) fn chunk(&self, offset: u32) -> Option<&Chunk> {
+        let at = self.stream_offset + u64::from(offset);
+        let chunk = self.chunks.get(self.chunks.partition_point(|chunk| chunk.end <= at))?;
+        Some(chunk).filter(|chunk| chunk.start <= at)
+    }
+
+    fn is_in_capture(&self, chunk: &Chunk) -> bool {
+        usize::from(chunk.place.source) < self.captures
+    }
+
+    /// Converts an offset in the frame to one in the capture file. Decrypted, reassembled and missing bytes have none.
+    pub(crate) fn file_offset(&self, offset: u32) -> Option<u64> {
+        let chunk = self.chunk(offset).filter(|chunk| self.is_in_capture(chunk))?;
+        let at = self.stream_offset + u64::from(offset);
+        Some(chunk.place.after(at - chunk.start).offset)
+    }
+
+    /// Converts an offset in the capture file to one in the frame.
+    pub(crate) fn frame_offset(&self, file_offset: u64) -> Option<u64> {
+        self.chunks.iter().filter(|chunk| self.is_in_capture(chunk)).find_map(|chunk| {
+            let distance = file_offset.checked_sub(chunk.place.offset)?;
+            let offset = (chunk.start + distance).checked_sub(self.stream_offset)?;
+            (distance < chunk.end - chunk.start).then_some(offset)
+        })
+    }
+
+    /// Whether a limit ended decoding early.
+    pub(crate) fn is_partial(&self) -> bool {
+        self.tree.faults().iter().any(|fault| fault.kind.is_limit())
+    }
+
+    /// The innermost node that contains a byte.
+    pub(crate) fn node_at(&self, buffer: u32, offset: u32) -> Option<u32> {
+        let leaves = self.leaves.get(buffer as usize)?;
+        let ends_before = |leaf: &u32| self.span(*leaf).is_none_or(|span| span.end() <= offset);
+        let leaf = leaves.get(leaves.partition_point(ends_before)).copied()?;
+        self.span(leaf).filter(|span| span.start <= offset).map(|_| leaf)
+    }
+
+    /// The innermost node that contains a range.
+    pub(crate) fn node_with(&self, Span { buffer, start, len }: Span) -> Option<u32> {
+        let mut node = self.node_at(buffer, start)?;
+        while self.span(node).is_some_and(|span| span.buffer != buffer || span.end() < start.saturating_add(len)) {
+            node = self.parent(node)?;
+        }
+        Some(node)
+    }
+
+    /// Whether a leaf is a secret that must not be shown.
+    pub(crate) fn is_secret(&self, leaf: u32) -> bool {
+        self.tree.nodes().get(leaf as usize).is_some_and(|node| node.is_withheld)
+    }
+
+    /// Whether a node contains a secret that must not be shown.
+    pub(crate) fn contains_secret(&self, node: u32) -> bool {
+        let first = node as usize;
+        let last = self.tree.nodes().get(first).map_or(first, |node| first + node.descendants as usize);
+        let below = self.tree.nodes().get(first..=last).unwrap_or_default();
+        self.has_secrets && below.iter().any(|node| node.is_withheld)
+    }
+
+    /// Whether a range of bytes overlaps a secret that must not be shown.
+    pub(crate) fn overlaps_secret(&self, buffer: u32, start: u32, len: u32) -> bool {
+        self.first_secret(buffer, start, start.saturating_add(len)).is_some()
+    }
+
+    /// The offset of the first secret byte in a range.
+    fn first_secret(&self, buffer: u32, start: u32, end: u32) -> Option<u32> {
+        let mut at = start;
+        while self.has_secrets && at < end {
+            let leaf = self.node_at(buffer, at)?;
+            if self.is_secret(leaf) {
+                return Some(at);
+            }
+            at = self.span(leaf).map_or(end, Span::end).max(at + 1);
+        }
+        None
+    }
+
+    /// The bytes from an offset to the end of the buffer, or to the next secret.
+    pub(crate) fn bytes_from(&self, buffer: u32, start: u32) -> &[u8] {
+        let bytes = self.buffer(buffer);
+        let end = self.first_secret(buffer, start, u32::MAX).map_or(bytes.len(), |end| end as usize);
+        bytes.get(start as usize..end).unwrap_or_default()
+    }
+
+    /// The bytes of a node; none if they contain a secret.
+    pub(crate) fn bytes(&self, node: u32) -> &[u8] {
+        let span = self.span(node).filter(|_| !self.contains_secret(node));
+        span.map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
+    }
+
+    pub(crate) fn span(&self, node: u32) -> Option<Span> {
+        self.tree.nodes().get(node as usize).map(|node| node.span)
+    }
+
+    pub(crate) fn kind(&self, node: u32) -> Option<NodeKind<'p>> {
+        self.tree.nodes().get(node as usize).map(|node| node.kind)
+    }
+
+    /// The value of a node, if it has one.
+    pub(crate) fn value(&self, node: u32) -> Option<Value<'_>> {
+        self.tree.value(&self.frame, self.tree.nodes().get(node as usize)?)
+    }
+
+    /// The bytes of a text, a byte array, or a key or value whose fields are its children.
+    pub(crate) fn content(&self, node: u32) -> Option<&[u8]> {
+        match self.value(node) {
+            Some(Value::String(content) | Value::Bytes(content)) => content,
+            _ => self.tree.schema_value(&self.frame, node as usize).map(|value| value.bytes),
+        }
+    }
+
+    /// The error codes in a node that report a failure.
+    pub(crate) fn errors_in(&self, node: u32) -> &[u32] {
+        let end = node + self.tree.nodes().get(node as usize).map_or(0, |node| node.descendants);
+        let (first, last) =
+            (self.errors.partition_point(|at| *at < node), self.errors.partition_point(|at| *at <= end));
+        self.errors.get(first..last).unwrap_or_default()
+    }
+
+    /// The parent of a node; `None` for the root.
+    pub(crate) fn parent(&self, node: u32) -> Option<u32> {
+        self.tree.nodes().get(node as usize).map(|found| found.parent).filter(|parent| *parent != node)
+    }
+
+    /// The first fault after a node, or the last one before it.
+    pub(crate) fn next_fault(&self, node: u32, forward: bool) -> Option<u32> {
+        let count = self.tree.nodes().len() as u32;
+        let is_fault = |node: &u32| matches!(self.kind(*node), Some(NodeKind::Fault(_)));
+        if forward { (node + 1..count).find(is_fault) } else { (0..count.min(node)).rfind(is_fault) }
+    }
+
+    /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't
+    /// count.
+    pub(crate) fn next_problem(&self, node: u32, forward: bool) -> Option<u32> {
+        let count = self.tree.nodes().len() as u32;
+        let known = self.error_code(node);
+        let is_problem = |node: &u32| match self.kind(*node) {
+            Some(NodeKind::Fault(_)) => true,
+            Some(NodeKind::Value(_)) => self.is_failure(*node) && self.error_code(*node) != known,
+            _ => false,
+        };
+        if forward { (node + 1..count).find(is_problem) } else { (0..count.min(node)).rfind(is_problem) }
+    }
+
+    /// Whether a node is an error code of a response that isn't routine.
+    pub(crate) fn is_failure(&self, node: u32) -> bool {
+        self.side == Side::Response && self.errors.binary_search(&node).is_ok()
+    }
+
+    /// The value of a response's error code, unless it is 0.
+    pub(crate) fn error_code(&self, node: u32) -> Option<i64> {
+        let Member::Field(field) = self.kind(node)?.member()? else { return None };
+        let is_code = self.side == Side::Response && field.is_error_code;
+        match value_of(field.ty, self.bytes(node)).filter(|_| is_code)? {
+            Value::Int(code) => Some(code).filter(|code| *code != 0),
+            _ => None,
+        }
+    }
+
+    /// The name of a node. Array elements are named after their array, as in `Partitions[0]`.
+    pub(crate) fn name(&self, node: u32) -> String {
+        self.element_name(node).unwrap_or_else(|| match self.kind(node) {
+            Some(NodeKind::Value(member) | NodeKind::Null(member)) => member_name(member),
+            Some(_) => self.describer().line(node as usize).name,
+            None => String::new(),
+        })
+    }
+
+    /// The name of an array element.
+    pub(crate) fn element_name(&self, node: u32) -> Option<String> {
+        let Member::Element(_, position) = self.kind(node)?.member()? else { return None };
+        let parent = self.parent(node)?;
+        let is_array = matches!(self.kind(parent), Some(NodeKind::Scope(Scope::Array(..))));
+        is_array.then(|| format!("{}[{position}]", self.name(parent)))
+    }
+
+    /// The names from the root's child down to a node.
+    pub(crate) fn path(&self, node: u32) -> Vec<String> {
+        let mut names = Vec::new();
+        let mut at = node;
+        while let Some(parent) = self.parent(at) {
+            names.push(self.name(at));
+            at = parent;
+        }
+        names.reverse();
+        names
+    }
+
+    /// The node with a path, or its closest ancestor that exists.
+    pub(crate) fn find(&self, path: &[String]) -> u32 {
+        let mut node = 0;
+        for name in path {
+            match self.tree.children(node).find(|child| self.name(*child as u32) == *name) {
+                Some(child) => node = child,
+                None => break,
+            }
+        }
+        node as u32
+    }
+
+    /// The part of the message that a node belongs to, which determines its color.
+    pub(crate) fn region(&self, node: u32) -> Region {
+        let body = if self.side == Side::Request { Region::RequestBody } else { Region::ResponseBody };
+        region_of(&self.tree, node as usize).unwrap_or(body)
+    }
+}

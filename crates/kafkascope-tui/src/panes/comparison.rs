@@ -1,0 +1,248 @@
+//! Two messages side by side: a request and its response, or any two with their differences.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use kafkascope_config::action::Motion;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Clear, Widget};
+use unicode_width::UnicodeWidthStr;
+
+use super::tree::{Indentation, draw_node};
+use crate::draw::scroll::Scroll;
+use crate::draw::text::{Pen, draw_title};
+use crate::draw::theme::Theme;
+use crate::message::alignment::{MAX_PAIRS, Pair, align};
+use crate::message::decoded::DecodedMessage;
+
+/// Two messages whose fields are folded alike.
+#[derive(Debug)]
+pub(crate) struct Comparison<'p> {
+    left: Arc<DecodedMessage<'p>>,
+    right: Arc<DecodedMessage<'p>>,
+    pub(crate) is_exchange: bool,
+    pairs: Vec<Pair>,
+    /// Visible pairs by row, in order.
+    rows: Vec<u32>,
+    unfolded: HashSet<u32>,
+    scroll: Scroll,
+    height: u16,
+}
+
+/// Messages are unfolded level by level up to this number of rows.
+const INITIAL_ROWS: usize = 40;
+/// Columns between the messages.
+const GUTTER: u16 = 4;
+
+impl<'p> Comparison<'p> {
+    pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
+        let pairs = align(&left, &right, is_exchange);
+        let mut comparison = Self {
+            left: Arc::new(left),
+            right: Arc::new(right),
+            is_exchange,
+            pairs,
+            rows: Vec::new(),
+            unfolded: HashSet::from([0]),
+            scroll: Scroll::default(),
+            height: 0,
+        };
+        comparison.update_rows();
+        loop {
+            let can_unfold = |pair: &u32| {
+                comparison.has_children(*pair)
+                    && !comparison.unfolded.contains(pair)
+                    && (is_exchange || comparison.differs(*pair))
+                    // The header of a request and that of its response have little in common.
+                    && !(is_exchange && *pair == 1)
+            };
+            let level: Vec<u32> = comparison.rows.iter().copied().filter(can_unfold).collect();
+            let before = (comparison.unfolded.clone(), comparison.rows.len());
+            comparison.unfolded.extend(&level);
+            comparison.update_rows();
+            if level.is_empty() {
+                break;
+            }
+            if comparison.rows.len() > INITIAL_ROWS.max(before.1) && before.1 > 2 {
+                comparison.unfolded = before.0;
+                comparison.update_rows();
+                break;
+            }
+        }
+        comparison
+    }
+
+    fn pair(&self, pair: u32) -> Option<&Pair> {
+        self.pairs.get(pair as usize)
+    }
+
+    fn has_children(&self, pair: u32) -> bool {
+        self.pair(pair).is_some_and(|pair| pair.descendants > 0)
+    }
+
+    /// Whether a pair is highlighted.
+    fn differs(&self, pair: u32) -> bool {
+        !self.is_exchange && self.pair(pair).is_some_and(|pair| pair.differs)
+    }
+
+    /// Number of different fields. `None` for a request and its response.
+    pub(crate) fn differences(&self) -> Option<u64> {
+        let is_field = |pair: &&Pair| pair.differs && pair.descendants == 0;
+        (!self.is_exchange).then(|| self.pairs.iter().filter(is_field).count() as u64)
+    }
+
+    /// The selected field if there is nothing below it; on the right if it's in both messages.
+    pub(crate) fn leaf(&self) -> Option<(&Arc<DecodedMessage<'p>>, u32)> {
+        let pair = self.pair(self.selected()).filter(|pair| pair.descendants == 0)?;
+        let right = pair.right.map(|node| (&self.right, node));
+        right.or(pair.left.map(|node| (&self.left, node)))
+    }
+
+    fn update_rows(&mut self) {
+        self.rows.clear();
+        let mut next = 0;
+        while let Some(pair) = self.pairs.get(next as usize) {
+            self.rows.push(next);
+            next += if self.unfolded.contains(&next) { 1 } else { 1 + pair.descendants };
+        }
+    }
+
+    fn selected(&self) -> u32 {
+        self.rows.get(self.scroll.cursor as usize).copied().unwrap_or_default()
+    }
+
+    fn select(&mut self, pair: u32) {
+        // The ancestors are the closest pairs above with less depth.
+        let mut depth = self.pair(pair).map_or(0, |pair| pair.depth);
+        for at in (0..pair).rev() {
+            let above = self.pair(at).map_or(0, |pair| pair.depth);
+            if above < depth {
+                depth = above;
+                self.unfolded.insert(at);
+            }
+        }
+        self.update_rows();
+        let row = self.rows.binary_search(&pair).unwrap_or_default();
+        self.scroll.jump(row as u64, self.rows.len() as u64, self.height.into());
+    }
+
+    pub(crate) fn apply(&mut self, motion: Motion) {
+        let pair = self.selected();
+        match motion {
+            Motion::Right if self.unfolded.contains(&pair) => self.apply(Motion::Down),
+            Motion::Right => self.toggle(),
+            Motion::Left if self.unfolded.contains(&pair) && self.has_children(pair) => self.toggle(),
+            Motion::Left => {
+                let depth = self.pair(pair).map_or(0, |pair| pair.depth);
+                let parent = (0..pair).rfind(|at| self.pair(*at).is_some_and(|pair| pair.depth < depth));
+                self.select(parent.unwrap_or_default());
+            }
+            _ => self.scroll.apply(motion, self.rows.len() as u64, self.height.into()),
+        }
+    }
+
+    pub(crate) fn scroll(&mut self, down: bool, rows: u64) {
+        self.scroll.scroll(down, rows, self.rows.len() as u64, self.height.into());
+    }
+
+    /// Folds or unfolds the selected field in both messages.
+    pub(crate) fn toggle(&mut self) {
+        let pair = self.selected();
+        if self.has_children(pair) && !self.unfolded.remove(&pair) {
+            self.unfolded.insert(pair);
+        }
+        self.update_rows();
+    }
+
+    /// Folds or unfolds everything in the selected field.
+    pub(crate) fn toggle_all(&mut self) {
+        let pair = self.selected();
+        let end = pair + self.pair(pair).map_or(0, |pair| pair.descendants);
+        let parents: Vec<u32> = (pair..=end).filter(|pair| self.has_children(*pair)).collect();
+        if parents.iter().all(|parent| self.unfolded.contains(parent)) {
+            self.unfolded.retain(|unfolded| !(pair..=end).contains(unfolded));
+        } else {
+            self.unfolded.extend(parents);
+        }
+        self.update_rows();
+    }
+
+    /// Selects the next or previous different field. Returns false if there is none.
+    pub(crate) fn next_difference(&mut self, forward: bool) -> bool {
+        let selected = self.selected();
+        let is_difference =
+            |pair: &u32| self.differs(*pair) && self.pair(*pair).is_some_and(|pair| pair.descendants == 0);
+        let count = self.pairs.len() as u32;
+        let found =
+            if forward { (selected + 1..count).find(is_difference) } else { (0..selected).rfind(is_difference) };
+        if let Some(pair) = found {
+            self.select(pair);
+        }
+        found.is_some()
+    }
+
+    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+        Clear.render(area, buffer);
+        if area.height == 0 || area.width <= GUTTER {
+            return;
+        }
+        let title = Rect { height: 1, ..area };
+        let area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+        let width = (area.width - GUTTER) / 2;
+        let columns = |area: Rect| {
+            let right = area.x + width + GUTTER;
+            (Rect { width, ..area }, Rect { x: right, width: area.right() - right, ..area })
+        };
+        let (left_title, right_title) = columns(title);
+        let is_cut = if self.pairs.len() >= MAX_PAIRS { ", only the beginning" } else { "" };
+        let name = |message: &DecodedMessage<'_>| {
+            let heading = &message.heading;
+            // The date is the first to go.
+            let without_date = || heading.split(' ').enumerate().filter(|(at, _)| *at != 1).map(|(_, word)| word);
+            let is_short = heading.width() + 4 <= usize::from(width);
+            let heading = if is_short { heading.clone() } else { without_date().collect::<Vec<_>>().join(" ") };
+            format!("{heading}{is_cut}")
+        };
+        draw_title(&[name(&self.left)], 0, Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
+        draw_title(&[name(&self.right)], 0, right_title, buffer, theme, false);
+        self.height = area.height;
+        self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
+        let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize).take(area.height.into());
+        let depths = rows.clone().filter_map(|(number, _)| Some(self.pair(*number)?.depth));
+        let indentation = Indentation::new(depths, width / 4);
+        for (y, (number, row)) in (area.y..).zip(rows) {
+            let Some(pair) = self.pair(*number) else { continue };
+            let line = Rect { y, height: 1, ..area };
+            let (left, right) = columns(line);
+            let sign = match (pair.descendants > 0, self.unfolded.contains(number)) {
+                (false, _) => "  ",
+                (true, false) => "> ",
+                (true, true) => "v ",
+            };
+            for (message, node, cell) in [(&self.left, pair.left, left), (&self.right, pair.right, right)] {
+                let Some(node) = node else { continue };
+                let mut pen = Pen::new(buffer, cell);
+                pen.skip(indentation.of(pair.depth));
+                draw_node(message, node, sign, &mut pen, theme);
+            }
+            if self.differs(*number) {
+                let sign = match (pair.left, pair.right) {
+                    (Some(_), Some(_)) => " <> ",
+                    (Some(_), None) => " <  ",
+                    _ => "  > ",
+                };
+                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(sign, theme.different());
+                if pair.descendants == 0 {
+                    buffer.set_style(left, theme.different());
+                    buffer.set_style(right, theme.different());
+                }
+            } else {
+                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(" │  ", theme.faint());
+            }
+            if row == self.scroll.cursor {
+                theme.select_line(line, true, buffer);
+            }
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Details of the selected field: one line, or a pane.
+
+use kafkascope_base::table::wrap;
+use kafkascope_base::text::one_line;
+use kafkascope_protocol::dissect::{Member, NodeKind, Span};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::render::encoding;
+use kafkascope_protocol::render::tree_formatter::NodeLine;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use unicode_width::UnicodeWidthStr;
+
+use super::hex::Offsets;
+use crate::draw::layout::TWO_COLUMNS;
+use crate::draw::text::{Pen, draw_title, keep_end};
+use crate::draw::theme::Theme;
+use crate::message::decoded::DecodedMessage;
+use crate::message::node_info::{Info, describe_encoding, describe_meaning};
+
+/// Width of the labels.
+const LABELS: usize = 8;
+/// Minimum height for showing bytes even if other texts don't fit.
+const MIN_HEIGHT_FOR_BYTES: usize = 4;
+
+/// Draws the details of a node.
+pub(crate) fn draw(
+    catalog: &Catalog,
+    message: &DecodedMessage<'_>,
+    (node, offsets): (u32, Offsets),
+    area: Rect,
+    buffer: &mut Buffer,
+    theme: Theme,
+) {
+    let line = message.describer().line(node as usize);
+    if area.height <= 1 {
+        draw_line(message, (node, offsets), &line, &mut Pen::new(buffer, area), theme);
+        return;
+    }
+    let rows = |y: u16, height: u16| Rect { y, height, ..area };
+    draw_path(message, node, area, buffer, theme);
+    let mut pen = Pen::new(buffer, rows(area.y + 1, 1));
+    let used = draw_head(message, (node, offsets), &line, &mut pen, theme);
+    let below = rows(area.y + 2, area.height - 2);
+    let mut meaning = describe_meaning(catalog, message, node, &line);
+    let mut encoding = describe_encoding(message, node);
+    if used > usize::from(area.width) {
+        // The first line doesn't have all of it.
+        encoding.insert(0, ("value", line.value));
+    }
+    let bytes = message.bytes(node);
+    if area.width < TWO_COLUMNS {
+        meaning.append(&mut encoding);
+        draw_info(&meaning, bytes, below, buffer, theme);
+    } else {
+        // Texts about bytes are longer.
+        let left = Rect { width: area.width / 20 * 9, ..below };
+        let right = Rect { x: left.right() + 1, width: area.width - left.width - 1, ..below };
+        draw_info(&meaning, &[], left, buffer, theme);
+        draw_info(&encoding, bytes, right, buffer, theme);
+    }
+}
+
+/// Draws the path of a node as the title of the pane.
+pub(super) fn draw_path(message: &DecodedMessage<'_>, node: u32, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let path = message.path(node).join(" / ");
+    let path = if path.is_empty() { message.name(0) } else { path };
+    let title = keep_end(&path, usize::from(area.width.saturating_sub(4)));
+    draw_title(&[title.into_owned()], 0, Rect { height: 1, ..area }, buffer, theme, false);
+}
+
+/// Draws name, type, value and position of a node. Returns the width that they would need.
+pub(super) fn draw_head(
+    message: &DecodedMessage<'_>,
+    (node, offsets): (u32, Offsets),
+    line: &NodeLine,
+    pen: &mut Pen<'_>,
+    theme: Theme,
+) -> usize {
+    let is_fault = matches!(message.kind(node), Some(NodeKind::Fault(_)));
+    let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
+    let span = message.span(node).map(place).unwrap_or_default();
+    let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
+    let equals = match line.value.as_str() {
+        "" => "",
+        _ if is_fault => " ",
+        _ => " = ",
+    };
+    let texts = [
+        (format!(" {}", message.name(node)), theme.region(message.region(node))),
+        (ty, theme.faint()),
+        (equals.to_owned(), theme.faint()),
+        (line.value.clone(), Style::new()),
+        (span, theme.faint()),
+    ];
+    for (text, style) in &texts {
+        pen.put(text, *style);
+    }
+    texts.iter().map(|(text, _)| text.width()).sum()
+}
+
+/// Draws everything in one line.
+fn draw_line(
+    message: &DecodedMessage<'_>,
+    (node, offsets): (u32, Offsets),
+    line: &NodeLine,
+    pen: &mut Pen<'_>,
+    theme: Theme,
+) {
+    draw_head(message, (node, offsets), line, pen, theme);
+    let ty = message.kind(node).and_then(NodeKind::member).map(Member::ty);
+    let reading = ty.and_then(|ty| encoding::interpretations(ty, message.bytes(node)).into_iter().next());
+    let comments = message.comments.iter().filter(|_| node == 0).map(|comment| one_line(comment));
+    for text in reading.into_iter().chain([line.note.clone()]).chain(comments).filter(|text| !text.is_empty()) {
+        pen.put(" · ", theme.faint());
+        pen.put(&text, Style::new());
+    }
+}
+
+/// Draws labelled texts, and as many bytes as fit below them.
+fn draw_info(info: &Info, bytes: &[u8], area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let width = usize::from(area.width).saturating_sub(LABELS + 3).max(10);
+    let height = usize::from(area.height);
+    let labelled = |label: &'static str, lines: Vec<String>| {
+        lines.into_iter().zip([label].into_iter().chain(std::iter::repeat(""))).map(|(line, label)| (label, line))
+    };
+    let mut rows: Vec<_> = info.iter().flat_map(|(label, text)| labelled(label, wrap(text, width, 0))).collect();
+    let has_bytes = !bytes.is_empty() && height >= MIN_HEIGHT_FOR_BYTES;
+    rows.truncate(height - usize::from(has_bytes));
+    rows.extend(labelled("bytes", hex(bytes, width, height - rows.len())));
+    for (y, (label, text)) in (area.y..area.bottom()).zip(rows) {
+        let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+        pen.put(&format!(" {label:>LABELS$} "), theme.faint());
+        pen.put(&text, Style::new());
+    }
+}
+
+/// The first bytes in hexadecimal and as text. The last row ends with `…` if there are more.
+fn hex(bytes: &[u8], width: usize, rows: usize) -> Vec<String> {
+    let columns = |count: usize| count * 3 + (count - 1) / 8;
+    let count = [32, 16, 8].into_iter().find(|count| columns(*count) + 2 + count < width).unwrap_or(4);
+    let mut lines = Vec::new();
+    for row in bytes.chunks(count).take(rows) {
+        let group = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ");
+        let groups: Vec<String> = row.chunks(8).map(group).collect();
+        let text = row.iter().map(|byte| if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' });
+        lines.push(format!("{:1$} {2}", groups.join("  "), columns(count), text.collect::<String>()));
+    }
+    if let Some(last) = lines.last_mut().filter(|_| bytes.len() > rows * count) {
+        last.push('…');
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hex_fits() {
+        assert_eq!(hex(b"ab\0", 40, 3), ["61 62 00                 ab."]);
+        assert_eq!(hex(&[0x41; 20], 40, 2).last().unwrap(), "41 41 41 41 41 41 41 41  AAAAAAAA…");
+        assert_eq!(hex(&[0x41; 16], 68, 1), [format!("{0}  {0}  {1}", ["41"; 8].join(" "), "A".repeat(16))]);
+        assert_eq!(hex(&[], 40, 3), [""; 0]);
+        assert_eq!(hex(&[1], 40, 0), [""; 0]);
+        for width in 0..140 {
+            for line in hex(&[0x20; 100], width, 2) {
+                assert!(line.chars().count() <= width.max(19), "{width} {line}");
+            }
+        }
+    }
+}

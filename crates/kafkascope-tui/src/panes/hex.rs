@@ -1,0 +1,357 @@
+//! The hex pane: the bytes of a frame or of decompressed data, colored by the part of the message that they belong to.
+
+use kafkascope_config::action::Motion;
+use kafkascope_config::screen::HexWidth;
+use kafkascope_protocol::dissect::Span;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Style;
+use ratatui::symbols::line::VERTICAL;
+
+use crate::draw::text::Pen;
+use crate::draw::theme::Theme;
+use crate::input::place::Offset;
+use crate::message::decoded::DecodedMessage;
+
+/// The visible bytes and the cursor.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct HexPane {
+    /// 0 for the frame, then decompressed data.
+    pub(crate) buffer: u32,
+    /// Offset of the byte at the cursor.
+    pub(crate) cursor: u32,
+    /// The other end of the selected range.
+    pub(crate) anchor: Option<u32>,
+    /// The first visible row.
+    top: u32,
+    /// The last byte of a newly selected node, which is scrolled into view as far as the cursor allows.
+    last_selected: Option<u32>,
+}
+
+/// How the pane is drawn.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct HexOptions {
+    pub(crate) width: HexWidth,
+    pub(crate) offsets: Offsets,
+}
+
+/// What offsets are relative to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Offsets {
+    /// The frame or the decompressed data.
+    #[default]
+    Frame,
+    /// The TCP stream.
+    Stream,
+    /// The capture file.
+    File,
+}
+
+impl Offsets {
+    pub(crate) fn next(self) -> Self {
+        match self {
+            Self::Frame => Self::Stream,
+            Self::Stream => Self::File,
+            Self::File => Self::Frame,
+        }
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Frame => "offsets in the frame",
+            Self::Stream => "offsets in the TCP stream",
+            Self::File => "offsets in the capture file, after decompression",
+        }
+    }
+
+    /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
+    pub(crate) fn label(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> Option<u64> {
+        match self {
+            Self::Stream if buffer == 0 => Some(message.stream_offset + u64::from(offset)),
+            Self::File if buffer == 0 => message.file_offset(offset),
+            _ => Some(offset.into()),
+        }
+    }
+
+    /// The offset as at least `width` hex digits, or as many question marks.
+    pub(crate) fn digits(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32, width: usize) -> String {
+        self.label(message, buffer, offset).map_or_else(|| "?".repeat(width), |label| format!("{label:0width$x}"))
+    }
+
+    /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
+    pub(crate) fn text(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> String {
+        let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
+        format!("{name}0x{}", self.digits(message, buffer, offset, 4))
+    }
+
+    /// The heading of the offsets, if they don't count from the start of the shown buffer.
+    fn heading(self, buffer: u32) -> &'static str {
+        match self {
+            Self::Stream if buffer == 0 => "TCP",
+            Self::File if buffer == 0 => "file",
+            _ => "",
+        }
+    }
+}
+
+/// Columns of bytes in hexadecimal: three each, and a gap after eight.
+fn columns(bytes: u32) -> usize {
+    (bytes * 3 + bytes.saturating_sub(1) / 8) as usize
+}
+
+/// The columns of a row: offset, bytes, and text.
+#[derive(Debug, Clone, Copy)]
+struct Grid {
+    bytes: u32,
+    /// Digits of the offset, and columns after it.
+    digits: usize,
+    gap: usize,
+    has_text: bool,
+}
+
+impl Grid {
+    /// Where the bytes start, and where the text does.
+    fn starts(self) -> (usize, usize) {
+        let hex = self.digits + self.gap;
+        (hex, hex + columns(self.bytes) - 1 + self.gap)
+    }
+
+    fn width(self) -> usize {
+        let text = self.starts().1;
+        if self.has_text { text + self.bytes as usize } else { text - self.gap }
+    }
+}
+
+impl HexPane {
+    fn grid(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> Grid {
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        let width = |offset| options.offsets.digits(message, self.buffer, offset, 4).len();
+        let digits = width(last).max(width(0)).next_multiple_of(2);
+        let wanted = match options.width {
+            HexWidth::Fixed(bytes) => bytes,
+            HexWidth::Auto => 32,
+        };
+        // The tree shows the text too, so 8 bytes without it are of more use than 4 with it.
+        [(32, true), (16, true), (8, true), (8, false), (4, true)]
+            .into_iter()
+            .flat_map(|(bytes, has_text)| [2, 1].map(|gap| Grid { bytes, digits, gap, has_text }))
+            .find(|grid| grid.bytes <= wanted && grid.width() <= area.width.into())
+            .unwrap_or(Grid { bytes: 4, digits, gap: 1, has_text: false })
+    }
+
+    pub(crate) fn bytes_per_row(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> u32 {
+        self.grid(message, area, options).bytes
+    }
+
+    /// Moves the cursor to the first byte of a node.
+    pub(crate) fn show(&mut self, span: Span) {
+        if span.buffer != self.buffer {
+            self.top = 0;
+        }
+        (self.buffer, self.cursor, self.anchor) = (span.buffer, span.start, None);
+        self.last_selected = Some(span.end().saturating_sub(1));
+    }
+
+    /// The selected range, which includes the byte at the cursor.
+    pub(crate) fn selection(self) -> Option<Span> {
+        let span = |anchor: u32| Span {
+            buffer: self.buffer,
+            start: anchor.min(self.cursor),
+            len: anchor.abs_diff(self.cursor) + 1,
+        };
+        self.anchor.map(span)
+    }
+
+    pub(crate) fn next_buffer(&mut self, message: &DecodedMessage<'_>) {
+        *self = Self { buffer: (self.buffer + 1) % message.buffers(), ..Self::default() };
+    }
+
+    pub(crate) fn apply(&mut self, message: &DecodedMessage<'_>, motion: Motion, area: Rect, options: HexOptions) {
+        let row = self.bytes_per_row(message, area, options);
+        let page = row * u32::from(area.height.saturating_sub(1).max(1));
+        let half = row * u32::from((area.height / 2).max(1));
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        let at = self.cursor;
+        // Vertical motions stay in the same column if possible.
+        let back = |by: u32| if at >= by { at - by } else { at % row };
+        self.cursor = match motion {
+            Motion::Left => at.saturating_sub(1),
+            Motion::Right => at + 1,
+            Motion::Up => back(row),
+            Motion::Down if at + row > last => at,
+            Motion::Down => at + row,
+            Motion::PageUp => back(page),
+            Motion::PageDown => at.saturating_add(page),
+            Motion::HalfPageUp => back(half),
+            Motion::HalfPageDown => at.saturating_add(half),
+            Motion::First => 0,
+            Motion::Last => last,
+            Motion::LineStart => at - at % row,
+            Motion::LineEnd => at - at % row + row - 1,
+        }
+        .min(last);
+    }
+
+    /// Moves the cursor to an offset as it is shown, or by a distance.
+    ///
+    /// # Errors
+    /// If there is no such byte.
+    pub(crate) fn go_to(&mut self, message: &DecodedMessage<'_>, to: Offset, offsets: Offsets) -> Result<(), String> {
+        let offset = match (to, offsets) {
+            (Offset::By(distance), _) => u64::from(self.cursor).checked_add_signed(distance),
+            (Offset::At(offset), Offsets::Stream) if self.buffer == 0 => offset.checked_sub(message.stream_offset),
+            (Offset::At(offset), Offsets::File) if self.buffer == 0 => message.frame_offset(offset),
+            (Offset::At(offset), _) => Some(offset),
+        };
+        let len = message.buffer(self.buffer).len() as u32;
+        let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
+            let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, self.buffer, offset));
+            return Err(format!("no byte at this offset; #{} has {first} to {last}", message.number));
+        };
+        self.cursor = offset as u32;
+        Ok(())
+    }
+
+    /// Scrolls without the cursor, which only moves to stay visible.
+    pub(crate) fn scroll(
+        &mut self,
+        down: bool,
+        rows: u32,
+        message: &DecodedMessage<'_>,
+        area: Rect,
+        options: HexOptions,
+    ) {
+        let row = self.bytes_per_row(message, area, options);
+        let len = message.buffer(self.buffer).len() as u32;
+        let height = u32::from(area.height);
+        let max_top = len.div_ceil(row).saturating_sub(height);
+        self.top = if down { (self.top + rows).min(max_top) } else { self.top.saturating_sub(rows) };
+        let cursor_row = (self.cursor / row).clamp(self.top, self.top + height.saturating_sub(1));
+        self.cursor = (cursor_row * row + self.cursor % row).min(len.saturating_sub(1));
+    }
+
+    /// Moves the cursor to the byte that is closest to a position in the window. Above or below the area, that is in
+    /// the next hidden row, so that dragging scrolls.
+    pub(crate) fn point(&mut self, message: &DecodedMessage<'_>, at: Position, area: Rect, options: HexOptions) {
+        let grid = self.grid(message, area, options);
+        let (x, (hex, text)) = (usize::from(at.x.saturating_sub(area.x)), grid.starts());
+        let column = if grid.has_text && x >= text {
+            (x - text) as u32
+        } else {
+            (1..grid.bytes).take_while(|byte| hex + columns(*byte) <= x).count() as u32
+        };
+        let row = match at.y.checked_sub(area.y) {
+            Some(y) => self.top + u32::from(y.min(area.height)),
+            None => self.top.saturating_sub(1),
+        };
+        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
+        self.cursor = row.saturating_mul(grid.bytes).saturating_add(column.min(grid.bytes - 1)).min(last);
+    }
+
+    /// Draws the distance of each column from the start of its row.
+    pub(crate) fn draw_ruler(
+        self,
+        message: &DecodedMessage<'_>,
+        area: Rect,
+        buffer: &mut Buffer,
+        options: HexOptions,
+        (theme, has_focus): (Theme, bool),
+    ) {
+        let grid = self.grid(message, area, options);
+        let mut pen = Pen::new(buffer, area);
+        pen.put(&format!("{:1$}", options.offsets.heading(self.buffer), grid.starts().0), theme.faint());
+        for column in 0..grid.bytes {
+            pen.skip(u16::from(column > 0) + u16::from(column > 0 && column % 8 == 0));
+            let is_at_cursor = has_focus && column == self.cursor % grid.bytes;
+            pen.put(&format!("{column:+>2x}"), if is_at_cursor { theme.heading() } else { theme.faint() });
+        }
+    }
+
+    /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked.
+    pub(crate) fn draw(
+        &mut self,
+        message: &DecodedMessage<'_>,
+        selected: u32,
+        area: Rect,
+        buffer: &mut Buffer,
+        options: HexOptions,
+        (theme, has_focus): (Theme, bool),
+    ) {
+        let bytes = message.buffer(self.buffer);
+        let grid = self.grid(message, area, options);
+        let height = u32::from(area.height.max(1));
+        let rows = (bytes.len() as u32).div_ceil(grid.bytes);
+        let cursor_row = self.cursor / grid.bytes;
+        if !area.is_empty()
+            && let Some(last) = self.last_selected.take()
+        {
+            // Some rows before and after the node stay visible.
+            let margin = height / 4;
+            self.top = self.top.max((last / grid.bytes + 1 + margin).saturating_sub(height));
+            self.top = self.top.min(cursor_row.saturating_sub(margin));
+        }
+        self.top = self.top.min(rows.saturating_sub(height));
+        self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));
+        // Highlighting all bytes wouldn't say anything.
+        let is_part = |span: &Span| span.buffer == self.buffer && (span.len as usize) < bytes.len();
+        let visible = |node: u32| message.span(node).filter(is_part);
+        let (span, parent) = match self.selection() {
+            Some(range) => (Some(range), None),
+            None => (visible(selected), message.parent(selected).and_then(visible)),
+        };
+        let boundary = |at: u32| {
+            let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));
+            if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }
+        };
+        let contains = |span: Option<Span>, at: u32| span.is_some_and(|span| (span.start..span.end()).contains(&at));
+        let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);
+        for (y, (line, row)) in (area.y..area.bottom()).zip(lines) {
+            let start = row * grid.bytes;
+            let cells: Vec<(Option<u8>, Style)> = line
+                .iter()
+                .zip(start..)
+                .map(|(byte, at)| {
+                    let leaf = message.node_at(self.buffer, at);
+                    let region = leaf.map_or(Style::new(), |leaf| theme.region(message.region(leaf)));
+                    let style = match () {
+                        () if has_focus && at == self.cursor => region.patch(theme.byte_cursor()),
+                        () if contains(span, at) => theme.selected_bytes(),
+                        () if contains(parent, at) => colored(theme.parent_bytes(), region),
+                        () => region,
+                    };
+                    (Some(*byte).filter(|_| !leaf.is_some_and(|leaf| message.is_secret(leaf))), style)
+                })
+                .collect();
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            pen.put(&options.offsets.digits(message, self.buffer, start, grid.digits), theme.faint());
+            pen.skip(grid.gap as u16 - 1);
+            pen.put(boundary(start), theme.faint());
+            for (at, (byte, style)) in cells.iter().enumerate() {
+                pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
+                // The gap is highlighted if the bytes on both sides are.
+                let is_same = |next: &(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
+                let Some(next) = cells.get(at + 1) else { break };
+                let gap = if is_same(next) { Style { fg: None, ..*style } } else { Style::new() };
+                pen.put(if (at + 1) % 8 == 0 { " " } else { "" }, gap);
+                pen.put(boundary(start + at as u32 + 1), theme.faint().patch(gap));
+            }
+            if !grid.has_text {
+                continue;
+            }
+            pen.skip((columns(grid.bytes) - columns(line.len() as u32) + grid.gap) as u16);
+            for (byte, style) in cells {
+                let letter = match byte {
+                    None => '*',
+                    Some(byte @ b' '..=b'~') => char::from(byte),
+                    Some(_) => '.',
+                };
+                pen.put(letter.encode_utf8(&mut [0; 4]), style);
+            }
+        }
+    }
+}
+
+/// Highlighted text that keeps its color on a colored background.
+fn colored(highlight: Style, text: Style) -> Style {
+    if highlight.bg.is_some() { highlight.patch(text) } else { text.patch(highlight) }
+}

@@ -1,0 +1,364 @@
+//! The list pane: one row per message.
+
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashMap};
+
+use arrayvec::ArrayString;
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::row::{Cell, NO_RESPONSE, Row};
+use kafkascope_analysis::zone::Zone;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::render::regions::Region;
+use kafkascope_report::exchanges::describe_halves;
+use kafkascope_report::list::TimeFormat;
+use kafkascope_report::list::layout::{Canvas, Column, Ink, Layout, Widths};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+
+use super::columns::Columns;
+use crate::draw::scroll::Scroll;
+use crate::draw::text::{FOCUS_MARK, Pen};
+use crate::draw::theme::Theme;
+use crate::jobs::exchanges::Exchange;
+use crate::jobs::messages::MessageList;
+use crate::jobs::rows::ListedRow;
+use crate::jobs::sort::SortBy;
+
+/// The listed messages, and which one is selected.
+#[derive(Debug)]
+pub(crate) struct ListPane {
+    pub(crate) messages: MessageList,
+    /// What is listed instead of messages.
+    pub(crate) exchanges: Option<Vec<Exchange>>,
+    pub(crate) are_exchanges_sorted: bool,
+    /// Of the selected exchange, the response is shown.
+    shows_response: bool,
+    pub(crate) scroll: Scroll,
+    /// Decoded rows by message number.
+    rows: HashMap<u64, Row>,
+    /// Summaries that are shortened in the rows.
+    summaries: HashMap<u64, String>,
+    /// The other message of the selected exchange.
+    pub(crate) counterpart: Option<u64>,
+    widths: Widths,
+    pub(crate) columns: Columns,
+    pub(crate) time: TimeFormat,
+    pub(crate) zone: Zone,
+    /// The header as last drawn: layout and width of the marks.
+    header: Option<(Layout, usize)>,
+}
+
+/// Maximum number of cached rows.
+const MAX_ROWS: usize = 2048;
+
+impl ListPane {
+    pub(crate) fn new(columns: Vec<Column>, time: TimeFormat, zone: Zone) -> Self {
+        Self {
+            messages: MessageList::default(),
+            exchanges: None,
+            are_exchanges_sorted: false,
+            shows_response: false,
+            scroll: Scroll::default(),
+            rows: HashMap::new(),
+            summaries: HashMap::new(),
+            counterpart: None,
+            widths: Widths::NARROW,
+            columns: Columns::new(columns),
+            time,
+            zone,
+            header: None,
+        }
+    }
+
+    /// Handles the mouse button at a position in the header.
+    pub(crate) fn press_header(&mut self, x: u16) {
+        if let Some((layout, mark_width)) = &self.header
+            && let Some(column) = layout.column_at(x.into(), *mark_width)
+        {
+            self.columns.press(column, x, layout);
+        }
+    }
+
+    /// The layout as last drawn.
+    pub(crate) fn layout(&self) -> Option<Layout> {
+        self.header.map(|(layout, _)| layout)
+    }
+
+    pub(crate) fn selected(&self) -> Option<u64> {
+        let Exchange { first, response } = self.row(self.scroll.cursor)?;
+        Some(response.filter(|_| self.shows_response).unwrap_or(first))
+    }
+
+    /// Number of rows.
+    pub(crate) fn len(&self) -> u64 {
+        self.exchanges.as_ref().map_or(self.messages.len(), |exchanges| exchanges.len() as u64)
+    }
+
+    /// The messages of a row. Only exchanges have a response besides the first one.
+    fn row(&self, row: u64) -> Option<Exchange> {
+        match &self.exchanges {
+            Some(exchanges) => exchanges.get(row as usize).copied(),
+            None => self.messages.number(row).map(|first| Exchange { first, response: None }),
+        }
+    }
+
+    /// The row of a message, or of the next one that is listed. For a response, `request` is the message it answers.
+    pub(crate) fn row_of(&mut self, number: u64, request: Option<u64>) -> u64 {
+        let Some(exchanges) = &self.exchanges else { return self.messages.row_of(number) };
+        self.shows_response = request.is_some();
+        let first = request.unwrap_or(number);
+        if self.are_exchanges_sorted {
+            return exchanges.iter().position(|exchange| exchange.first == first).unwrap_or(0) as u64;
+        }
+        exchanges.partition_point(|exchange| exchange.first < first) as u64
+    }
+
+    /// Shows times in the next format and returns its name.
+    pub(crate) fn next_time_format(&mut self) -> String {
+        // Column widths depend on it.
+        self.rows.clear();
+        self.widths = Widths::NARROW;
+        let (time, name) = match self.time {
+            TimeFormat::Relative => (TimeFormat::Delta, "time since the previous message".to_owned()),
+            TimeFormat::Delta => (TimeFormat::Absolute, format!("time of day ({})", self.zone.name())),
+            TimeFormat::Absolute => (TimeFormat::Relative, "time since the first packet".to_owned()),
+        };
+        self.time = time;
+        name
+    }
+
+    /// Invalidates the cached rows.
+    pub(crate) fn forget_rows(&mut self) {
+        self.rows.clear();
+    }
+
+    /// Adds decoded rows. `start` is the time of the first packet.
+    pub(crate) fn add(&mut self, rows: Vec<ListedRow>, start: Option<Time>) {
+        for ListedRow { row, full_summary } in rows {
+            self.summaries.extend(full_summary.map(|summary| (row.index, summary)));
+            self.widths.grow_to(&row, 47);
+            self.widths.grow(Column::Time, self.time_text(&row, None, start).len().min(18));
+            self.rows.insert(row.index, row);
+        }
+    }
+
+    /// The visible messages, and the one before them, that aren't decoded yet.
+    pub(crate) fn missing_rows(&mut self, height: u64) -> Vec<u64> {
+        self.scroll.reveal_cursor(self.len(), height);
+        if self.rows.len() > MAX_ROWS {
+            self.rows.clear();
+            self.summaries.clear();
+        }
+        let rows = self.scroll.top.saturating_sub(1)..self.scroll.top + height;
+        let messages = rows.filter_map(|row| self.row(row)).flat_map(|row| [Some(row.first), row.response]);
+        messages.flatten().chain(self.counterpart).filter(|number| !self.rows.contains_key(number)).collect()
+    }
+
+    /// Adds notes to visible requests.
+    pub(crate) fn add_notes(&mut self, height: u64, notes: impl Fn(u64) -> [Option<&'static str>; 2]) {
+        for row in self.scroll.top..self.scroll.top + height {
+            let Some(Exchange { first: number, .. }) = self.row(row) else { break };
+            if let Some(row) = self.rows.get_mut(&number).filter(|row| row.side == Some(Side::Request)) {
+                notes(number).into_iter().flatten().for_each(|note| row.add_note(note));
+            }
+        }
+    }
+
+    /// Draws the header and the visible rows.
+    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_, '_>) {
+        self.widths.grow(Column::Number, self.messages.total.to_string().len());
+        let window = usize::from(area.width);
+        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), options.sorted_by);
+        let theme = options.theme;
+        let heading = if options.has_focus { theme.focused_heading() } else { theme.heading() };
+        let header = Rect { height: area.height.min(1), ..area };
+        let mark_width = if options.marks.is_empty() && options.rows.is_empty() { 1 } else { 2 };
+        let mut canvas = PenCanvas { pen: Pen::new(buffer, header), theme, base: heading };
+        let time = self.time_header();
+        let renamed: Vec<_> =
+            options.sorted_by.map(SortBy::header).into_iter().chain([(Column::Time, &*time)]).collect();
+        layout.draw_header(&mut canvas, mark_width, &renamed);
+        self.header = Some((layout, mark_width));
+        if options.has_focus && !area.is_empty() {
+            buffer.set_string(area.x, area.y, FOCUS_MARK, heading);
+        }
+        self.scroll.reveal_cursor(self.len(), area.height.saturating_sub(1).into());
+        let row_before = |row: u64| self.rows.get(&self.row(row.checked_sub(1)?)?.first);
+        let mut previous = row_before(self.scroll.top).and_then(|row| row.time);
+        for (y, at) in (area.y + 1..area.bottom()).zip(self.scroll.top..) {
+            let Some(Exchange { first: number, response }) = self.row(at) else { break };
+            let line = Rect { y, height: 1, ..area };
+            let mut canvas = PenCanvas { pen: Pen::new(buffer, line), theme, base: Style::new() };
+            if let Some(row) = self.rows.get(&number) {
+                let time = self.time_text(row, previous, options.start);
+                let mut marks = if row.get(Cell::Notes).is_empty() { " " } else { "!" }.to_owned();
+                if options.rows.contains(&number) {
+                    marks.push('*');
+                }
+                marks.extend(
+                    options
+                        .marks
+                        .iter()
+                        .filter(|(_, marked)| marks.len() < 2 && **marked == number)
+                        .map(|(letter, _)| letter)
+                        .min(),
+                );
+                let marks = format!("{marks:mark_width$}");
+                let row = &with_sort_key(row, response, options);
+                if self.exchanges.is_some() {
+                    let response = response.and_then(|response| self.rows.get(&response));
+                    let response = response.map(|response| with_sort_key(response, None, options));
+                    let no_answer = options.index.outcome(number).instead_of_response();
+                    draw_exchange(&mut canvas, &layout, (row, response.as_deref()), (&time, &marks), no_answer);
+                } else {
+                    layout.draw(&mut canvas, row, &time, &marks);
+                }
+                previous = row.time;
+            } else {
+                let width = self.widths.get(Column::Number);
+                canvas.put(&format!("{number:>width$}"), Ink::Faint);
+            }
+            if at == self.scroll.cursor {
+                theme.select_line(line, options.has_focus, buffer);
+            } else if options.counterpart == Some(number) {
+                theme.relate_line(line, buffer);
+            }
+        }
+    }
+
+    pub(crate) fn time_header(&self) -> String {
+        match self.time {
+            TimeFormat::Relative => "Elapsed".to_owned(),
+            TimeFormat::Delta => "Delta".to_owned(),
+            TimeFormat::Absolute => format!("Time ({})", self.zone.name()),
+        }
+    }
+
+    /// Draws what the rows don't have room for: the client id, the whole summary, and the other half of the exchange.
+    pub(crate) fn draw_status(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+        let Some(row) = self.selected().and_then(|number| self.rows.get(&number)) else { return };
+        let mut pen = Pen::new(buffer, area);
+        pen.skip(1);
+        if !row.get(Cell::ClientId).is_empty() {
+            pen.put(row.get(Cell::ClientId), theme.heading());
+            pen.put(": ", theme.faint());
+        }
+        self.draw_half(row, &mut pen, theme);
+        let Some(other) = self.counterpart.and_then(|number| self.rows.get(&number)) else { return };
+        let (side, latency) = match other.side {
+            Some(Side::Request) => ("request", row.get(Cell::Latency)),
+            _ => ("response", other.get(Cell::Latency)),
+        };
+        pen.put(&format!(" · {side} #{} ({latency}): ", other.index), theme.faint());
+        self.draw_half(other, &mut pen, theme);
+    }
+
+    fn draw_half(&self, row: &Row, pen: &mut Pen<'_>, theme: Theme) {
+        let (errors, notes) = (row.get(Cell::Errors), row.get(Cell::Notes));
+        let summary = self.summaries.get(&row.index).map_or(row.get(Cell::Summary), String::as_str);
+        pen.put(errors, theme.error());
+        pen.put(if errors.is_empty() || summary.is_empty() { "" } else { ", " }, Style::new());
+        pen.put(if errors.is_empty() && summary.is_empty() { row.get(Cell::Api) } else { summary }, Style::new());
+        if !notes.is_empty() {
+            pen.put(&format!(" ! {notes}"), theme.warning());
+        }
+    }
+
+    fn time_text(&self, row: &Row, previous: Option<Time>, start: Option<Time>) -> ArrayString<24> {
+        let Some(time) = row.time else { return ArrayString::new() };
+        self.time.text(time, start.unwrap_or(time), previous, &self.zone)
+    }
+}
+
+/// A row with the value that the list is sorted by: the delay instead of the latency, or the size of the larger half
+/// of an exchange.
+fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<'_, '_>) -> Cow<'r, Row> {
+    let (index, mut row, mut text) = (options.index, Cow::Borrowed(row), String::new());
+    match options.sorted_by {
+        Some(SortBy::Delay) => {
+            if let Some(delay) = index.entry(row.index).and_then(|entry| index.delay(&entry)) {
+                units::latency(&mut text, delay);
+            }
+            row.to_mut().replace(Cell::Latency, &text);
+        }
+        Some(SortBy::Size) if response.is_some() => {
+            let sizes = [Some(row.index), response].into_iter().filter_map(|number| Some(index.entry(number?)?.size));
+            units::short_bytes(&mut text, sizes.max().unwrap_or_default());
+            row.to_mut().replace(Cell::Size, &text);
+        }
+        _ => {}
+    }
+    row
+}
+
+/// Draws a request and its response in one row. The row can also be a response without a request.
+fn draw_exchange(
+    canvas: &mut PenCanvas<'_>,
+    layout: &Layout,
+    (row, response): (&Row, Option<&Row>),
+    (time, marks): (&str, &str),
+    no_answer: &str,
+) {
+    let (asked, response) = match (row.side, response) {
+        (Some(Side::Response), None) => ("", Some(row)),
+        _ => (row.get(Cell::Summary), response),
+    };
+    let get = |cell| response.map_or("", |response| response.get(cell));
+    let latency = (get(Cell::Latency), response.map(|response| response.pace).unwrap_or_default());
+    layout.draw_columns(canvas, row, time, marks, ("→ ", Ink::Request), latency);
+    let errors = if response.is_some() { get(Cell::Errors) } else { no_answer };
+    let notes = if row.get(Cell::Notes).is_empty() { get(Cell::Notes) } else { row.get(Cell::Notes) };
+    // `no_answer` already says so.
+    let notes = notes.strip_prefix(NO_RESPONSE).map_or(notes, |rest| rest.trim_start_matches(", "));
+    describe_halves(canvas, "", asked, (errors, get(Cell::Summary)), notes);
+}
+
+/// What the list shows besides its rows.
+pub(crate) struct ListOptions<'a, 'p> {
+    pub(crate) index: &'a MessageIndex<'p>,
+    pub(crate) theme: Theme,
+    pub(crate) has_focus: bool,
+    pub(crate) sorted_by: Option<SortBy>,
+    /// Time of the first packet.
+    pub(crate) start: Option<Time>,
+    /// The other message of the selected exchange.
+    pub(crate) counterpart: Option<u64>,
+    /// Marked messages by letter.
+    pub(crate) marks: &'a HashMap<char, u64>,
+    /// Rows that the user has selected.
+    pub(crate) rows: &'a BTreeSet<u64>,
+}
+
+/// Draws a row of the list into a line of the terminal.
+struct PenCanvas<'b> {
+    pen: Pen<'b>,
+    theme: Theme,
+    /// Style of plain text.
+    base: Style,
+}
+
+impl Canvas for PenCanvas<'_> {
+    fn put(&mut self, text: &str, ink: Ink) {
+        let style = match ink {
+            Ink::Header if self.base == Style::new() => self.theme.heading(),
+            Ink::Plain | Ink::Header => self.base,
+            Ink::Faint => self.theme.faint(),
+            Ink::Request => self.theme.region(Region::RequestBody),
+            Ink::Response => self.theme.region(Region::ResponseBody),
+            Ink::Error => self.theme.error(),
+            Ink::Warning => self.theme.warning(),
+        };
+        self.pen.put(text, style);
+    }
+
+    fn room(&self) -> usize {
+        self.pen.room().into()
+    }
+
+    fn reserve(&mut self, columns: usize) {
+        self.pen.reserve(u16::try_from(columns).unwrap_or(u16::MAX));
+    }
+}

@@ -1,0 +1,137 @@
+//! The findings of `check`.
+
+use kafkascope_analysis::findings::{Checker, Finding, Severity, Thresholds};
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::pipeline::Summary;
+use kafkascope_base::table::{columns, wrap};
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::render::regions::Region;
+use kafkascope_report::findings::closing;
+use ratatui::style::{Modifier, Style};
+
+use super::page::{Page, Target};
+use super::{Content, Examined, Reply, Subset, examine};
+use crate::draw::theme::Theme;
+use crate::jobs::worker::JobContext;
+
+/// What was found.
+struct Findings {
+    listed: Vec<Finding>,
+    /// The number of all findings, listed or not, and their highest severity.
+    totals: (u64, Option<Severity>),
+    /// What was examined, and what is healthy.
+    closing: Vec<String>,
+}
+
+/// Findings that are listed.
+const MAX_LISTED: usize = 1000;
+/// Columns of the severity.
+const SEVERITY: usize = 9;
+
+/// Finds problems in messages.
+pub(crate) fn find<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    thresholds: &Thresholds,
+    subset: &Subset,
+    context: &JobContext<'_, Reply>,
+) {
+    let is_filtered = subset.is_some();
+    let mut checker =
+        Checker::new(decoding.catalog, thresholds.clone(), decoding.show_secrets, is_filtered).with_values(decoding);
+    examine(index, subset, &mut checker, context, |checker, examined| {
+        Box::new(Findings::new(checker, examined, &index.status().summary()))
+    });
+}
+
+impl Findings {
+    fn new(checker: &Checker<'_>, examined: &Examined, summary: &Summary) -> Self {
+        let (mut findings, is_limited) = checker.findings();
+        let mut closing = closing(checker, &findings, is_limited || examined.is_limited, summary);
+        let totals = (findings.len() as u64, findings.iter().map(|finding| finding.severity).max());
+        if findings.len() > MAX_LISTED {
+            closing.insert(0, format!("{} more; filter the messages to see them", findings.len() - MAX_LISTED));
+            findings.truncate(MAX_LISTED);
+        }
+        if examined.unreadable > 0 {
+            closing.push(counted(examined.unreadable, "unreadable message", "unreadable messages"));
+        }
+        Self { listed: findings, totals, closing }
+    }
+}
+
+impl Content for Findings {
+    fn findings(&self) -> (u64, Option<Severity>) {
+        self.totals
+    }
+
+    fn page(&self, width: usize, theme: Theme, _: &[u64]) -> Page {
+        let mut page = Page::default();
+        for finding in &self.listed {
+            let mut lines: Vec<Vec<(String, Style)>> = Vec::new();
+            let text_width = width.saturating_sub(SEVERITY + 1).max(20);
+            let result = if finding.caused_by.is_some() { "as a result: " } else { "" };
+            for text in wrap(&format!("{result}{}", finding.summary), text_width, 0) {
+                lines.push(vec![(" ".repeat(SEVERITY + 1), Style::new()), (text, Style::new())]);
+            }
+            let numbers: Vec<String> = finding.messages().iter().map(|number| format!("#{number}")).collect();
+            let more = if finding.count > finding.evidence.len() as u64 && !numbers.is_empty() { " …" } else { "" };
+            let packets: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
+            let numbers = match &packets[..] {
+                [] => format!("  {}{more}", numbers.join(" ")),
+                _ => format!("  {} {}", if packets.len() == 1 { "packet" } else { "packets" }, packets.join(" ")),
+            };
+            // On the last line if there is room.
+            match lines.last_mut() {
+                Some(line)
+                    if line.iter().map(|(text, _)| columns(text)).sum::<usize>() + columns(&numbers) <= width =>
+                {
+                    line.push((numbers, theme.faint()));
+                }
+                _ => lines.push(vec![(format!("{}{numbers}", " ".repeat(SEVERITY - 1)), theme.faint())]),
+            }
+            if let Some((severity, style)) = lines.first_mut().and_then(|line| line.first_mut()) {
+                *severity = format!(" {:SEVERITY$}", finding.severity.name());
+                *style = severity_style(finding.severity, theme);
+            }
+            page.item(
+                lines,
+                Severity::Error as usize - finding.severity as usize,
+                Target::Finding(Box::new(finding.clone())),
+            );
+        }
+        if !self.listed.is_empty() {
+            page.text("", Style::new());
+        }
+        for text in &self.closing {
+            for line in wrap(text, width.saturating_sub(1), 1) {
+                page.text(line, theme.faint());
+            }
+        }
+        page
+    }
+}
+
+pub(crate) fn severity_style(severity: Severity, theme: Theme) -> Style {
+    match severity {
+        Severity::Error => theme.warning(),
+        Severity::Warning => theme.region(Region::RecordBatch).add_modifier(Modifier::BOLD),
+        Severity::Note => theme.faint(),
+    }
+}
+
+/// What a finding means and what to do, for the space below the findings.
+pub(crate) fn about(finding: &Finding, width: usize, theme: Theme) -> Vec<(String, Style)> {
+    let mut lines = Vec::new();
+    for (text, style) in [
+        (finding.remedy.clone(), Style::new()),
+        (finding.info.why.to_owned(), theme.faint()),
+        (format!("Filter: {}", finding.filter), theme.faint()),
+        (format!("See {}", finding.info.source), theme.faint()),
+    ] {
+        lines.extend(wrap(&text, width.saturating_sub(1).max(20), 1).into_iter().map(|line| (line, style)));
+        lines.push((String::new(), style));
+    }
+    lines
+}
