@@ -99,6 +99,52 @@ fn baselines_suppress_known_findings() {
     kafkascope(&["check", "--baseline", known, &file]).assert().code(2);
 }
 
+/// Four of the clients `worker-N` lose their sessions.
+#[test]
+fn baselines_match_findings_about_more_or_fewer_instances() {
+    let (file, known) = (capture("lost-fetch-session.pcap"), tempfile::NamedTempFile::new().unwrap());
+    let check = ["check", "-q", "--fail-on", "warning", "--baseline", known.path().to_str().unwrap(), &file];
+    for (workers, filter, code) in [
+        ("0 5 7 10", "api=Fetch", 0),
+        ("0 5 7", "api=Fetch", 1),
+        ("*", "api=Fetch", 0),
+        ("*", "client_id=worker-5", 0),
+        ("7", "client_id=worker-5", 1),
+    ] {
+        let findings = workers.split(' ').map(|worker| {
+            let filter = format!("client_id=worker-{worker} api=Fetch error=FETCH_SESSION_ID_NOT_FOUND");
+            serde_json::json!({ "name": "lost-fetch-session", "severity": "warning", "filter": filter })
+        });
+        fs::write(known.path(), findings.collect::<serde_json::Value>().to_string()).unwrap();
+        kafkascope(&[&check[..], &["-f", filter]].concat()).assert().code(code);
+    }
+    assert_eq!(json(&["check", "-q", "--format", "json", &file])[0].at("instances").int(), Some(4));
+}
+
+#[test]
+fn a_filter_does_not_change_rebalances() {
+    let stats = ["stats", "-q", "--by", "rebalance", "--format", "csv", &capture("rebalance-loop.pcap")];
+    let (all, selected) = (stdout(&stats), stdout(&[&stats[..], &["-f", "client_id=thumbnails-1"]].concat()));
+    assert!(
+        selected.contains("member left,thumbnails-2") && selected.lines().all(|row| all.contains(row)),
+        "{selected}"
+    );
+}
+
+/// The broker's request log has ABORT markers for both: after a timeout, and when a successor registered.
+#[test]
+fn the_coordinator_ends_transactions() {
+    let file = defect("coordinator-aborts.pcap.gz");
+    let records = stdout(&["records", "-q", "--format", "ndjson", "-f", "api=Produce partition=1 offset>=16", &file]);
+    assert_eq!(records.lines().map(|line| line.contains(r#""aborted":true"#)).collect::<Vec<_>>(), [true, true, false]);
+    let text = stdout(&["check", "-q", "--all", "--set", "open-transaction.seconds=2", &file]);
+    assert!(text.contains("kept a transaction open for 2.5 s"), "{text}");
+    assert_eq!(
+        stdout(&["check", "-q", "--format", "html", &file]).matches("tx-bad, aborted by the coordinator").count(),
+        2
+    );
+}
+
 #[test]
 fn thresholds_can_be_changed() {
     let file = capture("unknown-topic.pcap");

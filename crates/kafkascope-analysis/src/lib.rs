@@ -12,6 +12,7 @@ pub mod exchange;
 pub mod filter;
 pub mod history;
 pub mod index;
+pub mod ladder;
 pub mod log_messages;
 pub mod model;
 pub mod names;

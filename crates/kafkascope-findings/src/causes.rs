@@ -42,12 +42,12 @@ pub(crate) fn link(cases: &[Case]) -> Vec<Option<Cause>> {
             .into_iter()
             .for_each(|key| index.entry((case.info.name, key)).or_default().push(position));
     }
-    let mut causes: Vec<Option<Cause>> = vec![None; cases.len()];
+    let mut found: Vec<Option<Cause>> = vec![None; cases.len()];
     // A case that is replaced can't be named as a cause.
     for replaces in [true, false] {
-        let earlier = causes.clone();
+        let earlier = found.clone();
         let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
-        for (case, cause) in cases.iter().zip(&mut causes).filter(|(_, cause)| cause.is_none()) {
+        for (case, cause) in cases.iter().zip(&mut found).filter(|(_, cause)| cause.is_none()) {
             let mut possible = case.info.causes.iter().filter(|(_, link)| (*link == Link::Member) == replaces);
             *cause = possible.find_map(|(name, link)| {
                 let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
@@ -57,7 +57,7 @@ pub(crate) fn link(cases: &[Case]) -> Vec<Option<Cause>> {
             });
         }
     }
-    causes
+    found
 }
 
 fn keys(case: &Case, link: Link) -> Vec<Key> {

@@ -41,10 +41,10 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         thresholds: &|rule, name| thresholds.get(rule, name),
     };
     let cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
-    let causes = causes::link(&cases);
+    let links = causes::link(&cases);
     let connections = cx.kafka_connections(true);
-    let reported = select(cx, &cases, &causes, &connections);
-    let cause_of = |position: usize| causes.get(position).copied().flatten().map(|cause| cause.position);
+    let reported = select(cx, &cases, &links, &connections);
+    let cause_of = |position: usize| links.get(position).copied().flatten().map(|cause| cause.position);
     let cause_name = |position| Some(cases.get(cause_of(position)?)?.info.name);
     let reported = cases.iter().enumerate().filter(|(position, _)| reported.contains(position));
     let (mut findings, mut folded_into) = (Ordered::default(), HashMap::default());
@@ -80,7 +80,7 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
 }
 
 /// The positions of the cases that the filter selects and of their causes, without those that are replaced.
-fn select(cx: &Context<'_>, cases: &[Case], causes: &[Option<Cause>], connections: &[&Connection]) -> HashSet<usize> {
+fn select(cx: &Context<'_>, cases: &[Case], links: &[Option<Cause>], connections: &[&Connection]) -> HashSet<usize> {
     let peers: HashSet<Peers> = connections.iter().map(|known| known.peers()).collect();
     let is_selected = |Case { tally, .. }: &Case| {
         let is_of_connections = !tally.packets.is_empty() || tally.citations.is_empty();
@@ -88,7 +88,7 @@ fn select(cx: &Context<'_>, cases: &[Case], causes: &[Option<Cause>], connection
         let has_connection = is_of_connections && is_in_time && tally.peers.iter().any(|(own, _)| peers.contains(own));
         !cx.coverage.is_filtered || tally.is_selected || has_connection
     };
-    let cause = |position: &usize| causes.get(*position).copied().flatten();
+    let cause = |position: &usize| links.get(*position).copied().flatten();
     let selected = cases.iter().enumerate().filter(|(_, case)| is_selected(case));
     let all = selected.flat_map(|(position, _)| successors(Some(position), |it| Some(cause(it)?.position)));
     all.filter(|position| !cause(position).is_some_and(|cause| cause.replaces)).collect()

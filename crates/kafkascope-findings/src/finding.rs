@@ -94,7 +94,9 @@ impl Finding {
             };
         }
         let mut tally = case.tally.clone();
-        others.iter().for_each(|other| tally.append(&other.tally));
+        for other in others {
+            tally.append(&other.tally);
+        }
         tally.packets.sort_unstable();
         if cx.coverage.is_cut && info.area == Area::Network && tally.citations.is_empty() {
             summary.push_str(" (in whole connections, regardless of the filter)");
@@ -110,7 +112,7 @@ impl Finding {
             severity: case.severity,
             summary,
             advice: match caused_by {
-                Some(cause) => vec![format!("This follows from {cause}.")],
+                Some(rule) => vec![format!("This follows from {rule}.")],
                 None => first_step.into_iter().chain(advice.sentences(library.unwrap_or(Library::Java))).collect(),
             },
             assumes_java: library.is_none() && advice.settings().next().is_some(),

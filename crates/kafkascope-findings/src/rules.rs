@@ -1,4 +1,4 @@
-//! All rules. `rules/README.md` lists their pages, and says how to write one.
+//! All rules. `rules/README.md` says how to write one.
 
 mod connections;
 mod errors;

@@ -107,12 +107,13 @@ impl Cluster {
         Some((leader, replicas.find(|node| self.rack(*node) == Some(rack))?))
     }
 
-    pub(super) fn limits(&self) -> [(bool, &'static str); 3] {
+    pub(super) fn limits(&self) -> [(bool, &'static str); 4] {
         [
             (
                 self.nodes.has_overflowed() || self.servers.has_overflowed() || self.advertised.has_overflowed(),
                 "brokers",
             ),
+            (self.servers.rows().any(|(_, server)| server.duty.has_forgotten()), "periods of leadership"),
             (self.leaders.has_overflowed(), "partitions"),
             (self.misdirected.has_overflowed(), "different errors"),
         ]
@@ -166,7 +167,7 @@ impl Cluster {
         match response.key {
             // A broker that doesn't know the version of the request only returns an error.
             Some(ApiKey::API_VERSIONS) if !response.has(Field::Error) && !response.is_incomplete => {
-                server.offer(response)
+                server.offer(response);
             }
             Some(ApiKey::METADATA) => {
                 server.cluster_id = response.top().name(Field::Cluster).or(server.cluster_id);

@@ -374,7 +374,7 @@ impl Connections {
                 known.first_use.get_or_insert(message.reference());
             }
             (Side::Response, Some(ApiKey::METADATA)) => {
-                known.metadata_responses += u64::from(!message.has(Field::Error))
+                known.metadata_responses += u64::from(!message.has(Field::Error));
             }
             _ => {}
         }

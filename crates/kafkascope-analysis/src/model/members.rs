@@ -1,6 +1,8 @@
 //! How the members of groups behave: their heartbeats, departures, commits and assignments. Times are in nanoseconds.
 
 use arrayvec::ArrayVec;
+use foldhash::fast::RandomState;
+use indexmap::IndexSet;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
@@ -27,6 +29,9 @@ pub struct Members {
     pub static_ids: SmallTable<(Symbol, Symbol), StaticId>,
     /// By the number of the participant.
     pub assignments: Table<usize, Assignments>,
+    /// Number of topics in their subscriptions, and whether one didn't fit.
+    subscribed: usize,
+    is_limited: bool,
 }
 
 /// Times of at least half the session timeout without a sign of life.
@@ -85,17 +90,18 @@ pub struct Assignments {
     pub foreign: Tally,
     pub mismatch: Option<(Symbol, Symbol)>,
     /// Empty if it isn't known.
-    subscription: Vec<Symbol>,
+    subscription: IndexSet<Symbol, RandomState>,
 }
 
 /// The default of group.min.session.timeout.ms.
 const MIN_TIMEOUT: i64 = 6 * Time::SECOND;
-/// Longer subscriptions aren't compared.
-const MAX_TOPICS: usize = 256;
+/// In all subscriptions together.
+const MAX_TOPICS: usize = 1 << 20;
 
 impl Members {
     pub(super) fn has_overflowed(&self) -> bool {
-        self.silences.has_overflowed()
+        self.is_limited
+            || self.silences.has_overflowed()
             || self.departures.has_overflowed()
             || self.last_departures.has_overflowed()
             || self.rejected_commits.has_overflowed()
@@ -107,6 +113,7 @@ impl Members {
         self.assignments.row(event.participant.number).1.change(event);
         self.listen(event);
         match event.change {
+            Change::Admitted => self.subscribe(event.participant.number, event.request),
             Change::Left { member, reason } => self.leave(event, member, reason, clients),
             Change::Joined { was_away: true } => {
                 if let Some(departures) = self.departures.find(&(event.name, event.participant.instance(), None)) {
@@ -152,6 +159,16 @@ impl Members {
         if !rejected.last.is_some_and(|(time, _)| is_recent(time)) {
             rejected.rounds += 1;
             rejected.last = Some((response.time, error.int() == STALE_MEMBER_EPOCH));
+        }
+    }
+
+    fn subscribe(&mut self, participant: usize, request: &Observation<'_>) {
+        let subscription = &mut self.assignments.row(participant).1.subscription;
+        self.subscribed -= std::mem::take(subscription).len();
+        self.is_limited |= self.subscribed >= MAX_TOPICS;
+        if request.is_decoded && self.subscribed < MAX_TOPICS {
+            subscription.extend(request.rows_with(Field::Subscribed).filter_map(|(_, topic)| topic.name()));
+            self.subscribed += subscription.len();
         }
     }
 
@@ -203,16 +220,11 @@ impl Members {
 
 impl Assignments {
     fn change(&mut self, event: &GroupEvent<'_, '_>) {
-        let GroupEvent { participant, message, request, .. } = *event;
+        let GroupEvent { participant, message, .. } = *event;
         let is_idle = participant.is_member() && participant.has_partitions == Some(false);
         self.longest_idle = self.longest_idle.max(self.idle_since.map_or(0, |since| message.time.since(since)));
         self.idle_since.take_if(|_| !is_idle);
         match event.change {
-            Change::Admitted => {
-                let topics: Vec<_> =
-                    request.rows_with(Field::Subscribed).filter_map(|(_, topic)| topic.name()).collect();
-                self.subscription = if request.is_decoded && topics.len() <= MAX_TOPICS { topics } else { Vec::new() };
-            }
             Change::Assigned if is_idle && self.idle_since.is_none() => {
                 self.idle_since = Some(message.time);
                 self.empty.add(message, message.rows_with(Field::Assigned).next().map(|(_, fact)| fact));

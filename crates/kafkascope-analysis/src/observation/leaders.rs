@@ -75,11 +75,13 @@ impl Validity {
 /// Memory for the lists of one thread.
 const MAX_CACHED: usize = 16 << 20;
 
+type Versioned = (Option<i16>, Arc<LeaderList>);
+
 /// Reads lists on one thread.
 #[derive(Debug, Default)]
 pub(super) struct LeaderReader {
-    /// By the bytes of the topics in a Metadata response, each with its version.
-    cache: HashMap<Box<[u8]>, (Option<i16>, Arc<LeaderList>)>,
+    /// By the bytes of the topics in a Metadata response.
+    cache: HashMap<Box<[u8]>, Versioned>,
     size: usize,
 }
 

@@ -90,10 +90,12 @@ fn produced(batches: &[(&'static str, u8, i64, usize)], value: &str) -> Vec<u8> 
 fn closed_window(milliseconds: u64) -> Vec<u8> {
     let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
     scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
-    scenario.segment(link, Side::Response, 0x10, &[]);
-    // The window is followed by the checksum and the urgent pointer.
-    scenario.capture.last_chunk_mut::<6>().unwrap().fill(0);
-    scenario.wait(milliseconds);
+    for _ in 0..2 {
+        scenario.segment(link, Side::Response, 0x10, &[]);
+        // The window is followed by the checksum and the urgent pointer.
+        scenario.capture.last_chunk_mut::<6>().unwrap().fill(0);
+        scenario.wait(milliseconds / 2);
+    }
     scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
     scenario.capture
 }

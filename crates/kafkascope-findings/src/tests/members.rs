@@ -30,7 +30,13 @@ impl Member {
         scenario.exchange(self.link, ApiKey::JOIN_GROUP, 9, &request, &response);
         // Version 0, partition 0 of topic `t`, no user data.
         let assignment = Datum::Bytes(Some(b"\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\xff\xff\xff\xff".to_vec()));
-        scenario.exchange(self.link, ApiKey::SYNC_GROUP, 5, &self.values(), &[("assignment", assignment)]);
+        scenario.exchange(
+            self.link,
+            ApiKey::SYNC_GROUP,
+            5,
+            &self.values(),
+            &[("protocolType", text("consumer")), ("assignment", assignment)],
+        );
     }
 
     pub(crate) fn leave(self, scenario: &mut Scenario, reason: &str) {

@@ -89,8 +89,8 @@ impl Fetching {
         else {
             return;
         };
-        let may_wait = max_wait.int() > EmptyPolls::MAX_WAIT_MS && min_bytes.int() > 0;
-        if may_wait || response.has_records() || response.has(Field::Error) || response.is_incomplete {
+        let is_patient = max_wait.int() > EmptyPolls::MAX_WAIT_MS && min_bytes.int() > 0;
+        if is_patient || response.has_records() || response.has(Field::Error) || response.is_incomplete {
             return;
         }
         let polls = self.empty_polls.row(request.instance()).1;

@@ -20,6 +20,10 @@ impl Duty {
     /// A shutdown takes at most this long after the partitions have moved.
     pub const SHUTDOWN: i64 = 15 * Time::SECOND;
 
+    pub(super) fn has_forgotten(&self) -> bool {
+        [&self.leading, &self.relieved, &self.absent, &self.declining].iter().any(|periods| periods.has_forgotten)
+    }
+
     pub(super) fn lead(&mut self, time: Time) {
         self.leading.add(time, |last| self.relieved.last() < Some(last) && time.since(last) < Time::SECOND);
     }
@@ -40,11 +44,14 @@ impl Duty {
     }
 }
 
-const MAX_PERIODS: usize = 1024;
+const MAX_PERIODS: usize = 1 << 12;
 
 /// The latest periods, in order.
 #[derive(Debug, Default)]
-pub struct Periods(VecDeque<(Time, Time)>);
+pub struct Periods {
+    latest: VecDeque<(Time, Time)>,
+    has_forgotten: bool,
+}
 
 impl Periods {
     /// The start of the first period that overlaps with a range of time.
@@ -58,20 +65,21 @@ impl Periods {
     }
 
     pub fn last(&self) -> Option<Time> {
-        self.0.back().map(|(_, last)| *last)
+        self.latest.back().map(|(_, last)| *last)
     }
 
     fn within(&self, from: Time, to: Time) -> impl DoubleEndedIterator<Item = &(Time, Time)> {
-        self.0.iter().filter(move |(first, last)| *last >= from && *first <= to)
+        self.latest.iter().filter(move |(first, last)| *last >= from && *first <= to)
     }
 
     fn add(&mut self, time: Time, continues: impl FnOnce(Time) -> bool) {
-        match self.0.back_mut() {
+        match self.latest.back_mut() {
             Some((_, last)) if continues(*last) => *last = time,
-            _ => self.0.push_back((time, time)),
+            _ => self.latest.push_back((time, time)),
         }
-        if self.0.len() > MAX_PERIODS {
-            self.0.pop_front();
+        if self.latest.len() > MAX_PERIODS {
+            self.latest.pop_front();
+            self.has_forgotten = true;
         }
     }
 }

@@ -30,7 +30,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if applies && reported.insert(attempts.path) {
             let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections).count(syns);
             case.also(Subject::ALL.broker(broker)).filter("api=Metadata type=response").variant(variant);
-            listing.into_iter().for_each(|(_, responses)| case.tally.cite_also(responses));
+            if let Some((_, responses)) = listing {
+                case.tally.cite_also(responses);
+            }
             case.with("name", listing.filter(|_| by_address.is_none()).and_then(|(name, _)| *name));
             case.with("is_refused", is_refused).with("is_blocked", is_blocked);
             case.with("is_back", back.is_some()).with("is_lost", lost.is_some());

@@ -69,7 +69,7 @@ fn reason(tls: &Handshake, transport: &Transport, end: Time) -> Option<Reason> {
 
 fn by_client(tls: &Handshake, broker: SocketAddr) -> Reason {
     let day = |time: Time| Some(time.write_rfc3339(&mut [0; Time::TEXT_LENGTH]).chars().take(10).collect());
-    let issuer = tls.certificate.as_ref().and_then(|it| it.issuer.as_deref()).map(|name| escaped(name).into());
+    let issuer = tls.certificate.as_ref().and_then(|it| it.issuer.as_deref()).map(escaped);
     let host = tls.server_name.as_deref().map_or_else(|| broker.ip().to_string().into(), String::from_utf8_lossy);
     match (&tls.certificate, tls.alert.and_then(|alert| alert.description)) {
         (_, Some(UNKNOWN_CA)) => ("untrusted", issuer),

@@ -1,0 +1,172 @@
+//! Writes findings: as text, or for programs and services.
+
+mod baseline;
+mod documents;
+mod html;
+mod live;
+mod text;
+
+use std::cell::Cell;
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::filter::Matcher;
+use kafkascope_analysis::observation::Needs;
+use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
+use kafkascope_analysis::stats::Intervals;
+use kafkascope_base::units;
+use kafkascope_findings::{Checked, Finding, Severity, Thresholds};
+
+pub use self::baseline::Baseline;
+pub use self::live::watch;
+pub use self::text::{explain, list};
+use super::format::FormatOptions;
+use super::html::{Contents, Subject};
+
+/// Output formats of `check`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum CheckFormat {
+    /// One paragraph per finding
+    Text,
+    /// One object per finding
+    Json,
+    /// For code scanning services
+    Sarif,
+    /// For test reports of CI systems
+    Junit,
+    /// For issues and pull requests
+    Markdown,
+    /// A web page with evidence, a timeline and tables
+    Html,
+}
+
+/// What to check, and how to write it.
+#[derive(Debug)]
+pub struct CheckOptions {
+    pub format: CheckFormat,
+    pub thresholds: Thresholds,
+    pub baseline: Baseline,
+    /// Write all findings, instead of what fits on a screen.
+    pub all: bool,
+    /// Lines of the screen.
+    pub height: usize,
+    /// Name of the capture.
+    pub source: PathBuf,
+    pub subject: Subject,
+    /// Of the records in a web page.
+    pub contents: Contents,
+    /// Set before the report is written, which may fail.
+    pub verdict: Cell<Option<Verdict>>,
+}
+
+/// What decides whether a capture passes `--fail-on`.
+#[derive(Debug, Clone, Copy)]
+pub struct Verdict {
+    /// The highest severity that was found.
+    pub worst: Option<Severity>,
+    /// Why finding nothing would mean nothing.
+    pub inconclusive: Option<&'static str>,
+    pub is_damaged: bool,
+}
+
+/// What was examined and found.
+#[derive(Debug)]
+struct Results<'c, 'p> {
+    findings: Vec<Finding>,
+    /// Findings of the baseline, which are left out.
+    known: usize,
+    checked: &'c Checked,
+    analysis: &'c Analysis<'p>,
+    summary: &'c Summary,
+}
+
+impl Results<'_, '_> {
+    /// Why finding nothing would mean nothing.
+    fn inconclusive(&self) -> Option<&'static str> {
+        let coverage = &self.analysis.models().coverage;
+        let examined = &coverage.selected;
+        if examined.messages == 0 {
+            Some(if self.summary.messages.messages == 0 {
+                "no Kafka messages"
+            } else {
+                "no message matches the filter"
+            })
+        } else if self.summary.is_one_way() {
+            Some("only one direction was captured")
+        } else if coverage.asked > 0 && coverage.answered == 0 && !coverage.is_cut {
+            Some("no request has a response")
+        } else if self.checked.unexamined.lacks_schemas {
+            Some("the schemas of half of the keys and values or more aren't available")
+        } else {
+            // A short snap length leaves only the smallest messages.
+            (examined.undecoded * 2 >= examined.messages)
+                .then_some("half of the messages or more are truncated or can't be decoded")
+        }
+    }
+
+    /// What couldn't be examined, as sentences.
+    fn caveats(&self) -> Vec<String> {
+        let (mut lines, mut missing) = (Vec::new(), self.summary.missing());
+        let undecoded = self.analysis.models().coverage.selected.undecoded;
+        // Otherwise it would only repeat the number of truncated messages.
+        if undecoded > 0 && undecoded != self.summary.messages.truncated {
+            missing.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
+        }
+        missing.extend(self.checked.unexamined.texts.iter().cloned());
+        if !missing.is_empty() {
+            lines.push(format!("Incomplete: {}", missing.join(", ")));
+        }
+        if !self.summary.limits.is_empty() {
+            let text = "There may be more: to examine less at a time, use --from and --to, or a slice";
+            lines.push(text.to_owned());
+        }
+        lines
+    }
+}
+
+/// What was examined, and what is healthy, as sentences.
+pub fn closing(analysis: &Analysis<'_>, checked: &Checked, summary: &Summary) -> Vec<String> {
+    text::closing(&Results { findings: checked.findings.clone(), known: 0, checked, analysis, summary })
+}
+
+/// Reads messages and writes what is wrong with them.
+pub fn write<'p>(
+    input: Input<'_, 'p>,
+    check: &CheckOptions,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let decoding = options.decoding;
+
+    let replay = match &input {
+        Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input)),
+        _ => None,
+    };
+    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    if check.format == CheckFormat::Html {
+        analysis = analysis.with_statistics(Intervals::adaptive());
+    }
+    let mut summary = pipeline::run_relayed(input, &mut analysis)?;
+    summary.limits.extend(analysis.limits());
+    let checked = &kafkascope_findings::check(&analysis, &check.thresholds);
+    let findings = check.baseline.remove_from(&checked.findings);
+    let known = checked.findings.len() - findings.len();
+    let results = Results { findings, known, checked, analysis: &analysis, summary: &summary };
+    check.verdict.set(Some(Verdict {
+        worst: results.findings.iter().map(|finding| finding.severity).max(),
+        inconclusive: results.inconclusive(),
+        is_damaged: summary.input_errors > 0,
+    }));
+    let text = match check.format {
+        CheckFormat::Text => text::page(&results, check, options),
+        CheckFormat::Json => documents::json(&results.findings),
+        CheckFormat::Sarif => documents::sarif(&results, &check.source),
+        CheckFormat::Junit => documents::junit(&results),
+        CheckFormat::Markdown => documents::markdown(&results.findings, &text::closing(&results)),
+        CheckFormat::Html => html::report(&results, &replay.ok_or(io::ErrorKind::NotSeekable)?, check, options)?,
+    };
+    out.write_all(text.as_bytes())?;
+    Ok(summary)
+}
