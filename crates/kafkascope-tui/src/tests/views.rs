@@ -130,7 +130,7 @@ fn ladder_has_the_same_rebalances_with_a_filter() {
         let all = rebalances(ui.text());
         assert!(all[1].contains("thumbnails-2 joined, 2 members, took 577.8 ms"), "{all:?}");
         ui.press("f \"group=thumbnails and response\" enter");
-        assert!(!ui.text().contains('►'), "{}", ui.text());
+        assert!(!ui.text().contains('├'), "{}", ui.text());
         assert_eq!(rebalances(ui.text()), all);
     });
 }
