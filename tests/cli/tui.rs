@@ -16,17 +16,16 @@ impl Terminal {
     /// Runs a shell command in a terminal of this size. Returns `None` without tmux.
     fn start(name: &str, (width, height): (u16, u16), command: &str) -> Option<Self> {
         let socket = format!("kafkascope-{name}-{}", std::process::id());
-        let terminal = Self { socket };
         let (width, height) = (width.to_string(), height.to_string());
         let program = format!("PATH='{}':$PATH; {command}; echo ENDED $?; sleep 60", folder());
         let started = Command::new("tmux")
-            .args(["-L", &terminal.socket, "-f", "/dev/null", "new-session", "-d", "-x", &width, "-y", &height])
+            .args(["-L", &socket, "-f", "/dev/null", "new-session", "-d", "-x", &width, "-y", &height])
             .args(["sh", "-c", &program])
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             .env("TERM", "xterm-256color")
             .output();
         match started {
-            Ok(output) if output.status.success() => Some(terminal),
+            Ok(output) if output.status.success() => Some(Self { socket }),
             other => {
                 kafkascope_testing::skip(&format!("cannot run tmux ({other:?})"));
                 None
