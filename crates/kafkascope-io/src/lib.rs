@@ -2,6 +2,7 @@
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 pub mod live;
 pub mod notes;

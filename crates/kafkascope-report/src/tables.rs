@@ -88,7 +88,7 @@ pub fn write<'p>(
     write_only(input, layout, None, options, out)
 }
 
-/// Like [`write`], but only messages with these ascending numbers have rows. The others add to their history.
+/// Like [`write()`], but only messages with these ascending numbers have rows. The others add to their history.
 pub fn write_only<'p>(
     input: Input<'_, 'p>,
     layout: TableLayout,
