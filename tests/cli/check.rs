@@ -126,7 +126,7 @@ fn a_filter_does_not_change_rebalances() {
     let stats = ["stats", "-q", "--by", "rebalance", "--format", "csv", &capture("rebalance-loop.pcap")];
     let (all, selected) = (stdout(&stats), stdout(&[&stats[..], &["-f", "client_id=thumbnails-1"]].concat()));
     assert!(
-        selected.contains("member left,thumbnails-2") && selected.lines().all(|row| all.contains(row)),
+        selected.contains("member timed out,thumbnails-2") && selected.lines().all(|row| all.contains(row)),
         "{selected}"
     );
 }

@@ -26,13 +26,23 @@ pub(crate) struct Case {
     pub figures: Vec<(&'static str, Figure)>,
     pub variant: Cow<'static, str>,
     pub conditions: String,
+    pub listed: Listed,
     pub also: Subject,
+    pub extent: i64,
     pub rank: Option<i64>,
     /// Tells apart findings with the same name and filter.
     pub kind: Option<&'static str>,
     /// The members of its group that are to blame, and the topics that it affects. Causes are linked by them.
     pub members: Vec<Client>,
     pub topics: Vec<Symbol>,
+}
+
+/// The end of a filter that lists what occurred. It differs between the instances that have one problem.
+#[derive(Debug, Default)]
+pub(crate) struct Listed {
+    pub items: Vec<String>,
+    pub separator: &'static str,
+    pub end: &'static str,
 }
 
 impl Cases {
@@ -46,7 +56,9 @@ impl Cases {
             figures: Vec::new(),
             variant: Cow::Borrowed(""),
             conditions: String::new(),
+            listed: Listed::default(),
             also: Subject::ALL,
+            extent: 0,
             rank: None,
             kind: None,
             members: Vec::from_iter(subject.client),
@@ -65,6 +77,22 @@ impl Case {
     /// Narrows the subject's filter down to the messages concerned. Baselines have the result, so it must not change.
     pub(crate) fn filter(&mut self, conditions: impl Into<String>) -> &mut Self {
         self.conditions = conditions.into();
+        self
+    }
+
+    /// Like [`Case::filter`], for conditions that end with a list: their start, the separator and their end.
+    pub(crate) fn filter_list(
+        &mut self,
+        [start, separator, end]: [&'static str; 3],
+        items: impl Iterator<Item = String>,
+    ) -> &mut Self {
+        self.listed = Listed { items: items.collect(), separator, end };
+        self.filter(start)
+    }
+
+    /// Says how bad it is, if the count doesn't. A finding about several instances describes the worst.
+    pub(crate) fn extent(&mut self, extent: impl TryInto<i64>) -> &mut Self {
+        self.extent = extent.try_into().unwrap_or(i64::MAX);
         self
     }
 

@@ -48,7 +48,9 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
     let cause_name = |position| Some(cases.get(cause_of(position)?)?.info.name);
     let reported = cases.iter().enumerate().filter(|(position, _)| reported.contains(position));
     let (mut findings, mut folded_into) = (Ordered::default(), HashMap::default());
-    for family in folding::fold(reported.map(|(position, case)| (position, case, cause_name(position))), &cx.names) {
+    for mut family in folding::fold(reported.map(|(position, case)| (position, case, cause_name(position))), &cx.names)
+    {
+        family.sort_by_key(|(_, case)| Reverse((case.severity, case.extent)));
         let Some(((first, worst), others)) = family.split_first() else { continue };
         let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
         findings.insert(*first, Finding::new(cx, worst, &others, cause_name(*first)));

@@ -1,5 +1,7 @@
 //! Cases in words.
 
+use foldhash::fast::RandomState;
+use indexmap::IndexSet;
 use kafkascope_analysis::model::{Citation, Library, Subject};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -46,6 +48,8 @@ pub struct Finding {
 pub struct Identity {
     /// The filter of a finding about it alone, and of one about its whole family.
     pub filters: [String; 2],
+    /// They go on with a list of what occurred, which may differ.
+    pub have_list: bool,
     pub severity: Severity,
 }
 
@@ -101,10 +105,14 @@ impl Finding {
         if cx.coverage.is_cut && info.area == Area::Network && tally.citations.is_empty() {
             summary.push_str(" (in whole connections, regardless of the filter)");
         }
+        let listed: IndexSet<&str, RandomState> =
+            all().flat_map(|case| &case.listed.items).map(String::as_str).collect();
+        let list = Vec::from_iter(listed).join(case.listed.separator) + case.listed.end;
         let advice = info.advice(&case.variant);
         let first_step = (!info.first_step.is_empty()).then(|| fill(&info.first_step));
         let identity = |case: &Case| Identity {
             filters: [filter(case.subject, case, names), family_filter.clone()],
+            have_list: !case.listed.items.is_empty(),
             severity: case.severity,
         };
         Self {
@@ -119,7 +127,7 @@ impl Finding {
             caused_by,
             client: case.subject.client.filter(|_| has_one_name).map(|client| names.client(client)),
             cases: all().map(identity).collect(),
-            filter: if has_one_name { filter(case.subject, case, names) } else { family_filter },
+            filter: if has_one_name { filter(case.subject, case, names) } else { family_filter } + &list,
             kind: case.kind,
             count: all().map(|case| case.count).fold(0, u64::saturating_add),
             evidence: tally.citations,

@@ -37,6 +37,8 @@ impl<'n> Family<'n> {
             Self::Id(_) => filter(case.subject, case, names),
             Self::Numbered(stem) => format!("client_id={} {rest}", literal(&pattern(stem))).trim_end().to_owned(),
             Self::Hosts if rest.is_empty() => case.also.filter(names),
+            // Without the broker, a baseline would accept the same problem with any other one.
+            Self::Hosts if case.subject.broker.is_none() => format!("{} or {rest}", case.also.filter(names)),
             Self::Hosts => rest,
         }
     }

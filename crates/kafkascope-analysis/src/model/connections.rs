@@ -197,7 +197,8 @@ pub struct Connections {
     by_packet: HashMap<u64, usize>,
     /// Servers that have spoken Kafka.
     speakers: Table<SocketAddr, ()>,
-    has_forgotten: bool,
+    /// There were too many to keep all.
+    pub has_forgotten: bool,
 }
 
 /// Decides which servers are brokers.

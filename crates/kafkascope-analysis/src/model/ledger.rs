@@ -261,6 +261,7 @@ impl Ledger {
                     || self.commit_lags.has_overflowed(),
                 "consumers of partitions",
             ),
+            (self.positions.out_of_range.has_overflowed(), "different errors"),
             (self.owners.has_overflowed(), "assignments"),
             (has_more_commits || self.has_lost_commits, "committed offsets"),
             (self.has_lost_times, "batches between producers and consumers"),

@@ -207,7 +207,7 @@ impl<T: AsRef<Tally> + Default> Bursts<T> {
     pub(super) fn at_keeping(&mut self, time: Time, max_pause: i64, is_kept: impl FnOnce(&T) -> bool) -> &mut T {
         if self.current.as_ref().last().is_some_and(|last| time.since(last) > max_pause) {
             let ended = mem::take(&mut self.current);
-            if ended.as_ref().count > self.earlier.as_ref().count && is_kept(&ended) {
+            if rank(&ended) > rank(&self.earlier) && is_kept(&ended) {
                 self.earlier = ended;
             }
         }
@@ -216,6 +216,11 @@ impl<T: AsRef<Tally> + Default> Bursts<T> {
 
     /// The burst with the most messages.
     pub fn longest(&self) -> &T {
-        if self.current.as_ref().count >= self.earlier.as_ref().count { &self.current } else { &self.earlier }
+        if rank(&self.current) >= rank(&self.earlier) { &self.current } else { &self.earlier }
     }
+}
+
+/// A longer burst must not hide the one that a filter asks for.
+fn rank(burst: &impl AsRef<Tally>) -> (bool, u64) {
+    (burst.as_ref().is_selected, burst.as_ref().count)
 }

@@ -26,7 +26,6 @@ pub enum Field {
     /// Elements of arrays of partitions: assigned to a member, or removed from a fetch session.
     AssignedPartition,
     Forgotten,
-
     HeartbeatInterval,
     /// Generation of a classic group, or epoch of a member.
     Generation,

@@ -1,10 +1,11 @@
 //! Thresholds and causes apply to instances, and findings count them.
 
-use kafkascope_analysis::codes::UNKNOWN_TOPIC_OR_PARTITION;
+use kafkascope_analysis::codes::{NOT_COORDINATOR, UNKNOWN_TOPIC_OR_PARTITION};
+use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
-use super::scenario::{Link, Scenario, int, text};
-use crate::Finding;
+use super::scenario::{Link, Scenario, analyze, int, text};
+use crate::{Finding, Thresholds};
 
 /// Each client, with its host, asks for a missing topic once a second.
 fn asking(clients: &[(&'static str, u8)], times: usize) -> Vec<Finding> {
@@ -51,8 +52,10 @@ fn many_hosts_are_one_finding_for_each_broker() {
         scenario.segment(Link("", host.into(), broker), Side::Request, 0x02, &[]);
         scenario.segment(Link("", host.into(), broker), Side::Response, 0x14, &[]);
     }
-    let found: Vec<_> = scenario.findings().iter().map(|finding| (finding.info.name, finding.cases.len())).collect();
+    let findings = scenario.findings();
+    let found: Vec<_> = findings.iter().map(|finding| (finding.info.name, finding.cases.len())).collect();
     assert_eq!(found, [("unreachable-broker", 3), ("unreachable-broker", 1)]);
+    assert_eq!(findings[0].filter, "broker=10.0.0.1:9092 or api=Metadata type=response");
 }
 
 #[test]
@@ -69,5 +72,48 @@ fn a_cause_only_explains_what_happens_on_its_paths() {
         }
         let unanswered = scenario.findings().into_iter().find(|finding| finding.info.name == "unanswered-requests");
         assert_eq!(unanswered.unwrap().caused_by, cause, "{brokers:?}");
+    }
+}
+
+#[test]
+fn a_finding_describes_the_worst_instance_and_selects_the_messages_of_all() {
+    let mut scenario = Scenario::new();
+    for (host, api, pauses) in [(10, ApiKey::METADATA, &[1000; 3][..]), (11, ApiKey::HEARTBEAT, &[9000])] {
+        scenario.host = host;
+        let link = Link("shop", host.into(), 1);
+        for pause in pauses {
+            scenario.exchange(link, api, 4, &[], &[("throttleTimeMs", int(*pause))]);
+            scenario.wait(pause.unsigned_abs());
+        }
+        scenario.request(link, api, 4, &[]);
+        scenario.wait(6000);
+        scenario.close(link, Side::Request);
+    }
+    let [throttling, unanswered] = &scenario.findings()[..] else { panic!() };
+    assert!(throttling.summary.starts_with("shop had to pause for 9 s"), "{}", throttling.summary);
+    assert_eq!(unanswered.filter, "client_id=shop type=request api in {Metadata, Heartbeat}");
+}
+
+#[test]
+fn a_longer_burst_does_not_hide_a_selected_one() {
+    let mut scenario = Scenario::new();
+    for (broker, count) in [(1, 8), (2, 9), (3, 10)] {
+        for _ in 0..count {
+            scenario.exchange(
+                Link("shop", 1, broker),
+                ApiKey::HEARTBEAT,
+                4,
+                &[],
+                &[("errorCode", int(NOT_COORDINATOR))],
+            );
+            scenario.wait(1000);
+        }
+        scenario.wait(60_000);
+    }
+    for (filter, count) in [(None, 10), (Some("broker=10.0.0.1:9092"), 8)] {
+        let checked = analyze(scenario.capture.clone(), &Decoders::default(), filter, |it| {
+            crate::check(it, &Thresholds::default())
+        });
+        assert_eq!(checked.findings[0].count, count);
     }
 }

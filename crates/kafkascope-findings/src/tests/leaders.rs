@@ -33,7 +33,7 @@ fn led_by_1() -> Scenario {
 }
 
 fn leader(scenario: &Scenario) -> Option<i64> {
-    scenario.analyze(|analysis| analysis.models().cluster.leaders.all().next().map(|(_, leader)| leader))
+    scenario.analyze(|analysis| analysis.models().cluster.leaders.all().next()?.1.leader())
 }
 
 #[test]
@@ -103,4 +103,13 @@ fn the_controller_names_leaders_unless_it_refuses() {
         scenario.exchange(to(3), alter_partition, 1, &[], &response);
         assert_eq!(leader(&scenario), Some(expected));
     }
+}
+
+#[test]
+fn a_topic_of_another_cluster_is_no_change() {
+    let mut scenario = Scenario::new();
+    for (node, cluster) in [(1, "source"), (2, "mirror"), (1, "source")] {
+        metadata(&mut scenario, node, (node.into(), 0), &[("clusterId", text(cluster))]);
+    }
+    assert_eq!((leader(&scenario), scenario.analyze(|it| it.models().timeline.events().len())), (None, 0));
 }

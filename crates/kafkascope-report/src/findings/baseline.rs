@@ -1,15 +1,15 @@
 //! Findings that are already known.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
-use kafkascope_findings::{Finding, Severity};
+use kafkascope_findings::{Finding, Identity, Severity};
 use serde_json::Value;
 
 /// Findings that are not reported again.
 #[derive(Debug, Default)]
 pub struct Baseline {
     /// Name, kind, filter and severity.
-    known: HashSet<(String, Option<String>, String, Severity)>,
+    known: BTreeSet<(String, Option<String>, String, Severity)>,
     /// It is from a release that didn't name causes, so it only has their symptoms.
     has_only_symptoms: bool,
 }
@@ -47,17 +47,20 @@ impl Baseline {
 
     /// Figures may differ, so only the kind of finding and its subject are compared. A more serious one is new.
     fn has(&self, finding: &Finding) -> bool {
-        let has = |filter: &str, severity| {
-            self.known.contains(&(
-                finding.info.name.to_owned(),
-                finding.kind.map(str::to_owned),
-                unquoted(filter),
-                severity,
-            ))
-        };
-        finding.cases.iter().all(|case| {
-            let mut severities = Severity::ALL.into_iter().filter(|severity| *severity >= case.severity);
-            severities.any(|severity| case.filters.iter().any(|filter| has(filter, severity)))
+        // The errors of replicas can be repeated ones together, and single ones for each.
+        let names = [finding.info.name]
+            .into_iter()
+            .chain((finding.info.name == "rejected-request").then_some("repeated-errors"));
+        finding.cases.iter().all(|case| names.clone().any(|name| self.has_case(name, finding.kind, case)))
+    }
+
+    fn has_case(&self, name: &str, kind: Option<&str>, case: &Identity) -> bool {
+        case.filters.iter().map(|filter| unquoted(filter)).any(|first| {
+            let last = if case.have_list { format!("{first}{}", char::MAX) } else { first.clone() };
+            let key = |filter, severity| (name.to_owned(), kind.map(str::to_owned), filter, severity);
+            self.known
+                .range(key(first, Severity::Note)..=key(last, Severity::Error))
+                .any(|known| known.3 >= case.severity)
         })
     }
 }

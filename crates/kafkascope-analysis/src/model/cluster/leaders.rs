@@ -31,18 +31,26 @@ pub struct Leadership {
     server: SocketAddr,
     /// The broker has said since then that it isn't the leader.
     is_disowned: bool,
+    /// The id of its cluster, and whether another cluster has a topic that can't be told from it.
+    cluster: Option<Symbol>,
+    is_ambiguous: bool,
 }
 
 impl Leadership {
     /// `None` if the partition has no leader, or has one that the capture doesn't show.
     pub fn leader(&self) -> Option<i64> {
-        self.leader.filter(|_| !self.is_disowned)
+        self.leader.filter(|_| !self.is_disowned && !self.is_ambiguous)
+    }
+
+    /// Also if that may be outdated.
+    pub fn last_leader(&self) -> Option<i64> {
+        self.leader
     }
 
     /// Returns whether anything has changed.
     fn update(&mut self, place: Place, led: &Led, message: &Observation<'_>, timeline: &mut Timeline) -> bool {
         // Brokers learn of a change one after the other. If the same one goes back, the topic was created again.
-        if led.epoch.is_some() && led.epoch < self.epoch && message.broker != self.server {
+        if self.is_ambiguous || led.epoch.is_some() && led.epoch < self.epoch && message.broker != self.server {
             return false;
         }
         let mut note = |kind| timeline.add(Subject::ALL.place(place), kind, message.reference());
@@ -74,9 +82,8 @@ impl Leaders {
         self.get(place)?.leader()
     }
 
-    /// The partitions whose leaders are known.
-    pub fn all(&self) -> impl Iterator<Item = (Place, i64)> {
-        self.partitions.rows().filter_map(|(place, known)| Some((*place, known.as_ref()?.leader()?)))
+    pub fn all(&self) -> impl Iterator<Item = (Place, &Leadership)> {
+        self.partitions.rows().filter_map(|(place, known)| Some((*place, known.as_ref()?)))
     }
 
     pub(super) fn has_overflowed(&self) -> bool {
@@ -102,6 +109,7 @@ impl Leaders {
         if key.and_then(|key| self.applied.get(&key)) == Some(&self.revision) {
             return;
         }
+        let cluster = message.top().name(Field::Cluster);
         for (topic, partitions) in &list.topics {
             let topic = names.add_topic(topic);
             for led in partitions {
@@ -114,7 +122,10 @@ impl Leaders {
                     since: message.reference(),
                     server: message.broker,
                     is_disowned: false,
+                    cluster,
+                    is_ambiguous: false,
                 });
+                known.is_ambiguous |= cluster.is_some_and(|id| *known.cluster.get_or_insert(id) != id);
                 self.revision += u64::from(known.update(place, led, message, timeline));
             }
         }

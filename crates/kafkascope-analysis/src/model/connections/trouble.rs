@@ -81,7 +81,9 @@ impl Trouble {
             login.responses.add(response, Some(error));
         }
         if let Some(time) = slow_transfer(response)
-            && self.slowest_transfer.is_none_or(|(_, slowest)| slowest < time)
+            && self
+                .slowest_transfer
+                .is_none_or(|(known, slowest)| (known.is_match, slowest) < (response.is_match, time))
         {
             self.slowest_transfer = Some((response.reference(), time));
         }

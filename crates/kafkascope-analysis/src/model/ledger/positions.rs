@@ -17,6 +17,8 @@ const EARLIEST: i64 = -2;
 #[derive(Debug, Default)]
 pub struct Positions {
     pub all: Table<(Instance, Place), Position>,
+    /// Apart from the others, so that healthy consumers leave room for them.
+    pub out_of_range: Table<(Instance, Place), OutOfRange>,
 }
 
 #[derive(Debug, Default)]
@@ -31,7 +33,6 @@ pub struct Position {
     /// As a bit set.
     codecs: u8,
     pub first_start: Option<Box<FirstStart>>,
-    pub out_of_range: Option<Box<OutOfRange>>,
 }
 
 /// The latest records that a consumer got.
@@ -90,11 +91,13 @@ impl Positions {
 
     pub(super) fn fetch(&mut self, request: &Observation<'_>) {
         for (row, offset) in request.rows_with(Field::FetchOffset) {
-            let (Some(position), offset) = (self.find(request, row), offset.int()) else { continue };
-            if let Some(start) = &mut position.first_start {
+            let (Some(key), offset) = (row.place().map(|place| (request.instance(), place)), offset.int()) else {
+                continue;
+            };
+            if let Some(start) = self.all.find(&key).and_then(|position| position.first_start.as_mut()) {
                 start.fetched.get_or_insert(offset);
             }
-            match &mut position.out_of_range {
+            match self.out_of_range.find(&key) {
                 Some(it) if it.requested == Some(offset) => it.is_ahead |= it.connection != request.connection,
                 Some(it) if it.connection == request.connection => it.next = it.next.or(Some(offset)),
                 _ => {}
@@ -104,18 +107,24 @@ impl Positions {
 
     pub(super) fn fetched(&mut self, response: &Observation<'_>, sessions: &Sessions) {
         for (row, place) in response.partitions() {
-            let Some(position) = self.all.entry((response.instance(), place)) else { continue };
+            let key = (response.instance(), place);
             if let Some(error) = row.get(Field::Error).filter(|error| error.int() == OFFSET_OUT_OF_RANGE) {
-                let (connection, requested) = (response.connection, sessions.offset(response.connection, place));
-                let new = || Box::new(OutOfRange { connection, requested, ..OutOfRange::default() });
-                let out_of_range = position.out_of_range.get_or_insert_with(new);
+                let out_of_range = self.out_of_range.row(key).1;
+                if out_of_range.responses.count == 0 {
+                    out_of_range.connection = response.connection;
+                    out_of_range.requested = sessions.offset(response.connection, place);
+                }
                 out_of_range.responses.add(response, Some(error));
                 out_of_range.is_ahead = false;
             }
             let offset = |field| row.int(field).filter(|offset| *offset >= 0);
-            if let Some(out_of_range) = &mut position.out_of_range {
+            if let Some(out_of_range) = self.out_of_range.find(&key) {
                 out_of_range.log = out_of_range.log.or(offset(Field::LogStartOffset).zip(offset(Field::HighWatermark)));
             }
+            let has_records = row.int(Field::Records) > Some(0);
+            let Some(position) = (if has_records { self.all.entry(key) } else { self.all.find(&key) }) else {
+                continue;
+            };
             if let Some(start) = &mut position.first_start {
                 start.log_start = start.log_start.max(offset(Field::LogStartOffset).unwrap_or(0));
             }

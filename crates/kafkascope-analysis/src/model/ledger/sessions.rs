@@ -5,6 +5,7 @@
 
 use kafkascope_base::time::Time;
 
+use super::owners::Owners;
 use super::trend::Trend;
 use crate::bounded::Table;
 use crate::model::tally::Tally;
@@ -14,7 +15,7 @@ use crate::observation::{Fact, Field, Instance, Observation, Place};
 pub struct Sessions {
     /// By connection.
     sessions: Table<u64, Session>,
-    partitions: Table<(u64, Place), Fetched>,
+    partitions: Table<(u64, Place), Fetched, { 1 << 17 }>,
 }
 
 #[derive(Debug, Default)]
@@ -28,6 +29,8 @@ struct Session {
     capacity: i64,
     /// Time of the last response.
     answered: Time,
+    /// The total of the long pauses between its fetches, in nanoseconds.
+    paused: i64,
     starved: Option<Box<Starved>>,
 }
 
@@ -59,6 +62,9 @@ pub struct Block {
     pub responses: Tally,
     pub stable_offset: i64,
     pub high_watermark: i64,
+    /// The last response that had the partition, and [`Session::paused`] at the first one and at that one.
+    listed: Time,
+    paused: (i64, i64),
     /// It lasts until the last response of the session, because the partition is still part of that.
     is_open: bool,
 }
@@ -76,7 +82,13 @@ impl Fetched {
     }
 
     /// `asked_until` is the end of a block that this response doesn't continue.
-    fn settle<'p>(&mut self, response: &Observation<'p>, stable: &Fact<'p>, watermark: i64, asked_until: Time) {
+    fn settle<'p>(
+        &mut self,
+        response: &Observation<'p>,
+        stable: &Fact<'p>,
+        watermark: i64,
+        (asked_until, paused): (Time, i64),
+    ) {
         let is_blocked = (0..watermark).contains(&stable.int()) && self.offset.is_none_or(|it| it >= stable.int());
         let sent = response.time.after(response.answers.map_or(0, |request| request.latency.saturating_neg()));
         let continues = |block: &Block| {
@@ -86,11 +98,13 @@ impl Fetched {
         if self.block.as_ref().is_some_and(|block| !continues(block)) {
             self.leave(asked_until);
             let both = self.block.take().into_iter().chain(self.longest_block.take());
-            self.longest_block = both.max_by_key(|block| block.responses.duration());
+            self.longest_block = both.max_by_key(|block| (block.responses.is_selected, block.responses.duration()));
         }
         if is_blocked {
             let block = self.block.get_or_insert_default();
             (block.stable_offset, block.high_watermark, block.is_open) = (stable.int(), watermark, true);
+            (block.listed, block.paused) =
+                (response.time, (if block.responses.count == 0 { paused } else { block.paused.0 }, paused));
             block.responses.add(response, Some(stable));
         }
     }
@@ -102,12 +116,17 @@ impl Sessions {
         self.all().map(|(instance, place, _, fetched)| (instance, place, &fetched.lag))
     }
 
-    /// The last block of each partition and the longest earlier one, with their periods.
-    pub fn blocks(&self) -> impl Iterator<Item = (Instance, Place, &Block, (Time, Time))> {
-        self.all().flat_map(|(instance, place, session, fetched)| {
+    /// The last block of each partition and the longest earlier one, with the nanoseconds that each has cost its consumer.
+    pub fn blocks(&self, owners: &Owners) -> impl Iterator<Item = (Instance, Place, &Block, i64)> {
+        self.all().flat_map(move |(instance, place, session, fetched)| {
             fetched.block.iter().chain(&fetched.longest_block).filter_map(move |block| {
                 let (start, end) = block.responses.times?;
-                Some((instance, place, &**block, (start, if block.is_open { session.answered } else { end })))
+                let end = if block.is_open { session.answered } else { end };
+                let [before, after] =
+                    [(start, block.listed), (block.listed, end)].map(|it| owners.time_without(instance, place, it));
+                // If it went on fetching the partition, another consumer with its client id has lost that.
+                let without = before.min(block.paused.1 - block.paused.0).saturating_add(after);
+                Some((instance, place, &**block, end.since(start).saturating_sub(without)))
             })
         })
     }
@@ -169,7 +188,9 @@ impl Sessions {
         session.starve(request, response);
         let previous = std::mem::replace(&mut session.answered, response.time);
         // After a pause, it isn't known when a transaction ended.
-        let asked_until = if request.time.since(previous) > MAX_PAUSE { previous } else { response.time };
+        let pause = Some(request.time.since(previous)).filter(|pause| *pause > MAX_PAUSE);
+        let asked_until = pause.map_or(response.time, |_| previous);
+        session.paused = session.paused.saturating_add(pause.unwrap_or(0));
         let is_read_committed = request.top().int(Field::IsolationLevel) == Some(1);
         for (row, watermark) in response.rows_with(Field::HighWatermark).filter(|_| !response.is_replication) {
             let entry = row.place().and_then(|place| self.partitions.numbered_entry((response.connection, place)));
@@ -181,7 +202,7 @@ impl Sessions {
             }
             let stable = row.get(Field::LastStableOffset);
             if let Some(stable) = stable.filter(|_| is_read_committed) {
-                fetched.settle(response, stable, watermark.int(), asked_until);
+                fetched.settle(response, stable, watermark.int(), (asked_until, session.paused));
             }
             // Errors have no high watermark.
             if let Some(offset) = fetched.offset.filter(|_| watermark.int() >= 0) {

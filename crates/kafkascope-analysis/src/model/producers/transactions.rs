@@ -9,7 +9,8 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 use super::endings::{Ending, Sign};
 use crate::bounded::{Recent, SmallTable};
 use crate::codes::{
-    CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, PRODUCER_FENCED,
+    CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, NOT_COORDINATOR,
+    PRODUCER_FENCED,
 };
 use crate::exchange::Exchange;
 use crate::model::subject::Subject;
@@ -34,6 +35,8 @@ pub struct TransactionalId {
     pub connections: u64,
     /// Its coordinator was captured, so the end of a transaction would be too.
     pub has_coordinator: bool,
+    /// That broker has since stopped being its coordinator.
+    has_moved: bool,
     /// The latest producer, and the connection on which it registered.
     holder: Option<(Instance, u64)>,
     /// `transaction.timeout.ms` in nanoseconds.
@@ -94,6 +97,11 @@ impl Transaction {
         self.timeout.filter(|timeout| *timeout < age).map_or((age, false), |timeout| (timeout.max(active), true))
     }
 
+    /// A longer transaction must not hide the one that a filter asks for.
+    pub fn rank(&self, now: Time) -> impl Ord {
+        (self.requests.is_selected, self.duration(now))
+    }
+
     fn began_before(&self, message: &Observation<'_>) -> bool {
         self.requests.citations.first().is_some_and(|first| first.message < message.index)
     }
@@ -109,7 +117,7 @@ impl TransactionalId {
             ended.requests.add(message, None);
             ended.requests.times = active;
         }
-        if self.longest.as_ref().is_none_or(|longest| longest.duration(message.time) < ended.duration(message.time)) {
+        if self.longest.as_ref().is_none_or(|longest| longest.rank(message.time) < ended.rank(message.time)) {
             self.longest = Some(ended);
         }
         true
@@ -121,7 +129,7 @@ impl TransactionalId {
             self.close(TransactionEnd::Unseen, request, false);
         }
         // That a request has no response may become apparent long after the end of its transaction.
-        if request.index < self.ended {
+        if request.index < self.ended || self.has_moved {
             return;
         }
         let open = self.open.get_or_insert_with(|| Transaction {
@@ -196,8 +204,12 @@ impl Transactions {
         let producer = producer.and_then(|(row, id)| Some((id.int(), row.int(Field::ProducerEpoch)?)));
         let refusal = response.and_then(|response| refusal(request, response));
         id.is_ending &= request.key != Some(ApiKey::END_TXN);
-        id.has_coordinator |=
-            refusal.is_none() && !matches!(request.key, Some(ApiKey::PRODUCE | ApiKey::TXN_OFFSET_COMMIT));
+        let is_to_coordinator = !matches!(request.key, Some(ApiKey::PRODUCE | ApiKey::TXN_OFFSET_COMMIT));
+        if is_to_coordinator && refusal.is_none() {
+            (id.has_coordinator, id.has_moved) = (true, false);
+        }
+        // Otherwise the open transaction is that of its successor.
+        let is_own = id.open.as_ref().is_some_and(|open| open.producer == producer);
         let mut is_aborted = false;
         match (request.key, refusal) {
             // The coordinator first aborts the transaction of the predecessor, and has the request repeated.
@@ -221,10 +233,13 @@ impl Transactions {
                     self.by_producer.insert(producer, name);
                 }
             }
+            (_, Some(NOT_COORDINATOR)) if is_to_coordinator => {
+                id.close(TransactionEnd::By(request.time), request, true);
+                id.has_moved = true;
+            }
             (_, Some(PRODUCER_FENCED | INVALID_PRODUCER_EPOCH | INVALID_PRODUCER_ID_MAPPING))
             | (Some(ApiKey::END_TXN), Some(INVALID_TXN_STATE))
-                // Otherwise the open transaction is that of its successor.
-                if id.open.as_ref().is_some_and(|open| open.producer == producer) =>
+                if is_own =>
             {
                 let end = id.timeout.map_or(TransactionEnd::Unseen, |_| TransactionEnd::By(request.time));
                 is_aborted = id.close(end, request, true);

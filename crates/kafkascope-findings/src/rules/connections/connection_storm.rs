@@ -15,11 +15,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if let Some(greeting) = connection.greeting.filter(|_| is_short) {
             let (bursts, id) = hosts.entry(connection.client.ip()).or_insert((Bursts::default(), connection.client_id));
             id.take_if(|id| Some(*id) != connection.client_id);
-            bursts.at(connection.opened(), Time::SECOND).add_reference(greeting, connection.peers());
+            let burst = bursts.at(connection.opened(), Time::SECOND);
+            burst.add_reference(greeting, connection.peers());
+            burst.is_selected |= connection.is_selected;
         }
     }
     for (host, (bursts, id)) in hosts.into_iter().filter(|(_, (bursts, _))| cx.is_storm(bursts.longest())) {
-        cases.add(Subject::of(Instance { id, host }), bursts.longest());
+        cases
+            .add(Subject::of(Instance { id, host }), bursts.longest())
+            .with("is_partial", cx.connections.has_forgotten);
     }
 }
 

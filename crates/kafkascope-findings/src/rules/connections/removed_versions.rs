@@ -10,8 +10,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let all = || versions.iter().map(|(key, version)| (cx.api(*key), version));
         let more = versions.len().checked_sub(SHOWN).filter(|more| *more > 1);
         let shown = all().take(versions.len() - more.unwrap_or(0)).map(|(api, version)| format!("{api} v{version}"));
-        let conditions: Vec<_> = all().map(|(api, version)| format!("api={api} version={version}")).collect();
-        let case = cases.add(Subject::of(*instance), requests).filter(format!("({})", conditions.join(" or ")));
+        let conditions = all().map(|(api, version)| format!("api={api} version={version}"));
+        let case = cases.add(Subject::of(*instance), requests).filter_list(["(", " or ", ")"], conditions);
         case.with("versions", shown.collect::<Vec<_>>().join(", ")).with("more", more.map(|more| more as u64));
     }
 }

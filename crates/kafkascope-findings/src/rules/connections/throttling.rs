@@ -8,7 +8,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let (paused, active) = (throttling.total_until(last), last.since(first));
         let percent = paused.saturating_mul(100) / active.max(1);
         if percent >= cx.threshold("percent").cast_signed() && paused >= cx.milliseconds() {
-            let case = cases.add(Subject::of(*instance), &throttling.responses).filter("throttle");
+            let case = cases.add(Subject::of(*instance), &throttling.responses).filter("throttle").extent(paused);
             case.with("paused", Duration(paused)).with("active", Duration(active)).with("percent", percent);
         }
     }

@@ -42,7 +42,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if tally.count >= cx.threshold("count").max(1) || longest >= LONG_WAIT {
             let reasons: Vec<_> = REASONS.into_iter().zip(counts).filter(|it| it.1 > 0).map(|it| it.0).collect();
             let case = cases.add(Subject::of(instance), &tally).variant_if(by_broker * 2 > tally.count, "closed");
-            case.filter(format!("type=request api in {{{}}}", cx.apis(&apis))).with("reasons", reasons.join(", or "));
+            case.filter_list(["type=request api in {", ", ", "}"], apis.iter().map(|key| cx.api(*key)));
+            case.with("reasons", reasons.join(", or "));
             case.with("longest", (longest >= LONG_WAIT).then_some(Duration(longest)));
         }
     }

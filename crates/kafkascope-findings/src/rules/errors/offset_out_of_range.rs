@@ -3,8 +3,7 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for ((instance, place), position) in cx.ledger.positions.all.rows() {
-        let Some(it) = position.out_of_range.as_ref().filter(|it| !it.is_ahead) else { continue };
+    for ((instance, place), it) in cx.ledger.positions.out_of_range.rows().filter(|(_, it)| !it.is_ahead) {
         let (first, end) = it.log.unzip();
         let skipped = it.requested.zip(it.next).map(|(from, to)| to.saturating_sub(from)).filter(|count| *count > 0);
         let case = cases.add(Subject::of(*instance).place(*place), &it.responses);

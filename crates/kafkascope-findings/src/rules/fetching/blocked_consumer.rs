@@ -3,12 +3,12 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for (instance, place, block, period @ (start, end)) in cx.ledger.sessions.blocks() {
-        let blocked = end.since(start).saturating_sub(cx.ledger.owners.time_without(instance, place, period));
+    for (instance, place, block, blocked) in cx.ledger.sessions.blocks(&cx.ledger.owners) {
         if blocked >= cx.seconds() {
             let case = cases.add(Subject::of(instance).topic(place.0), &block.responses).filter("api=Fetch");
             case.also(Subject::ALL.place(place)).with("blocked", Duration(blocked)).rank(blocked);
-            case.with("stable", block.stable_offset).with("watermark", block.high_watermark).tally.extend_to(end);
+            case.with("stable", block.stable_offset).with("watermark", block.high_watermark).extent(blocked);
+            case.tally.extend_to(block.responses.first().unwrap_or_default().after(blocked));
         }
     }
 }
@@ -70,6 +70,18 @@ mod tests {
             OWNER.join(scenario, 3, "range");
         });
         assert!(away[0].starts_with("billing was blocked for 20 s"), "{away:?}");
+    }
+
+    #[test]
+    fn goes_on_if_only_a_namesake_has_left() {
+        let found = blocked(|scenario| {
+            OWNER.leave(scenario, "closed");
+            for _ in 0..12 {
+                scenario.wait(999);
+                fetch(scenario, 0, "t", 0, &[]);
+            }
+        });
+        assert!(found[0].starts_with("billing was blocked for 12 s"), "{found:?}");
     }
 
     #[test]

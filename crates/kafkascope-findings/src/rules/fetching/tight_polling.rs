@@ -12,7 +12,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 if max_wait.is_some() { &format!("maxWaitMs<={}", EmptyPolls::MAX_WAIT_MS) } else { "minBytes=0" };
             let case =
                 cases.add(Subject::of(*instance), &polls.requests).filter(format!("api=Fetch type=request {reason}"));
-            case.with("busiest", polls.busiest).with("max_wait", max_wait);
+            case.with("busiest", polls.busiest).with("max_wait", max_wait).extent(polls.busiest);
         }
     }
 }

@@ -5,10 +5,10 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance), rejected) in cx.members.rejected_commits.rows() {
         if rejected.rounds >= cx.threshold("count") {
-            let errors = rejected.codes.iter().map(|code| cx.error(*code)).collect::<Vec<_>>().join(", ");
+            let errors = rejected.codes.iter().map(|code| cx.error(*code));
             let case = cases.add(Subject::of(*instance).group(*group), &rejected.responses);
-            case.filter(format!("api in {{OffsetCommit, TxnOffsetCommit}} error in {{{errors}}}"));
-            case.with("errors", errors).with("is_stranger", rejected.is_stranger);
+            case.filter_list(["api in {OffsetCommit, TxnOffsetCommit} error in {", ", ", "}"], errors);
+            case.with("errors", case.listed.items.join(", ")).with("is_stranger", rejected.is_stranger);
         }
     }
 }

@@ -20,7 +20,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((subject, filter), (tally, partitions, Growth { from, to, duration })) in topics {
         if to.abs_diff(from) >= cx.threshold("records") {
             let case = cases.add(subject, &tally).filter(filter).rank(0).with("partitions", partitions);
-            case.with("from", from).with("to", to).with("duration", Duration(duration));
+            case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
         }
     }
 }

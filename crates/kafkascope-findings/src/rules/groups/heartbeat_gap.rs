@@ -6,7 +6,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance), silences) in cx.members.silences.rows() {
         let min = (silences.timeout.unwrap_or(0) / 100).saturating_mul(cx.threshold("percent").cast_signed());
         if silences.longest >= min {
-            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages);
+            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages).extent(silences.longest);
             case.with("longest", Duration(silences.longest)).with("timeout", silences.timeout.map(Duration));
             if silences.removals > 0 {
                 case.severity(Severity::Error).with("removals", Some(silences.removals).filter(|count| *count > 1));

@@ -22,7 +22,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         let transfers = connections.iter().filter_map(|known| Some((known, known.trouble.as_ref()?.slowest_transfer?)));
         if let Some((stall, from, to, has_ended)) = stalls.into_iter().rev().max_by_key(|(stall, ..)| stall.duration) {
-            let case = cases.add(Subject::path(*path), &tally).with("from", from).with("to", to);
+            let case = cases.add(Subject::path(*path), &tally).with("from", from).with("to", to).extent(stall.duration);
             case.with("longest", Duration(stall.duration)).with("missing", stall.is_unseen.then_some(stall.size));
             case.with("attempts", u64::from(stall.repeats) + 1)
                 .with("has_data", stall.size > 0)
@@ -33,7 +33,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 connection.transport.as_ref().map_or(0, |it| it.total(|it| it.zero_window_time.unsigned_abs()));
             if duration >= min && closed < duration.unsigned_abs() / 2 && !is_generated(connection) {
                 tally.add_reference(response, connection.peers());
-                let case = cases.add(Subject::path(*path), &tally).variant("slow");
+                let case = cases.add(Subject::path(*path), &tally).variant("slow").extent(duration);
                 case.with("api", cx.apis(&response.key)).with("longest", Duration(duration));
             }
         }

@@ -23,7 +23,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (receiver, (tally, longest, packets)) in receivers {
         let client = receiver.host.map(|host| Instance { id: tally.common(|peers| peers.instance.id), host });
         let case = cases.add(client.map_or(receiver, Subject::of), &tally).variant_if(client.is_some(), "client");
-        case.with("longest", Duration(longest)).with("packets", packets);
+        case.with("longest", Duration(longest)).with("packets", packets).extent(longest);
         case.severity_if(client.is_some() && longest < min.saturating_mul(CLIENT_FACTOR), Severity::Note);
     }
 }

@@ -9,8 +9,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut topics = HashMap::<_, (u64, u64)>::default();
     written.rows().for_each(|((topic, _), (_, records))| topics.entry(*topic).or_default().0 += records);
     // Only partitions count whose leaders were captured.
-    let captured: HashSet<i64> = written.rows().filter_map(|(place, _)| leaders.leader(*place)).collect();
-    for ((topic, _), _) in leaders.all().filter(|(_, leader)| captured.contains(leader)) {
+    let captured: HashSet<i64> = written.rows().filter_map(|(place, _)| leaders.get(*place)?.last_leader()).collect();
+    for ((topic, _), _) in leaders.all().filter(|(_, it)| it.last_leader().is_some_and(|id| captured.contains(&id))) {
         topics.entry(topic).or_default().1 += 1;
     }
     let [percent, min] = ["percent", "records"].map(|name| cx.threshold(name));

@@ -5,9 +5,9 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let now = cx.coverage.end.unwrap_or_default();
     for (name, id) in cx.producers.transactions.ids.rows().filter(|(_, id)| id.has_coordinator) {
-        let is_abandoned = id.open.is_some() && id.connections == 0;
+        let is_abandoned = id.open.is_some() && id.connections == 0 && !cx.coverage.is_cut;
         let all = id.longest.iter().filter(|_| !is_abandoned).chain(&id.open);
-        let Some(transaction) = all.max_by_key(|transaction| transaction.duration(now)) else { continue };
+        let Some(transaction) = all.max_by_key(|transaction| transaction.rank(now)) else { continue };
         let (open, has_timed_out) = transaction.duration(now);
         if open >= cx.seconds() || is_abandoned {
             let case = cases.add(Subject::of(transaction.instance).transaction(*name), &transaction.requests);
@@ -97,8 +97,10 @@ mod tests {
     }
 
     #[test]
-    fn only_its_own_producer_ends_it_by_being_fenced() {
-        for (producer, error, count) in [(7, PRODUCER_FENCED, 0), (6, PRODUCER_FENCED, 1), (7, NOT_COORDINATOR, 1)] {
+    fn is_not_followed_after_its_producer_is_fenced_or_its_coordinator_moves() {
+        for (producer, error, count) in
+            [(7, PRODUCER_FENCED, 0), (6, PRODUCER_FENCED, 1), (7, CONCURRENT_TRANSACTIONS, 1), (7, NOT_COORDINATOR, 0)]
+        {
             let mut scenario = begin(60_000, 0);
             let request = [("transactionalId", text("transfer")), ("producerId", int(producer))];
             scenario.exchange(LEDGER, ApiKey::END_TXN, 3, &request, &[("errorCode", int(error))]);

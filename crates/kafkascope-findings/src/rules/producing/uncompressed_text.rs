@@ -7,7 +7,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let milliseconds = (batches.duration() / Time::MILLISECOND).max(1000).unsigned_abs();
         if bytes / milliseconds >= cx.threshold("kilobytes-per-second") {
             let case = cases.add(Subject::of(*instance).topic(*topic), batches);
-            case.filter("api=Produce type=request codec=none");
+            case.filter("api=Produce type=request codec=none").extent(*bytes);
             case.with("megabytes", format!("{}.{}", bytes / 1_000_000, bytes / 100_000 % 10));
         }
     }
