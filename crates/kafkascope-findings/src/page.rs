@@ -8,7 +8,7 @@ pub(crate) fn parse(page: &'static str, area: Area) -> (Info, Vec<&'static str>)
     let (mut info, mut heading, mut ignored) = (Info::new(area), "", Vec::new());
     let mut rows = 0;
     for line in page.lines().filter(|line| !line.is_empty()) {
-        rows = if line.starts_with('|') { rows + 1 } else { 0 };
+        rows = if line.starts_with('|') && !heading.starts_with("Summary") { rows + 1 } else { 0 };
         if let Some(next) = line.strip_prefix("## ") {
             heading = next;
         } else if !matches!(rows, 1 | 2) && !line.starts_with("```") && read(&mut info, heading, line).is_none() {

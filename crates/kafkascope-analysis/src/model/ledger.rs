@@ -169,6 +169,13 @@ pub struct Lag {
     pub unknown: u64,
 }
 
+#[derive(Debug, Clone, Copy, Default)]
+struct Commit {
+    offset: i64,
+    /// The filter selects it, or an earlier one of its group and partition.
+    is_selected: bool,
+}
+
 /// Batches and buckets of all partitions together.
 const MAX_APPENDED: usize = 1 << 20;
 const MAX_BUCKETS: usize = 1 << 20;
@@ -187,9 +194,9 @@ pub struct Ledger {
     pub commit_lags: Table<(u64, Instance, Place), Trend>,
     pub owners: Owners,
     /// By group.
-    commits: Table<(Symbol, Place), i64, { 1 << 18 }>,
+    commits: Table<(Symbol, Place), Commit, { 1 << 18 }>,
     /// Offsets that were sent to a transaction, by producer id.
-    uncommitted: Recent<i64, IndexMap<(Symbol, Place), i64, RandomState>, { 1 << 9 }>,
+    uncommitted: Recent<i64, IndexMap<(Symbol, Place), Commit, RandomState>, { 1 << 9 }>,
     /// Connections whose readers have left.
     closed: Recent<u64, ()>,
     /// When batches were sent, by checksum. Consumers may get them before the producer learns their offsets, if it does.
@@ -210,7 +217,8 @@ impl Ledger {
     /// The lag of each group in each partition for which it has committed an offset.
     pub fn lags(&self) -> impl Iterator<Item = (Symbol, Place, Option<i64>)> {
         let lag = |place, offset| self.get(place)?.lag(offset);
-        self.commits.rows().map(move |((group, place), offset)| (*group, *place, lag(*place, *offset)))
+        let commits = self.commits.rows().filter(|(_, commit)| commit.is_selected);
+        commits.map(move |((group, place), commit)| (*group, *place, lag(*place, commit.offset)))
     }
 
     /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
@@ -282,7 +290,13 @@ impl Ledger {
             requests.append(&later.0);
             *records += later.1;
         });
-        self.commits.rekey(|(group, old)| (group, place(old)), |offset, other| *offset = other.max(*offset));
+        self.commits.rekey(
+            |(group, old)| (group, place(old)),
+            |commit, other| {
+                commit.offset = commit.offset.max(other.offset);
+                commit.is_selected |= other.is_selected;
+            },
+        );
     }
 
     pub(super) fn connection(&mut self, event: &ConnectionEvent) {
@@ -517,7 +531,7 @@ impl Ledger {
         }
     }
 
-    fn add_to_transaction(&mut self, producer: i64, offsets: impl Iterator<Item = ((Symbol, Place), i64)>) {
+    fn add_to_transaction(&mut self, producer: i64, offsets: impl Iterator<Item = ((Symbol, Place), Commit)>) {
         let mut known = self.uncommitted.remove(&producer).unwrap_or_default();
         for (key, offset) in offsets {
             if known.len() < MAX_IN_TRANSACTION {
@@ -529,16 +543,22 @@ impl Ledger {
         self.uncommitted.insert(producer, known);
     }
 
-    fn commit(&mut self, key: (Symbol, Place), offset: i64) {
-        self.topics.row(key.1.0);
-        self.partitions.row(key.1).1.is_used = true;
-        *self.commits.row(key).1 = offset;
+    fn commit(&mut self, key: (Symbol, Place), commit: Commit) {
+        if commit.is_selected {
+            self.topics.row(key.1.0);
+            self.partitions.row(key.1).1.is_used = true;
+        }
+        let known = self.commits.row(key).1;
+        *known = Commit { is_selected: known.is_selected || commit.is_selected, ..commit };
     }
 }
 
-/// The selected committed offsets in a message, by group and partition.
-fn offsets(message: &Observation<'_>, group: Option<Symbol>) -> impl Iterator<Item = ((Symbol, Place), i64)> {
-    let offsets =
-        message.rows_with(Field::CommittedOffset).filter(|(row, offset)| row.is_selected() && offset.int() >= 0);
-    offsets.filter_map(move |(row, offset)| Some(((row.name(Field::Group).or(group)?, row.place()?), offset.int())))
+/// The committed offsets in a message, by group and partition.
+fn offsets(message: &Observation<'_>, group: Option<Symbol>) -> impl Iterator<Item = ((Symbol, Place), Commit)> {
+    message.rows_with(Field::CommittedOffset).filter(|(_, offset)| offset.int() >= 0).filter_map(
+        move |(row, offset)| {
+            let commit = Commit { offset: offset.int(), is_selected: row.is_selected() };
+            Some(((row.name(Field::Group).or(group)?, row.place()?), commit))
+        },
+    )
 }

@@ -117,3 +117,24 @@ fn a_longer_burst_does_not_hide_a_selected_one() {
         assert_eq!(checked.findings[0].count, count);
     }
 }
+
+#[test]
+fn the_commit_of_a_hidden_member_counts_for_the_lag() {
+    let mut scenario = Scenario::new();
+    let end = [("responses[0].topic", text("orders")), ("responses[0].partitions[0].highWatermark", int(100))];
+    scenario.exchange(Link("old", 1, 1), ApiKey::FETCH, 12, &[], &end);
+    for (link, offset) in [(Link("old", 1, 1), 10), (Link("new", 2, 1), 95)] {
+        let request = [
+            ("groupId", text("billing")),
+            ("topics[0].name", text("orders")),
+            ("topics[0].partitions[0].committedOffset", int(offset)),
+        ];
+        scenario.exchange(link, ApiKey::OFFSET_COMMIT, 8, &request, &[]);
+    }
+    for (filter, lag) in [("client_id=old", Some(5)), ("client_id=nobody", None)] {
+        let found = analyze(scenario.capture.clone(), &Decoders::default(), Some(filter), |it| {
+            it.models().ledger.lags().next()?.2
+        });
+        assert_eq!(found, lag);
+    }
+}

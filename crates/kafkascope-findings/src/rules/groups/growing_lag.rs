@@ -5,10 +5,15 @@ use kafkascope_analysis::model::Growth;
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let fetched = cx.ledger.sessions.lags().map(|lag| (lag, "api=Fetch"));
+    let mut fetched: Vec<_> = cx.ledger.sessions.lags().map(|lag| (lag, "api=Fetch")).collect();
+    // The partition that was answered first is cited.
+    fetched.sort_by_key(|((.., trend), _)| {
+        trend.messages.citations.first().map(|it| (it.message, it.field.as_ref().map(|it| it.offset)))
+    });
     let committed = cx.ledger.commit_lags.rows().map(|((_, instance, place), trend)| (*instance, *place, trend));
     let (mut topics, min) = (Ordered::default(), cx.seconds());
-    for ((instance, place, trend), filter) in fetched.chain(committed.map(|lag| (lag, "api in {Fetch, OffsetCommit}")))
+    for ((instance, place, trend), filter) in
+        fetched.into_iter().chain(committed.map(|lag| (lag, "api in {Fetch, OffsetCommit}")))
     {
         let Some(growth) = trend.growth().filter(|growth| growth.duration >= min) else { continue };
         let topic = topics.entry((Subject::of(instance).topic(place.0), filter));
