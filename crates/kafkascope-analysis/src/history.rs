@@ -253,8 +253,11 @@ impl<'p, N> Queue<'p, N> {
         match ending.sign {
             Sign::Request => self.end(stream, !ending.is_commit, |open| age(open) == 0),
             Sign::Marker => {
-                // The next transaction may have been sent with this epoch, but isn't accepted before the markers are written.
-                let is_answered = |open: &OpenBatch| matches!(self.items.get(&(open.message, 0)), Some(Item::Message(kept)) if !kept.awaits_response);
+                // The next transaction can have this epoch, but isn't accepted before the markers are written.
+                let is_answered = |open: &OpenBatch| {
+                    let item = self.items.get(&(open.message, 0));
+                    matches!(item, Some(Item::Message(kept)) if !kept.awaits_response)
+                };
                 let is_earlier = |open: &OpenBatch| open.message < number && (age(open) > 0 || is_answered(open));
                 let count =
                     self.open.get(&stream).map_or(0, |open| open.iter().take_while(|it| is_earlier(it)).count());

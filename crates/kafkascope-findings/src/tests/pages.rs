@@ -9,6 +9,12 @@ use crate::rules::SOURCES;
 use crate::{Info, infos, page};
 
 const RULES: &str = "crates/kafkascope-findings/src/rules";
+const INTRODUCTION: &str = "# Findings
+
+What [`check`](check.md) can report. Each page says why it matters, what to do, which thresholds it has, and what it
+can follow from. `kafkascope check --explain NAME` prints its main parts. In advice, `{linger.ms}` stands for the name of
+that setting in the client's library, and `[KafkaJS]` limits a sentence to some libraries.
+";
 
 /// Without the extension.
 fn path(info: &Info) -> String {
@@ -47,9 +53,7 @@ fn causes_exist_and_have_no_cycles() {
 
 #[test]
 fn the_manual_links_to_all_pages() {
-    let mut manual = "# Findings\n\nWhat [`check`](check.md) can report. Each page says why it matters, what to do, which thresholds it \
-    has, and what it\ncan follow from. `kafkascope check --explain NAME` prints its main parts. In advice, `{linger.ms}` \
-    stands for the name of\nthat setting in the client's library, and `[KafkaJS]` limits a sentence to some libraries.\n".to_owned();
+    let mut manual = INTRODUCTION.to_owned();
     for area in infos().chunk_by(|one, other| one.area == other.area) {
         write!(manual, "\n## {:?}\n\n| name | severity | problem |\n| --- | --- | --- |\n", area[0].area).unwrap();
         for info in area {
