@@ -29,7 +29,7 @@ pub struct LadderScope {
 #[derive(Debug)]
 pub struct Ladder {
     pub subject: LadderSubject,
-    /// Those of clients, then those of brokers.
+    /// Clients first, then brokers.
     pub lanes: Vec<Lane>,
     pub arrows: Vec<Arrow>,
     /// The message that the ladder was made for. It may have no arrow.
@@ -63,7 +63,7 @@ pub struct Arrow {
     /// Positions in [`Ladder::lanes`].
     pub client: usize,
     pub broker: usize,
-    /// Those that began with this message, or since the previous arrow.
+    /// Generations that began with this message, or since the previous arrow.
     pub generations: Vec<Generation>,
     key: Option<ApiKey>,
     /// Time since the arrow that it only repeats, in nanoseconds.

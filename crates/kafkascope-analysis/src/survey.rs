@@ -81,7 +81,7 @@ impl<'m> Survey<'m> {
     }
 
     /// The library of the clients with this host and id, if it is known and the same for all.
-    pub fn library(&self, host: Option<IpAddr>, id: Option<Symbol>) -> Option<Library> {
+    pub fn client_library(&self, host: Option<IpAddr>, id: Option<Symbol>) -> Option<Library> {
         *self.libraries.get(&(host, id))?
     }
 

@@ -20,7 +20,7 @@ const MAX_CAUSES: usize = 256;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Cause {
     pub position: usize,
-    /// The cause says it all, so the case isn't reported.
+    /// Only the cause is reported.
     pub replaces: bool,
 }
 
@@ -88,7 +88,7 @@ fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize,
     let sum = |peers: &[(Peers, u64)]| peers.iter().map(|(_, count)| count).sum::<u64>();
     let (mut open, mut first) = (case.tally.peers.clone(), None);
     for (position, cause) in candidates {
-        // What several clients of a host have met with can hit its other clients too.
+        // A problem that affects several clients on a host may affect all of them.
         let is_of_host = cause.subject.group.is_none() && cause.tally.common(|peers| peers.instance.id).is_none();
         let before = open.len();
         open.retain(|(peers, _)| !cause.tally.peers.iter().any(|(own, _)| reaches(link, own, peers, is_of_host)));

@@ -74,14 +74,15 @@ impl Context<'_> {
     }
 
     /// The library of the clients in a tally, if it is known and the same for all.
-    pub(crate) fn library(&self, tally: &Tally) -> Option<Library> {
-        self.survey.library(tally.common(|peers| Some(peers.instance.host)), tally.common(|peers| peers.instance.id))
+    pub(crate) fn client_library(&self, tally: &Tally) -> Option<Library> {
+        self.survey
+            .client_library(tally.common(|peers| Some(peers.instance.host)), tally.common(|peers| peers.instance.id))
     }
 
     /// Whether that library has a setting or mechanism of `settings.tsv`, or isn't known. The assignor of their group
     /// may tell it.
     pub(crate) fn may_have(&self, tally: &Tally, group: Option<Symbol>, key: &str) -> bool {
-        let library = self.library(tally).or_else(|| Library::of_assignor(self.assignor(group?)));
+        let library = self.client_library(tally).or_else(|| Library::of_assignor(self.assignor(group?)));
         library.is_none_or(|library| advice::setting(key, library).is_some())
     }
 }

@@ -1,4 +1,4 @@
-//! Cases in words.
+//! Renders cases as findings.
 
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
@@ -70,14 +70,16 @@ impl Finding {
         self.severity == Severity::Note && self.info.is_prominent
     }
 
-    /// Words the worst case of a family, and counts the others.
+    /// Describes the worst case of a family, and counts the others.
     pub(crate) fn new(cx: &Context<'_>, case: &Case, others: &[&Case], caused_by: Option<&'static str>) -> Self {
         let (info, names, all) = (case.info, &cx.names, || [case].into_iter().chain(others.iter().copied()));
-        let library =
-            case.also.client_id().map_or_else(|| cx.library(&case.tally), |id| cx.survey.library(None, Some(id)));
+        let library = case
+            .also
+            .client_id()
+            .map_or_else(|| cx.client_library(&case.tally), |id| cx.survey.client_library(None, Some(id)));
         let fill = |template: &str| {
             let text = template::fill(template, &|name| figure(cx, case, library, name));
-            debug_assert!(text.is_some(), "{} lacks a figure of: {template}", info.name);
+            debug_assert!(text.is_some(), "{}: missing figure in {template}", info.name);
             text.unwrap_or_else(|| info.title.to_owned())
         };
         let family = Family::of(case, names);

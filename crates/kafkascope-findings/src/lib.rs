@@ -1,7 +1,7 @@
 //! Judges an [`Analysis`](kafkascope_analysis::analysis::Analysis).
 //!
 //! A rule is a function without state that returns cases: a subject, named figures and citations. Everything that is said
-//! about them is on the Markdown page beside it. [`check()`] links the cases of all rules to their causes, and words them.
+//! about them is on the Markdown page beside it. [`check()`] links the cases of all rules to their causes, and renders them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]

@@ -4,7 +4,7 @@ use kafkascope_base::suggest::did_you_mean;
 
 use crate::rules::infos;
 
-/// Those that differ from the defaults on the pages: the names of rule and threshold, and the value.
+/// Overrides of the defaults: rule name, threshold name and value.
 #[derive(Debug, Clone, Default)]
 pub struct Thresholds(Vec<(&'static str, &'static str, i64)>);
 

@@ -17,7 +17,7 @@ pub struct Churn {
     pub longest_wait: i64,
     /// The client that they waited for. `None` if it wasn't captured joining.
     pub awaited: Option<Client>,
-    /// That of the last wait.
+    /// Generation of the last wait.
     generation: i64,
 }
 

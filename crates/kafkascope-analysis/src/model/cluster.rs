@@ -121,7 +121,7 @@ impl Cluster {
 
     /// Learns what a message says about nodes and leaders.
     pub(super) fn message(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
-        // Replicas are told other listeners than clients.
+        // Responses to replicas have the addresses of internal listeners.
         for (row, host) in message.rows_with(Field::Host).filter(|_| !message.is_replication) {
             let Some((name, port)) = host.name().zip(row.int(Field::Port).filter(|port| *port > 0)) else { continue };
             if matches!(message.key, Some(ApiKey::METADATA | ApiKey::FIND_COORDINATOR)) {

@@ -52,7 +52,7 @@ pub struct Connection {
     /// The first request of those with which clients start, and the first one for records or to stay in a group.
     pub greeting: Option<Reference>,
     pub first_use: Option<Reference>,
-    /// Those without errors.
+    /// Number of successful Metadata responses.
     pub(super) metadata_responses: u64,
     /// If it has messages: when it was closed, and by which side.
     pub closed: Option<(Time, Option<Side>)>,
@@ -259,7 +259,7 @@ impl Connections {
         brokers
     }
 
-    /// Those to brokers, in the order in which they were opened. With `selected`, only those with selected messages, and
+    /// Connections to brokers, oldest first. With `selected`, only those with selected messages, and
     /// those that their hosts failed to establish in the time of these messages.
     pub fn of_kafka(&self, brokers: &Brokers<'_>, selected: Option<&Selected>) -> Vec<&Connection> {
         let hosts: HashSet<IpAddr> =

@@ -50,7 +50,7 @@ pub struct Departures {
     pub requests: Tally,
     /// `max.poll.interval.ms`.
     pub poll_interval: Option<i64>,
-    /// Those without a Fetch request for this whole interval.
+    /// Departures without a Fetch request for this whole interval.
     pub without_fetches: u64,
     /// How often the client joined again on the same connection. So it didn't leave because it was closed.
     pub returns: u64,
@@ -74,7 +74,7 @@ pub struct RejectedCommits {
 
 #[derive(Debug, Default)]
 pub struct StaticId {
-    /// The first ones that used it.
+    /// The first instances that used this id.
     pub instances: ArrayVec<Instance, 4>,
     /// Responses that excluded one of them.
     pub fenced: Tally,
@@ -82,11 +82,11 @@ pub struct StaticId {
 
 #[derive(Debug, Default)]
 pub struct Assignments {
-    /// Those that took away all partitions, and the longest time without any.
+    /// Assignments that revoked all partitions, and the longest time without any.
     pub empty: Tally,
     pub longest_idle: i64,
     idle_since: Option<Time>,
-    /// Those with a topic that the member hadn't subscribed to. The last such topic, and one that it wanted.
+    /// Assignments with a topic outside the subscription; the last such topic, and a subscribed one.
     pub foreign: Tally,
     pub mismatch: Option<(Symbol, Symbol)>,
     /// Empty if it isn't known.

@@ -8,7 +8,7 @@ pub(super) enum Rules {
 }
 
 impl Rules {
-    /// Those to try. Java refuses every certificate for a host name with an underscore.
+    /// The dialects to try. Java refuses every certificate for a host name with an underscore.
     pub(super) fn for_host(host: Option<&str>) -> &'static [Self] {
         if host.is_some_and(|host| host.contains('_')) { &[Self::OpenSsl] } else { &[Self::Java, Self::OpenSsl] }
     }

@@ -21,9 +21,9 @@ pub struct Faults {
 #[derive(Debug, Default)]
 pub struct Malformed {
     pub requests: Tally,
-    /// The first one.
+    /// The first fault.
     pub fault: Option<Box<Fault>>,
-    /// The worst one.
+    /// The most severe reaction.
     pub reaction: Reaction,
 }
 

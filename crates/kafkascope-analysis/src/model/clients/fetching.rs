@@ -13,7 +13,7 @@ pub struct Fetching {
     pub empty_polls: SmallTable<Instance, EmptyPolls>,
     pub lost_sessions: SmallTable<Instance, LostSessions>,
     pub across_racks: SmallTable<Peers, AcrossRacks>,
-    /// Those that were told to read from a nearer replica.
+    /// Instances that were redirected to a preferred read replica.
     pub redirected: SmallTable<Instance, ()>,
 }
 

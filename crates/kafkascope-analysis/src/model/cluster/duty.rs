@@ -1,4 +1,4 @@
-//! When clients were told to use a broker.
+//! The periods in which a broker was listed as a leader.
 
 use std::collections::VecDeque;
 

@@ -31,7 +31,7 @@ pub struct Leadership {
     server: SocketAddr,
     /// The broker has said since then that it isn't the leader.
     is_disowned: bool,
-    /// The id of its cluster, and whether another cluster has a topic that can't be told from it.
+    /// The id of its cluster, and whether another cluster has an indistinguishable topic.
     cluster: Option<Symbol>,
     is_ambiguous: bool,
 }

@@ -206,11 +206,10 @@ impl Sessions {
             }
             // Errors have no high watermark.
             if let Some(offset) = fetched.offset.filter(|_| watermark.int() >= 0) {
-                let behind =
-                    watermark.int().saturating_sub(offset).saturating_sub(row.int(Field::Records).unwrap_or(0));
+                let lag = watermark.int().saturating_sub(offset).saturating_sub(row.int(Field::Records).unwrap_or(0));
                 // Consumers of committed records can't read further than that.
                 let is_blocked = stable.is_some_and(|stable| stable.int() == offset);
-                fetched.lag.add(response, watermark, if is_blocked { 0 } else { behind.max(0) });
+                fetched.lag.add(response, watermark, if is_blocked { 0 } else { lag.max(0) });
             }
         }
     }

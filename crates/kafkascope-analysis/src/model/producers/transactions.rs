@@ -54,7 +54,7 @@ pub struct Transaction {
     pub producer: Option<(i64, i64)>,
     /// The request that began it, and the one that ended it.
     pub requests: Tally,
-    /// The first ones that it has written to.
+    /// The first topics that it has written to.
     pub topics: ArrayVec<Symbol, 16>,
     /// `None` while nothing says that it has ended.
     pub end: Option<TransactionEnd>,
@@ -76,7 +76,7 @@ pub enum TransactionEnd {
 #[derive(Debug, Default)]
 pub struct Fenced {
     pub responses: Tally,
-    /// The first one.
+    /// The first error code.
     pub code: i64,
     /// The producer that took over.
     pub successor: Option<Instance>,
@@ -266,7 +266,7 @@ impl Transactions {
     }
 }
 
-/// That of a producer's request.
+/// The transactional id in a producer's request.
 fn transactional_id(request: &Observation<'_>) -> Option<Symbol> {
     match request.key? {
         ApiKey::PRODUCE

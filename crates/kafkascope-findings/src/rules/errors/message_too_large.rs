@@ -6,8 +6,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((instance, topic), oversized) in cx.producers.oversized.rows() {
         let (tally, (size, records)) = (&oversized.responses, oversized.smallest.unzip());
         // Other libraries fail all records of the batch.
-        let divides =
-            cx.may_have(tally, None, "divides-batches") && (oversized.has_recovered || cx.library(tally).is_some());
+        let divides = cx.may_have(tally, None, "divides-batches")
+            && (oversized.has_recovered || cx.client_library(tally).is_some());
         let case = cases.add(Subject::of(*instance).topic(*topic), tally);
         case.filter("api=Produce error in {MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE}");
         case.with("size", size).with("records", records.filter(|records| *records > 0));
