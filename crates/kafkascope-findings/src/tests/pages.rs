@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::fs;
 
-use kafkascope_testing::project_path;
+use kafkascope_testing::{difference_from_file, project_path};
 
 use crate::rules::SOURCES;
 use crate::{Info, infos, page};
@@ -61,9 +61,5 @@ fn the_manual_links_to_all_pages() {
                 .unwrap();
         }
     }
-    let file = project_path("docs/findings.md");
-    if std::env::var_os("KAFKASCOPE_BLESS").is_some() {
-        fs::write(&file, &manual).unwrap();
-    }
-    assert!(fs::read_to_string(file).unwrap() == manual, "docs/findings.md is outdated: set KAFKASCOPE_BLESS=1");
+    assert_eq!(difference_from_file(&project_path("docs/findings.md"), &manual), None);
 }
