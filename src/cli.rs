@@ -19,6 +19,7 @@ mod normalize;
 mod open;
 mod parser;
 mod proxy;
+mod recording;
 mod requests;
 mod schema;
 mod session;

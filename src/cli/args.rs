@@ -1,7 +1,9 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
 mod live;
+mod proxy;
 mod schema;
+mod session;
 mod values;
 
 use std::num::NonZeroUsize;
@@ -26,8 +28,10 @@ use kafkascope_report::tables::{Table, TableFormat};
 use kafkascope_report::{EXPORT_FORMATS, exchanges};
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
-pub(crate) use live::{LiveArgs, ProxyArgs, SessionArgs};
+pub(crate) use live::LiveArgs;
+pub(crate) use proxy::ProxyArgs;
 pub(crate) use schema::{DiffFormat, FetchArgs, SchemaCommand};
+pub(crate) use session::SessionArgs;
 pub(crate) use values::ValueOptions;
 
 /// Maximum width of the help, in columns.

@@ -50,6 +50,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         thresholds,
         baseline: baseline.transpose()?.unwrap_or_default(),
         all: arguments.all,
+        is_described: false,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
         source: common.capture.files.first().cloned().unwrap_or_default(),
         subject: filter::subject(common),

@@ -1,7 +1,7 @@
 //! `kafkascope live`: captures messages from a network interface.
 
 use kafkascope_base::text::sanitize;
-use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveOptions, Recorder, Stop};
+use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveOptions, Stop};
 use kafkascope_tui::Subject;
 
 use super::args::{Common, LiveArgs};
@@ -25,11 +25,11 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         bytes: arguments.session.size,
     };
     let session = Session::prepare(&arguments.session, common)?;
-    let ring = session.ring();
+    let recording = session.recording();
     let start = || {
         let mut live = Live::start(&options)?;
-        if let Some(path) = &arguments.session.write {
-            live.record(Recorder::create(path, ring, arguments.session.force)?);
+        if let Some(recording) = &recording {
+            live.record(recording.start()?);
         }
         let stop = live.stop();
         Ok((live.into_feed(), stop))

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use kafkascope_base::text::sanitize;
-use kafkascope_io::live::Recorder;
 use kafkascope_io::notes::Notes;
 use kafkascope_io::os::files::Readers;
 use kafkascope_io::os::process;
@@ -44,8 +43,8 @@ pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<
     let address = Address { host, port: proxy::start(options, catalog, tap.clone())?.port() };
     process::lower_priority();
     // Only now, so that a port in use doesn't cost an earlier recording.
-    if let Some(path) = &arguments.session.write {
-        let recorder = Recorder::create_for(Readers::Owner, path, session.ring(), arguments.session.force)?;
+    if let Some(recording) = session.recording() {
+        let recorder = recording.start()?;
         let masker = || Masker::new(common::decoding(catalog, common), common.capture.conversation());
         feed.record(recorder, (!common.show_secrets).then(masker))?;
     }

@@ -1,7 +1,6 @@
 //! What `live` and `proxy` share: shows packets as they arrive, until a limit is reached or the user ends it.
 
 use std::io::Read;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -9,12 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_findings::Thresholds;
-use kafkascope_io::live::{Recorder, Ring};
-use kafkascope_io::os::files::find_same;
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::format::Format;
 use kafkascope_report::records::{self, RecordsFormat};
-use kafkascope_report::{describe, events, exchanges, findings, list};
+use kafkascope_report::{describe, events, exchanges, list};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_tui::{self as tui, Subject};
@@ -23,6 +20,7 @@ use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
+use super::recording::{self, Recording};
 use super::{check, open, topics, values};
 
 /// How often to check whether the session has to end.
@@ -32,6 +30,7 @@ const TICK: Duration = Duration::from_millis(50);
 pub(super) struct Session<'a> {
     arguments: &'a SessionArgs,
     common: &'a Common,
+    recording: Option<Recording>,
     /// None for the terminal UI.
     printing: Option<Printing>,
 }
@@ -61,9 +60,7 @@ pub(super) trait Control: Clone + Send + 'static {
 impl<'a> Session<'a> {
     /// Reports invalid options before anything is started. From here on, a signal ends a session that prints.
     pub(super) fn prepare(arguments: &'a SessionArgs, common: &'a Common) -> anyhow::Result<Self> {
-        if let Some(path) = &arguments.write {
-            check_recording(path, arguments.ring_size.is_some(), common)?;
-        }
+        let recording = Recording::prepare(arguments, common)?;
         values::decoders(common)?;
         let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
         if !(check || describe || events || list || records || exchanges || export.is_some())
@@ -75,7 +72,7 @@ impl<'a> Session<'a> {
             filter::filter(common)?;
             // A source may start threads before the UI does.
             tui::prepare();
-            return Ok(Self { arguments, common, printing: None });
+            return Ok(Self { arguments, common, recording, printing: None });
         }
         common::check_output(common)?;
         let thresholds = if check { check::thresholds(common)? } else { Thresholds::default() };
@@ -83,7 +80,7 @@ impl<'a> Session<'a> {
         let printing = Printing { thresholds, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
-        Ok(Self { arguments, common, printing: Some(printing) })
+        Ok(Self { arguments, common, recording, printing: Some(printing) })
     }
 
     /// Whether it runs in the terminal UI.
@@ -91,9 +88,9 @@ impl<'a> Session<'a> {
         self.printing.is_none()
     }
 
-    /// How the recording is split into files.
-    pub(super) fn ring(&self) -> Option<Ring> {
-        self.arguments.ring_size.map(|size| Ring { size, files: self.arguments.ring_files })
+    /// Where the source has to save its packets.
+    pub(super) fn recording(&self) -> Option<Recording> {
+        self.recording.clone()
     }
 
     /// Shows the capture that `start` returns.
@@ -102,7 +99,7 @@ impl<'a> Session<'a> {
         subject: Subject,
         start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
     ) -> anyhow::Result<End> {
-        let Self { arguments, common, printing } = self;
+        let Self { arguments, common, recording, printing } = self;
         let name = subject.name.clone();
         let open = |again, is_interrupted| {
             let (feed, control) = start()?;
@@ -113,16 +110,13 @@ impl<'a> Session<'a> {
         };
         if let Some(printing) = printing {
             let (captures, control) = open(Reread::No, Some(Arc::clone(&printing.is_interrupted)))?;
-            let end = print(captures, printing, arguments, common)?;
+            let end = print(captures, printing, recording.as_ref(), arguments, common)?;
             if let Some(drops) = control.drops() {
                 common::note(&drops, common);
             }
             return Ok(end);
         }
-        let recording = arguments.write.as_ref().map(|path| match arguments.ring_size {
-            Some(_) => format!("the ring {}", path.display()),
-            None => path.display().to_string(),
-        });
+        let recording = recording.as_ref().map(Recording::name);
         let is_transient = recording.is_none();
         let open = || {
             let (captures, control) = open(Reread::Yes, None)?;
@@ -133,25 +127,17 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Refuses to record packets to a file that the command uses in another way.
-fn check_recording(path: &Path, is_ring: bool, common: &Common) -> anyhow::Result<()> {
-    let name = path.display();
-    if path.as_os_str() == "-" {
-        bail!("-w needs the name of a file; `kafkascope-capture` writes packets to standard output");
-    }
-    for other in common.inputs.iter().chain(&common.output) {
-        if Recorder::may_write(path, is_ring, other) || find_same(Some(path), [other]).is_some() {
-            let why = if is_ring { "it may be a file of the ring" } else { "packets would replace it: -w" };
-            bail!("cannot use {}: {why} {name}; name another file", other.display());
-        }
-    }
-    Ok(())
-}
-
 /// Prints messages until the capture ends.
-fn print(captures: Captures, printing: Printing, arguments: &SessionArgs, common: &Common) -> anyhow::Result<End> {
+fn print(
+    captures: Captures,
+    printing: Printing,
+    recording: Option<&Recording>,
+    arguments: &SessionArgs,
+    common: &Common,
+) -> anyhow::Result<End> {
     let Printing { thresholds, keys, .. } = printing;
-    let check: Write<'_> = &|input, options, out| findings::watch(input, &thresholds, options, out);
+    let check: Write<'_> =
+        &|input, options, out| recording::watch(recording, (&thresholds, common), input, options, out);
     let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
     let format: Write<'_> = match (arguments.check, arguments.records) {
         (true, _) => check,

@@ -147,6 +147,11 @@ pub fn page(analysis: &Analysis<'_>, scope: &Scope, summary: &Summary) -> Page {
     with_facts(analysis, scope, summary, |facts| facts.page(summary))
 }
 
+/// The page without a scope, as text.
+pub(crate) fn text(analysis: &Analysis<'_>, summary: &Summary, options: &FormatOptions<'_>) -> String {
+    formats::text(&page(analysis, &Scope::default(), summary), options)
+}
+
 /// The facts that stand out most, as sentences without a period.
 pub(crate) fn highlights(analysis: &Analysis<'_>, summary: &Summary) -> Vec<String> {
     with_facts(analysis, &Scope::default(), summary, |facts| {

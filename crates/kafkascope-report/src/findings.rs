@@ -22,6 +22,7 @@ use kafkascope_findings::{Checked, Finding, Severity, Thresholds};
 pub use self::baseline::Baseline;
 pub use self::live::watch;
 pub use self::text::{explain, list};
+use super::describe;
 use super::format::FormatOptions;
 use super::html::{Contents, Subject};
 
@@ -50,6 +51,8 @@ pub struct CheckOptions {
     pub baseline: Baseline,
     /// Write all findings, instead of what fits on a screen.
     pub all: bool,
+    /// Text starts with the description, as `describe` prints it.
+    pub is_described: bool,
     /// Lines of the screen.
     pub height: usize,
     /// Name of the capture.
@@ -110,7 +113,7 @@ impl Results<'_, '_> {
     fn highlights(&self) -> Vec<String> {
         let is_quiet = self.checked.findings.iter().all(|finding| finding.severity == Severity::Note);
         if is_quiet && self.inconclusive().is_none() {
-            crate::describe::highlights(self.analysis, self.summary)
+            describe::highlights(self.analysis, self.summary)
         } else {
             Vec::new()
         }
@@ -179,6 +182,9 @@ pub fn write<'p>(
         is_damaged: summary.input_errors > 0,
     }));
     let text = match check.format {
+        CheckFormat::Text if check.is_described => {
+            format!("{}\n{}", describe::text(&analysis, &summary, options), text::page(&results, check, options))
+        }
         CheckFormat::Text => text::page(&results, check, options),
         CheckFormat::Json => documents::json(&results.findings),
         CheckFormat::Sarif => documents::sarif(&results, &check.source),

@@ -6,7 +6,6 @@ use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 
-use super::{Scope, formats, page};
 use crate::format::FormatOptions;
 
 const INTERVAL: i64 = 10 * Time::SECOND;
@@ -19,7 +18,7 @@ pub fn watch<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dy
             return Ok(());
         }
         shown = elapsed;
-        let text = formats::text(&page(update.analysis, &Scope::default(), update.summary), options);
+        let text = super::text(update.analysis, update.summary, options);
         writeln!(out, "--- after {} ---\n{text}", units::duration(elapsed))
     })
 }

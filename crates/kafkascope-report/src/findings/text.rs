@@ -47,7 +47,7 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
     if !lines.is_empty() {
         lines.push(String::new());
     }
-    let highlights = results.highlights();
+    let highlights = if check.is_described { Vec::new() } else { results.highlights() };
     if !highlights.is_empty() {
         lines.push("What stands out most (kafkascope describe has more):".to_owned());
         for text in &highlights {

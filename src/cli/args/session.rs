@@ -1,0 +1,68 @@
+//! Arguments that `live` and `proxy` share.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use kafkascope_base::quantity::duration;
+use kafkascope_report::format::Format;
+
+use super::{message_format, size};
+
+// Headings in the help.
+const RECORDING: &str = "Recording";
+const LIMITS: &str = "Limits";
+
+/// What to print and to save, and when to stop.
+#[derive(Debug, Args)]
+#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
+pub(crate) struct SessionArgs {
+    /// Print one line per message (default when output is piped)
+    #[arg(long, conflicts_with = "export")]
+    pub(crate) list: bool,
+    /// Print one line per request and response
+    #[arg(long, conflicts_with = "export")]
+    pub(crate) exchanges: bool,
+    /// Print one line per record
+    #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check"])]
+    pub(crate) records: bool,
+    /// Report problems as soon as they are apparent
+    #[arg(long, conflicts_with_all = ["export", "list", "exchanges"])]
+    pub(crate) check: bool,
+    /// Describe the clients every 10 seconds, and at the end
+    #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check", "records"])]
+    pub(crate) describe: bool,
+    /// Print one line per change: leaders, brokers, topics, errors
+    #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check", "records", "describe"])]
+    pub(crate) events: bool,
+    /// Write messages as JSON
+    #[arg(long, value_name = "FORMAT", value_parser = message_format(), num_args = 0..=1, require_equals = true,
+          default_missing_value = "ndjson")]
+    pub(crate) export: Option<&'static Format>,
+    /// Save captured packets to FILE
+    #[arg(short, long, value_name = "FILE", help_heading = RECORDING)]
+    pub(crate) write: Option<PathBuf>,
+    /// Start a new file each time SIZE is reached: 100M, 2G
+    ///
+    /// The files are called `FILE_00001`, `FILE_00002` and so on, with the number before the extension.
+    #[arg(long, value_name = "SIZE", value_parser = size, requires = "write", allow_negative_numbers = true,
+          help_heading = RECORDING)]
+    pub(crate) ring_size: Option<u64>,
+    /// Keep only the newest N of these files
+    #[arg(long, value_name = "N", allow_negative_numbers = true, requires = "ring_size", help_heading = RECORDING,
+          value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) ring_files: Option<u32>,
+    /// Overwrite existing files
+    #[arg(long, requires = "write", help_heading = RECORDING)]
+    pub(crate) force: bool,
+    /// Stop after N packets
+    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = LIMITS,
+          value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) packets: Option<u64>,
+    /// Stop after TIME: 90s, 15m, 8h
+    #[arg(long, value_name = "TIME", value_parser = duration, allow_negative_numbers = true, help_heading = LIMITS)]
+    pub(crate) duration: Option<Duration>,
+    /// Stop after capturing SIZE bytes: 500M, 2G
+    #[arg(long, value_name = "SIZE", value_parser = size, allow_negative_numbers = true, help_heading = LIMITS)]
+    pub(crate) size: Option<u64>,
+}
