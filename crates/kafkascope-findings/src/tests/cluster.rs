@@ -93,3 +93,31 @@ fn summaries_have_the_figures_of_the_traffic() {
         assert!(found.len() == 1 && found[0].contains(expected), "{found:?}");
     }
 }
+
+#[test]
+fn follower_may_have_caught_up_in_a_gap() {
+    for has_gap in [false, true] {
+        let (mut scenario, link) = (Scenario::new(), Link("broker-2-fetcher-0", 1, 1));
+        for round in 0..16 {
+            // In a session, a partition is only named when its offset changes.
+            let request = [
+                ("replicaId", int(2)),
+                ("forgottenTopicsData[0].topic", text("other")),
+                ("topics[0].topic", text(if round == 0 { "t" } else { "u" })),
+                ("topics[0].partitions[0].fetchOffset", int(5)),
+            ];
+            let response = [
+                ("responses[0].topic", text("t")),
+                ("responses[0].partitions[0].records", Datum::Records(None)),
+                ("responses[0].partitions[0].highWatermark", int(if round == 0 { 5 } else { 9 })),
+            ];
+            let length = scenario.capture.len();
+            scenario.exchange(link, ApiKey::FETCH, 11, &request, &response);
+            if has_gap && round == 1 {
+                scenario.capture.truncate(length);
+            }
+            scenario.wait(999);
+        }
+        assert_eq!(summaries(&scenario.findings(), "stuck-follower").is_empty(), has_gap);
+    }
+}

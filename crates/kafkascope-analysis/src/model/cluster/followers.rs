@@ -35,11 +35,15 @@ pub struct Fetcher {
     /// The last response, unless another request has followed.
     answered: Option<Reference>,
     longest_silence: Option<(i64, Reference)>,
+    /// Number of the last message after a gap in the capture.
+    resumed: u64,
 }
 
 #[derive(Debug, Default)]
 pub struct Followed {
     pub connection: u64,
+    /// Number of the last message about it.
+    message: u64,
     /// The end of its log, and the leader's high watermark.
     pub offset: Option<i64>,
     pub watermark: Option<i64>,
@@ -82,6 +86,9 @@ impl Followers {
     /// Adds a message of a replica.
     pub(super) fn message(&mut self, message: &Observation<'_>) {
         if message.key == Some(ApiKey::FETCH) && !message.is_of_metadata_log {
+            if let Some(fetcher) = self.fetchers.find(&message.connection).filter(|_| message.follows_gap) {
+                (fetcher.resumed, fetcher.answered) = (message.index, None);
+            }
             if message.is_request() { self.request(message) } else { self.response(message) }
         }
     }
@@ -100,7 +107,7 @@ impl Followers {
             followed.starved.take_if(|_| {
                 followed.connection != request.connection || followed.offset.is_some() && followed.offset != offset
             });
-            (followed.connection, followed.offset) = (request.connection, offset);
+            (followed.connection, followed.offset, followed.message) = (request.connection, offset, request.index);
         }
         for place in request.places(Field::Topic, Field::Forgotten) {
             if let Some(followed) = self.partitions.find(&(id, place)).filter(|it| it.connection == request.connection)
@@ -127,7 +134,12 @@ impl Followers {
             }
         }
         for (row, place) in response.partitions().filter(|(row, _)| row.get(Field::Error).is_none()) {
-            has_backlog |= self.partitions.row((id, place)).1.add(response, row);
+            let followed = self.partitions.row((id, place)).1;
+            if followed.message < fetcher.resumed {
+                // It may have got records in the gap, and a fetch session doesn't repeat its offset.
+                *followed = Followed::default();
+            }
+            has_backlog |= followed.add(response, row);
         }
         let bytes: u64 = response.carried.iter().map(|carried| carried.all.bytes).sum();
         let waited = if has_backlog { 0 } else { answer.timing.waited };
@@ -149,7 +161,7 @@ impl Followed {
     /// Returns whether it got records, but not all.
     fn add<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>) -> bool {
         let before = std::mem::replace(&mut self.watermark, row.int(Field::HighWatermark));
-        self.connection = response.connection;
+        (self.connection, self.message) = (response.connection, response.index);
         if let Some(last) = row.batches().last() {
             (self.offset, self.starved) = (Some(last.end()), None);
             return self.watermark > self.offset;
