@@ -1,6 +1,7 @@
 //! `kafkascope check`: what is wrong in a capture.
 
 use std::cell::Cell;
+use std::path::Path;
 
 use anyhow::{Context, bail};
 use kafkascope_base::small_file;
@@ -16,7 +17,7 @@ use super::filter::{self, FormatTraits};
 use super::input;
 
 /// Lines of a screen, for files and pipes.
-const HEIGHT: usize = 40;
+pub(super) const HEIGHT: usize = 40;
 
 pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End> {
     if arguments.list {
@@ -40,15 +41,10 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
     if is_page && common.capture.follow {
         bail!("a web page needs a complete capture; --follow can't be used");
     }
-    let baseline = arguments.baseline.as_ref().map(|path| {
-        let text = small_file::read_text(path).map_err(anyhow::Error::from);
-        let baseline = text.and_then(|text| Baseline::parse(&text).map_err(anyhow::Error::msg));
-        baseline.with_context(|| format!("cannot read the baseline {}", path.display()))
-    });
     let check = CheckOptions {
         format: arguments.format,
         thresholds,
-        baseline: baseline.transpose()?.unwrap_or_default(),
+        baseline: baseline(arguments.baseline.as_deref())?,
         all: arguments.all,
         is_described: false,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
@@ -80,4 +76,12 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
 /// The thresholds in the settings file.
 pub(super) fn thresholds(common: &Common) -> anyhow::Result<Thresholds> {
     Ok(Config::load(common.config.as_deref(), |name| std::env::var_os(name))?.thresholds)
+}
+
+/// The findings that `--baseline` names.
+pub(super) fn baseline(path: Option<&Path>) -> anyhow::Result<Baseline> {
+    let Some(path) = path else { return Ok(Baseline::default()) };
+    let text = small_file::read_text(path).map_err(anyhow::Error::from);
+    let baseline = text.and_then(|text| Baseline::parse(&text).map_err(anyhow::Error::msg));
+    baseline.with_context(|| format!("cannot read the baseline {}", path.display()))
 }

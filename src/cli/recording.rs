@@ -1,16 +1,23 @@
 //! `-w`: where `live` and `proxy` save packets.
 
-use std::io;
+mod flight;
+mod incident;
+mod report;
+
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+use std::{io, thread};
 
 use anyhow::bail;
 use kafkascope_analysis::pipeline::{Input, Summary};
-use kafkascope_findings::Thresholds;
-use kafkascope_io::live::{Recorder, Ring};
+use kafkascope_findings::Severity;
+use kafkascope_io::live::{Keeper, Recorder, Ring};
 use kafkascope_io::os::files::{Readers, find_same};
-use kafkascope_report::findings;
+use kafkascope_report::findings::{self, Watching};
 use kafkascope_report::format::FormatOptions;
 
+use self::flight::Flight;
+use self::report::Reporter;
 use super::args::{Common, SessionArgs};
 
 /// A recording whose options are valid. Nothing is written before it is started.
@@ -20,6 +27,10 @@ pub(super) struct Recording {
     ring: Option<Ring>,
     overwrite: bool,
     readers: Readers,
+    /// The severity from which incidents are kept, and how many.
+    keep: Option<(Severity, u32)>,
+    /// Set when it is started.
+    keeper: Arc<OnceLock<Keeper>>,
 }
 
 impl Recording {
@@ -28,12 +39,15 @@ impl Recording {
         let Some(path) = arguments.write.clone() else { return Ok(None) };
         let ring = arguments.ring_size.map(|size| Ring { size, files: arguments.ring_files });
         check_path(&path, ring.is_some(), common)?;
-        Ok(Some(Self { path, ring, overwrite: arguments.force, readers: common.readers }))
+        let keep = arguments.keep_on.map(|severity| (severity, arguments.keep_max));
+        Ok(Some(Self { path, ring, overwrite: arguments.force, readers: common.readers, keep, keeper: Arc::default() }))
     }
 
     /// Creates the first file.
     pub(super) fn start(&self) -> io::Result<Recorder> {
-        Recorder::create_for(self.readers, &self.path, self.ring, self.overwrite)
+        let recorder = Recorder::create_for(self.readers, &self.path, self.ring, self.overwrite)?;
+        self.keeper.get_or_init(|| recorder.keeper());
+        Ok(recorder)
     }
 
     /// For messages to the user.
@@ -43,15 +57,23 @@ impl Recording {
     }
 }
 
-/// `--check`: writes findings as they appear.
+/// `--check`: writes findings as they appear. With `--keep-on`, it also keeps the files around them.
 pub(super) fn watch(
-    _: Option<&Recording>,
-    (thresholds, _): (&Thresholds, &Common),
+    recording: Option<&Recording>,
+    watching: &Watching,
     input: Input<'_, 'static>,
     options: &FormatOptions<'static>,
     out: &mut dyn io::Write,
 ) -> io::Result<Summary> {
-    findings::watch(input, thresholds, options, out)
+    let keeping = recording.and_then(|it| Some((it, it.keep?, it.keeper.get()?)));
+    let (Some((recording, keep, keeper)), Input::Captures(live)) = (keeping, &input) else {
+        return findings::watch(input, watching, options, out, &mut |_, _| Ok(()));
+    };
+    let reporter = &Reporter::new(live, &watching.thresholds, options, recording.readers);
+    thread::scope(|scope| {
+        let mut flight = Flight::new(&recording.path, keep, keeper, reporter, scope);
+        findings::watch(input, watching, options, out, &mut |round, out| flight.update(round, out))
+    })
 }
 
 /// Refuses to record packets to a file that the command uses in another way.

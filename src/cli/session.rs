@@ -7,8 +7,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_findings::Thresholds;
 use kafkascope_protocol::values::Patience;
+use kafkascope_report::findings::Watching;
 use kafkascope_report::format::Format;
 use kafkascope_report::records::{self, RecordsFormat};
 use kafkascope_report::{describe, events, exchanges, list};
@@ -36,7 +36,7 @@ pub(super) struct Session<'a> {
 }
 
 struct Printing {
-    thresholds: Thresholds,
+    watching: Watching,
     keys: KeyLog,
     is_interrupted: Arc<AtomicBool>,
 }
@@ -75,9 +75,13 @@ impl<'a> Session<'a> {
             return Ok(Self { arguments, common, recording, printing: None });
         }
         common::check_output(common)?;
-        let thresholds = if check { check::thresholds(common)? } else { Thresholds::default() };
+        let mut watching = Watching::default();
+        if check {
+            watching.thresholds = check::thresholds(common)?;
+            watching.baseline = check::baseline(arguments.baseline.as_deref())?;
+        }
         filter::for_format(common, traits(arguments))?;
-        let printing = Printing { thresholds, keys: input::keys(common)?, is_interrupted: Arc::default() };
+        let printing = Printing { watching, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
         Ok(Self { arguments, common, recording, printing: Some(printing) })
@@ -135,9 +139,8 @@ fn print(
     arguments: &SessionArgs,
     common: &Common,
 ) -> anyhow::Result<End> {
-    let Printing { thresholds, keys, .. } = printing;
-    let check: Write<'_> =
-        &|input, options, out| recording::watch(recording, (&thresholds, common), input, options, out);
+    let Printing { watching, keys, .. } = printing;
+    let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
     let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
     let format: Write<'_> = match (arguments.check, arguments.records) {
         (true, _) => check,

@@ -39,6 +39,8 @@ mod order;
 mod proxy;
 #[cfg(unix)]
 mod proxy_recording;
+#[cfg(unix)]
+mod recorder;
 mod records;
 mod registry;
 mod schema_codes;

@@ -1,6 +1,7 @@
 //! One pass over a capture: the models, and statistics if they are wanted. Commands and views only read the result.
 
 mod renderer;
+mod window;
 
 use std::io;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::Transport;
 
 pub use self::renderer::{AnalysisPart, AnalysisRenderer};
+pub use self::window::Window;
 use crate::filter::{Filter, RowBits};
 use crate::model::{Follower, Models};
 use crate::observation::Needs;

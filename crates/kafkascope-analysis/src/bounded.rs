@@ -27,7 +27,7 @@ impl Equivalent<Name> for NameRef<'_> {
 }
 
 /// Names by number, in the order in which they were added. Equal names with different tags have different numbers.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Names {
     names: IndexSet<(Name, u32), RandomState>,
     /// Total length.

@@ -24,7 +24,7 @@ pub use self::resends::Resend;
 use self::resends::{Fate, Resends};
 
 /// A request or response. It is passed around in a box, because moving it would take longer than examining it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Half<T> {
     pub link: Link,
     pub data: T,

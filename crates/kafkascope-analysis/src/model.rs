@@ -28,6 +28,7 @@ mod values;
 use std::sync::Arc;
 
 use foldhash::HashSet;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::capture::Notice;
@@ -292,6 +293,17 @@ impl<'p> Follower<'p> {
         Observer { reader: ObservationReader::new(catalog, show_secrets, self.needs) }
     }
 
+    /// Creates a follower for the traffic from `start` on, which only knows who is connected.
+    #[must_use]
+    pub fn successor(&self, start: Time) -> Self {
+        let mut next = Self::new(self.needs);
+        let Models { names, connections, coverage, .. } = &self.models;
+        next.models.connections = connections.successor(start, |name| next.models.names.adopt(names, name));
+        next.models.coverage =
+            Coverage { is_filtered: coverage.is_filtered, is_cut: coverage.is_cut, ..Coverage::default() };
+        next
+    }
+
     /// Adds the next observations, and empties `part`.
     pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
         let symbols = self.models.names.add_all(&part.names);
@@ -435,6 +447,12 @@ impl<'p> Observations<'p> {
     pub fn add_event(&mut self, event: &Event) {
         self.size += size_of::<Item<()>>();
         self.items.push(Item::Event(*event));
+    }
+
+    /// A copy for a second follower.
+    #[must_use]
+    pub fn duplicate(&self) -> Self {
+        Self { names: self.names.clone(), topics: self.topics.clone(), items: self.items.clone(), ..Self::default() }
     }
 
     /// Approximate size in memory.

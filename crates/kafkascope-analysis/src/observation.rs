@@ -33,7 +33,7 @@ pub use self::symbols::{Client, Instance, Symbol, Symbols};
 use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Observation<'p> {
     /// Number of the message.

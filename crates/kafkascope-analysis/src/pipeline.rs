@@ -61,6 +61,17 @@ pub trait Report<'p> {
         false
     }
 
+    /// Set if it only keeps the last two periods of this many nanoseconds. The states of connections then do the same.
+    fn period(&self) -> Option<i64> {
+        None
+    }
+
+    /// If it has a period: called before the first packet of each second, when all messages so far were merged.
+    fn tick(&mut self, time: Time) -> io::Result<()> {
+        let _ = time;
+        Ok(())
+    }
+
     /// Adds the state of a connection, regardless of filters.
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         let _ = transport;
@@ -310,6 +321,8 @@ struct Reader<'q, 'p, R: Report<'p>> {
     session: MessageReader<'p, Collector<'q, 'p, R>>,
     on_damage: Box<dyn FnMut(&Damage) + 'p>,
     start: Option<Time>,
+    /// For a report with a period: the time from which on its next tick is due.
+    next_tick: Option<Time>,
 }
 
 impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
@@ -338,7 +351,7 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
         if let Some(start) = start {
             report.start(start);
         }
-        let needs_transports = report.needs_transports();
+        let (needs_transports, period) = (report.needs_transports(), report.period());
         let mut collector = Collector::new(report, pool, catalog, selection, filter);
         collector.summary.input_errors = input_errors;
         let mut session = MessageReader::new(catalog, options, collector);
@@ -349,10 +362,13 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
         if needs_transports {
             session.watch();
         }
+        if let Some(period) = period {
+            session.forget_after(period);
+        }
         if captures.may_have_secrets() {
             session.expect_keys();
         }
-        Self { captures, session, on_damage, start }
+        Self { captures, session, on_damage, start, next_tick: period.and(start) }
     }
 
     fn sink(&mut self) -> &mut Collector<'q, 'p, R> {
@@ -371,7 +387,14 @@ impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
                 self.sink().settle();
             }
             match &self.captures.next() {
-                Ok(Some(packet)) => self.session.packet(packet),
+                Ok(Some(packet)) => {
+                    if self.next_tick.is_some_and(|due| packet.time >= due) {
+                        let second = packet.time.period(Time::SECOND).saturating_add(1);
+                        self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
+                        self.session.sink().tick(packet.time);
+                    }
+                    self.session.packet(packet);
+                }
                 Ok(None) => break,
                 Err(damage) => {
                     (self.on_damage)(damage);

@@ -56,6 +56,13 @@ impl Zone {
         }
     }
 
+    /// Like [`Zone::write`], without the fraction: `2026-11-29T10:00:00Z`.
+    pub fn to_second(&self, time: Time) -> String {
+        let mut whole = String::new();
+        self.write(&mut whole, time);
+        [whole.get(..19), whole.get(29..)].into_iter().flatten().collect()
+    }
+
     /// Writes the time of day in microseconds: `10:00:00.123456`.
     pub fn write_time_of_day(&self, out: &mut String, time: Time) {
         let mut whole = String::new();

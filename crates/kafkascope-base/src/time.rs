@@ -48,6 +48,12 @@ impl Time {
         Self(self.0.saturating_add(nanoseconds))
     }
 
+    /// The number of whole periods of `nanoseconds` since 1970.
+    #[doc(hidden)]
+    pub fn period(self, nanoseconds: i64) -> i64 {
+        self.0.div_euclid(nanoseconds.max(1))
+    }
+
     /// Formats the time as in RFC 3339, in UTC and with nanoseconds: `2026-11-29T10:00:00.123456789Z`.
     #[doc(hidden)]
     pub fn write_rfc3339(self, buffer: &mut [u8; Self::TEXT_LENGTH]) -> &str {

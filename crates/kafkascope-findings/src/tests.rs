@@ -9,6 +9,7 @@ mod members;
 mod pages;
 mod produce;
 mod scenario;
+mod window;
 
 pub(crate) use self::members::*;
 pub(crate) use self::produce::*;

@@ -17,7 +17,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 pub use error::LiveError;
-pub use recorder::{Recorder, Ring};
+pub use recorder::{Keeper, Kept, Recorder, Ring};
 use tool::Tool;
 
 #[cfg(test)]

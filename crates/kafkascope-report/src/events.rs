@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::analysis::{Analysis, Window};
 use kafkascope_analysis::description::{Description, Evidence, StoryEvent, fold, story};
 use kafkascope_analysis::filter::Matcher;
 use kafkascope_analysis::observation::Needs;
@@ -80,11 +80,11 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
         if update.is_last && previous.is_none() { writeln!(out, "No changes or errors") } else { Ok(()) }
     };
     if options.is_live {
-        return watch(input, options, out, &mut view);
+        return watch(input, None, options, out, &mut view);
     }
     let mut analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
-    view(&Update { analysis: &analysis, summary: &summary, is_last: true }, out)?;
+    view(&Update::of(&Window::new(analysis, None), &summary, true), out)?;
     Ok(summary)
 }

@@ -20,7 +20,7 @@ use kafkascope_base::units;
 use kafkascope_findings::{Checked, Finding, Severity, Thresholds};
 
 pub use self::baseline::Baseline;
-pub use self::live::watch;
+pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};
 pub use self::text::{explain, list};
 use super::describe;
 use super::format::FormatOptions;

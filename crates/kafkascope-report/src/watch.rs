@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer};
+use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
 use kafkascope_analysis::filter::Matcher;
 use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
@@ -17,6 +17,8 @@ use crate::format::FormatOptions;
 /// A view takes at most 1/`TIME_SHARE` of the time, averaged over [`BURST`].
 const TIME_SHARE: u32 = 10;
 const BURST: Duration = Duration::from_secs(1);
+/// Regardless of that, it sees a window this often in the time of the capture. Otherwise, what lasts would seem to pause.
+const MAX_STEP: i64 = 10 * Time::SECOND;
 
 /// What is known so far.
 pub(crate) struct Update<'a> {
@@ -24,41 +26,62 @@ pub(crate) struct Update<'a> {
     /// Before the end, it only has the start and the limits.
     pub summary: &'a Summary,
     pub is_last: bool,
+    /// See [`Window::now`] and [`Window::turns`].
+    pub now: Time,
+    pub turns: u64,
+}
+
+impl<'a> Update<'a> {
+    pub(crate) fn of(window: &'a Window<'a>, summary: &'a Summary, is_last: bool) -> Self {
+        Self { analysis: window.analysis(), summary, is_last, now: window.now(), turns: window.turns() }
+    }
 }
 
 type View<'v> = &'v mut dyn FnMut(&Update<'_>, &mut dyn Write) -> io::Result<()>;
 
+/// With a `period`, the view only sees a [`Window`] of the traffic.
 pub(crate) fn watch<'p>(
     input: Input<'_, 'p>,
+    period: Option<i64>,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
     view: View<'_>,
 ) -> io::Result<Summary> {
     let analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
-    let mut report = Watch { analysis, start: None, replenished: Instant::now(), view, out };
+    let mut report = Watch {
+        window: Window::new(analysis, period),
+        start: None,
+        replenished: Instant::now(),
+        viewed: Time::default(),
+        view,
+        out,
+    };
     let mut summary = pipeline::run(input, &mut report)?;
-    summary.limits.extend(report.analysis.limits());
-    (report.view)(&Update { analysis: &report.analysis, summary: &summary, is_last: true }, report.out)?;
+    summary.limits.extend(report.window.limits());
+    (report.view)(&Update::of(&report.window, &summary, true), report.out)?;
     Ok(summary)
 }
 
 struct Watch<'o, 'p> {
-    analysis: Analysis<'p>,
+    window: Window<'p>,
     start: Option<Time>,
     view: View<'o>,
     out: &'o mut dyn Write,
     /// When the time budget is replenished.
     replenished: Instant,
+    /// Time of the capture at the last update.
+    viewed: Time,
 }
 
 impl Watch<'_, '_> {
-    fn update(&mut self) -> io::Result<()> {
+    fn update(&mut self, is_due: bool) -> io::Result<()> {
         // Any message may be the last one for a long time, so don't wait for a later one.
         let now = Instant::now();
-        if self.replenished < now + BURST {
-            let summary = &Summary { start: self.start, limits: self.analysis.limits(), ..Summary::default() };
-            (self.view)(&Update { analysis: &self.analysis, summary, is_last: false }, self.out)?;
-            self.replenished = self.replenished.max(now) + now.elapsed() * TIME_SHARE;
+        if is_due || self.replenished < now + BURST {
+            self.viewed = self.window.now();
+            let summary = &Summary { start: self.start, limits: self.window.limits(), ..Summary::default() };
+            (self.view)(&Update::of(&self.window, summary, false), self.out)?;
+            self.replenished = self.replenished.clamp(now, now + BURST) + now.elapsed() * TIME_SHARE;
         }
         Ok(())
     }
@@ -68,11 +91,11 @@ impl<'p> Report<'p> for Watch<'_, 'p> {
     type Renderer = AnalysisRenderer<'p>;
 
     fn unit(&self) -> Unit {
-        self.analysis.unit()
+        self.window.unit()
     }
 
     fn renderer(&self) -> AnalysisRenderer<'p> {
-        self.analysis.renderer()
+        self.window.renderer()
     }
 
     fn start(&mut self, time: Time) {
@@ -80,23 +103,36 @@ impl<'p> Report<'p> for Watch<'_, 'p> {
     }
 
     fn merge(&mut self, part: &mut AnalysisPart<'p>) -> io::Result<()> {
-        self.analysis.merge(part)?;
-        self.update()
+        self.window.merge(part)?;
+        self.update(false)
     }
 
     fn needs_transports(&self) -> bool {
         true
     }
 
+    fn period(&self) -> Option<i64> {
+        self.window.period()
+    }
+
+    fn tick(&mut self, time: Time) -> io::Result<()> {
+        if time.since(self.viewed) >= MAX_STEP {
+            self.update(true)?;
+        }
+        self.window.tick(time)?;
+        self.update(false)?;
+        self.out.flush()
+    }
+
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
-        self.analysis.transport(transport)?;
-        self.update()?;
+        self.window.transport(transport)?;
+        self.update(false)?;
         self.out.flush()
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {
-        self.analysis.notice(notice)?;
-        self.update()?;
+        self.window.notice(notice)?;
+        self.update(false)?;
         self.out.flush()
     }
 
@@ -105,6 +141,6 @@ impl<'p> Report<'p> for Watch<'_, 'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.analysis.finish()
+        self.window.finish()
     }
 }

@@ -11,11 +11,12 @@ use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 pub use self::comments::{comments, stored};
-pub use self::described::described;
+pub use self::described::{described, description};
 pub use self::look_ahead::{MAX_AHEAD, looking_ahead};
 use self::look_ahead::{NameReader, Settings};
 use crate::capture::{CaptureError, CaptureReader, Captures, OpenError, Reread, unpacked};
@@ -81,11 +82,18 @@ pub fn read(path: &Path, catalog: &'static Catalog, options: &Options, keys: &Ke
     let known = stored(&captures);
     let mut reader = NameReader::new(captures, settings, &known);
     let names = reader.read(u64::MAX, &|_| false);
-    let mut topics: Vec<_> = names.changed_since(0).into_iter().filter_map(|id| Some((id, names.known(id)?))).collect();
-    // The latest topic of a name is the one most likely to exist still.
-    topics.sort_by_key(|(_, topic)| topic.generation != names.generation(topic.name.as_bytes(), reader.time()));
-    let pairs: Pairs = topics.into_iter().map(|(id, topic)| (id, topic.name)).collect();
+    let pairs = pairs(&names, reader.time());
     if pairs.is_empty() { Err(SourceError::NoNamesInCapture) } else { Ok(pairs) }
+}
+
+/// All known names. Of topics with the same name, the one that had it at `time` comes first.
+pub fn pairs(names: &TopicNames, time: Time) -> Pairs {
+    let mut topics: Vec<_> = names.changed_since(0).into_iter().filter_map(|id| Some((id, names.known(id)?))).collect();
+    topics.sort_by_cached_key(|(id, topic)| {
+        (topic.generation != names.generation(topic.name.as_bytes(), time), topic.name.clone(), *id)
+    });
+    topics.dedup();
+    topics.into_iter().map(|(id, topic)| (id, topic.name)).collect()
 }
 
 /// Adds given names. Returns the pairs whose ids already have other names, which stay.

@@ -4,14 +4,19 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use kafkascope_base::quantity::duration;
+use kafkascope_findings::Severity;
 use kafkascope_report::format::Format;
 
-use super::{message_format, size};
+use super::{message_format, severity, size};
 
 // Headings in the help.
 const RECORDING: &str = "Recording";
 const LIMITS: &str = "Limits";
+
+/// Those that exclude `--check`.
+const OTHER_OUTPUTS: [&str; 6] = ["list", "exchanges", "records", "describe", "events", "export"];
 
 /// What to print and to save, and when to stop.
 #[derive(Debug, Args)]
@@ -27,8 +32,17 @@ pub(crate) struct SessionArgs {
     #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check"])]
     pub(crate) records: bool,
     /// Report problems as soon as they are apparent
-    #[arg(long, conflicts_with_all = ["export", "list", "exchanges"])]
+    ///
+    /// Rules look at the last 5 to 10 minutes. A problem that returns is reported again.
+    #[arg(long, conflicts_with_all = ["export", "list", "exchanges"],
+          default_value_if("keep_on", ArgPredicate::IsPresent, "true"),
+          default_value_if("baseline", ArgPredicate::IsPresent, "true"))]
     pub(crate) check: bool,
+    /// Ignore known findings: FILE has the output of `check --format json`
+    ///
+    /// Implies --check.
+    #[arg(long, value_name = "FILE", conflicts_with_all = OTHER_OUTPUTS)]
+    pub(crate) baseline: Option<PathBuf>,
     /// Describe the clients every 10 seconds, and at the end
     #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check", "records"])]
     pub(crate) describe: bool,
@@ -52,6 +66,17 @@ pub(crate) struct SessionArgs {
     #[arg(long, value_name = "N", allow_negative_numbers = true, requires = "ring_size", help_heading = RECORDING,
           value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) ring_files: Option<u32>,
+    /// Keep the files around each new finding of LEVEL: note, warning, error
+    ///
+    /// A higher severity counts as well. Each incident gets a folder beside the ring, with its files and a report.
+    /// Implies --check.
+    #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity(), requires = "ring_files",
+          conflicts_with_all = OTHER_OUTPUTS, help_heading = RECORDING)]
+    pub(crate) keep_on: Option<Severity>,
+    /// Keep at most N incidents
+    #[arg(long, value_name = "N", default_value_t = 10, allow_negative_numbers = true, requires = "keep_on",
+          value_parser = clap::value_parser!(u32).range(1..), help_heading = RECORDING)]
+    pub(crate) keep_max: u32,
     /// Overwrite existing files
     #[arg(long, requires = "write", help_heading = RECORDING)]
     pub(crate) force: bool,

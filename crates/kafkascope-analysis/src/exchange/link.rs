@@ -16,7 +16,7 @@ use crate::filter::{Conditions, Elements};
 use crate::observation::{BatchIdentity, Field, Observation};
 
 /// A message, as far as it relates to others.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Link {
     pub number: u64,
     pub time: Time,

@@ -207,6 +207,8 @@ fn is_usual_port(port: u16) -> bool {
 }
 
 const MAX_CONNECTIONS: usize = 1 << 16;
+/// A successor doesn't get connections that were silent for longer: their ends may not have been captured.
+const MAX_SILENCE: i64 = 3600 * Time::SECOND;
 
 #[derive(Debug, Default)]
 pub struct Connections {
@@ -217,6 +219,8 @@ pub struct Connections {
     by_packet: HashMap<u64, usize>,
     /// Servers that have spoken Kafka.
     speakers: Table<SocketAddr, ()>,
+    /// Set if the traffic before this time is forgotten.
+    start: Option<Time>,
     /// There were too many to keep all.
     pub has_forgotten: bool,
 }
@@ -296,6 +300,36 @@ impl Connections {
         all
     }
 
+    /// The connections that are open at `start`, without their troubles. Clients only say once who they are.
+    pub(super) fn successor(&self, start: Time, mut rename: impl FnMut(Symbol) -> Symbol) -> Self {
+        let mut next = Self { start: Some(start), ..Self::default() };
+        for known in &self.all {
+            let (Some(number), Some(transport)) = (known.number, &known.transport) else { continue };
+            if transport.closed.is_some() || transport.is_final || start.since(transport.last) > MAX_SILENCE {
+                continue;
+            }
+            let [client_id, software, software_version, mechanism, user] =
+                [known.client_id, known.software, known.software_version, known.mechanism, known.user]
+                    .map(|name| name.map(&mut rename));
+            let (transport, trouble) = (Some(transport.clone()), None);
+            if known.first.is_some() {
+                next.speakers.row(known.broker);
+            }
+            next.by_number.insert(number, next.all.len());
+            next.all.push(Connection {
+                transport,
+                trouble,
+                client_id,
+                software,
+                software_version,
+                mechanism,
+                user,
+                ..*known
+            });
+        }
+        next
+    }
+
     pub(super) fn limit(&self) -> Option<&'static str> {
         (self.has_forgotten || self.speakers.has_overflowed()).then_some("connections")
     }
@@ -335,8 +369,15 @@ impl Connections {
         }
     }
 
-    pub(super) fn transport(&mut self, transport: Arc<Transport>) {
+    pub(super) fn transport(&mut self, mut transport: Arc<Transport>) {
         self.make_room();
+        if self.start.is_some_and(|start| transport.opened.time < start) && transport.start == Start::Established {
+            // Rules would take the absence of forgotten messages for evidence.
+            let known = transport.connection.and_then(|number| self.get(number.0)?.transport.as_ref());
+            if known.is_none_or(|known| known.start == Start::Missed) {
+                Arc::make_mut(&mut transport).start = Start::Missed;
+            }
+        }
         let (client, server) = (transport.client.address, transport.server.address);
         let known = match (transport.connection, self.by_packet.entry(transport.opened.packet)) {
             (Some(number), attempt) => {

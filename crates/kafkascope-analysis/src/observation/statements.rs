@@ -15,7 +15,7 @@ use super::symbols::{TopicName, shown};
 pub(crate) type Logged = (Statement, Option<(i64, Time)>);
 
 /// Texts are escaped.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Statement {
     Node(Registration),
     State(i64, NodeState),
@@ -27,7 +27,7 @@ pub(crate) enum Statement {
     Change(&'static str, Option<TopicName>, String),
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Registration {
     pub id: i64,
     pub is_controller: bool,
@@ -55,7 +55,7 @@ pub enum NodeState {
 }
 
 /// What is `None` hasn't changed.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct PartitionChange {
     pub partition: i64,
     /// -1 if it has none.

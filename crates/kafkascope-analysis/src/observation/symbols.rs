@@ -98,6 +98,16 @@ impl Symbols {
         self.add(Some(&topic.name), topic.tag)
     }
 
+    /// Adds a name from another table.
+    pub(crate) fn adopt(&mut self, other: &Self, symbol: Symbol) -> Symbol {
+        if symbol == OTHERS { OTHERS } else { self.add(other.names.get(symbol.0).0, other.names.tag(symbol.0)) }
+    }
+
+    /// The names of topics that are known so far.
+    pub fn topics(&self) -> &TopicNames {
+        &self.topics
+    }
+
     fn add(&mut self, name: Option<&[u8]>, tag: u32) -> Symbol {
         let known = self.names.find(name, tag);
         let is_full = known.is_none() && self.names.size() >= MAX_SIZE;

@@ -22,7 +22,7 @@ pub(crate) const MAX_DESCRIBED: usize = 5;
 const MAX_TEXT: usize = 300;
 
 /// The keys and values of a complete batch with a valid checksum.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct BatchValues {
     /// Position in the frame.
     pub span: Span,

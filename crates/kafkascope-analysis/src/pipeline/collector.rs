@@ -233,6 +233,13 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         }
     }
 
+    pub(super) fn tick(&mut self, time: Time) {
+        self.settle();
+        if self.error.is_none() {
+            self.error = self.report.tick(time).err();
+        }
+    }
+
     pub(super) fn notice(&mut self, notice: Notice) {
         if self.error.is_none() {
             self.error = self.report.notice(notice).err();

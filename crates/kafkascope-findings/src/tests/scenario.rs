@@ -7,7 +7,7 @@ use std::num::NonZeroUsize;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::observation::Needs;
-use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Selection};
+use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Report, Selection};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
@@ -47,22 +47,31 @@ pub(crate) fn analyze<T>(
     let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
     let filter = filter.map(|text| Filter::parse(text, &catalog, &Zone::utc()).unwrap());
     let mut analysis = Analysis::new(decoding, Needs::FINDINGS, filter.as_ref());
+    run(capture, &catalog, filter.map(|filter| Matcher::new(filter.into(), decoding)), &mut analysis);
+    read(&analysis)
+}
+
+pub(crate) fn run<'p>(
+    capture: Vec<u8>,
+    catalog: &'p Catalog,
+    filter: Option<Matcher<'p>>,
+    report: &mut impl Report<'p>,
+) {
     let mut captures = Captures::new();
     captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
     let input = CaptureInput {
         captures,
-        catalog: &catalog,
+        catalog,
         options: Options::default(),
         keys: KeyLog::default(),
         topics: kafkascope_protocol::dissect::TopicNames::default(),
         selection: Selection::new(Vec::new(), None),
-        filter: filter.map(|filter| Matcher::new(filter.into(), decoding)),
+        filter,
         jobs: NonZeroUsize::MIN,
         early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
     };
-    pipeline::run(Input::Captures(Box::new(input)), &mut analysis).unwrap();
-    read(&analysis)
+    pipeline::run(Input::Captures(Box::new(input)), report).unwrap();
 }
 
 /// The summaries of the findings with this name.

@@ -1,11 +1,17 @@
 //! Saves live packets to files.
 
+mod keeper;
+
 use std::collections::VecDeque;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
 
 use kafkascope_traffic::capture::ByteOrder;
 
+use self::keeper::Keeping;
+pub use self::keeper::{Keeper, Kept};
+use super::lock;
 use crate::os::files::{Output, Readers};
 
 /// Writes a live capture to a file or a ring of files.
@@ -13,12 +19,16 @@ use crate::os::files::{Output, Readers};
 /// Files are split between packets, and each starts with the section header and interface descriptions, so that it
 /// can be read by itself. An incomplete packet at the end of the capture is dropped.
 #[derive(Debug)]
-pub struct Recorder {
+pub struct Recorder(Arc<Mutex<Writer>>);
+
+#[derive(Debug)]
+struct Writer {
     path: PathBuf,
     ring: Option<Ring>,
     overwrite: bool,
     readers: Readers,
-    file: Output,
+    /// None after a failure.
+    file: Option<Output>,
     /// The files of the ring that still exist, oldest first; the last one is being written.
     files: VecDeque<PathBuf>,
     /// Files created so far.
@@ -27,6 +37,9 @@ pub struct Recorder {
     written: u64,
     /// The current file contains a packet.
     has_packets: bool,
+    /// Nothing more may be added to it.
+    is_sealed: bool,
+    keeping: Option<Keeping>,
     format: Format,
     /// The start of every file: section header and interface descriptions.
     preamble: Vec<u8>,
@@ -83,8 +96,8 @@ impl Recorder {
     /// As [`Recorder::create`], for files with these readers.
     pub fn create_for(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
         let first = if ring.is_some() { numbered(path, 1) } else { path.to_owned() };
-        Ok(Self {
-            file: create(readers, &first, overwrite)?,
+        let writer = Writer {
+            file: Some(create(readers, &first, overwrite)?),
             path: path.to_owned(),
             ring,
             overwrite,
@@ -93,10 +106,13 @@ impl Recorder {
             file_count: 1,
             written: 0,
             has_packets: false,
+            is_sealed: false,
+            keeping: None,
             format: Format::Unknown,
             preamble: Vec::new(),
             pending: Vec::new(),
-        })
+        };
+        Ok(Self(Arc::new(Mutex::new(writer))))
     }
 
     /// Whether a recording to `path` may create or overwrite `other`.
@@ -114,15 +130,39 @@ impl Recorder {
     /// Writes complete blocks and keeps the rest for later.
     ///
     /// # Errors
-    /// When writing fails or the next file can't be created.
+    /// When writing fails or the next file can't be created. The file then ends with a complete block, and nothing more
+    /// is written.
     pub fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut writer = lock(&self.0);
+        writer.take(bytes).inspect_err(|_| writer.file = None)
+    }
+
+    /// Returns a handle for taking files out of the ring.
+    pub fn keeper(&self) -> Keeper {
+        Keeper(self.0.clone())
+    }
+
+    /// Ends the recording.
+    pub(super) fn finish(&mut self) -> io::Result<()> {
+        let mut writer = lock(&self.0);
+        writer.pending.clear();
+        writer.file.as_mut().map_or(Ok(()), Output::flush)
+    }
+}
+
+impl Writer {
+    fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
+        if self.file.is_none() {
+            return Err(io::Error::other("the recording has failed"));
+        }
         let mut pending = std::mem::take(&mut self.pending);
         pending.extend_from_slice(bytes);
-        let (mut from, mut to) = (0, 0);
+        let (mut from, mut to, mut ends) = (0, 0, Vec::new());
         while let Some((kind, length)) = self.next(pending.get(to..).unwrap_or_default()) {
             let block = pending.get(to..to + length).unwrap_or_default();
-            if self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
-                self.write(pending.get(from..to).unwrap_or_default())?;
+            if self.is_sealed || self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
+                self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+                ends.clear();
                 from = to;
                 self.begin_next()?;
             }
@@ -142,17 +182,12 @@ impl Recorder {
                 _ => self.has_packets |= kind == Kind::Packet,
             }
             to += length;
+            ends.push(to - from);
         }
-        self.write(pending.get(from..to).unwrap_or_default())?;
+        self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
         pending.drain(..to);
         self.pending = pending;
         Ok(())
-    }
-
-    /// Ends the recording.
-    pub(super) fn finish(&mut self) -> io::Result<()> {
-        self.pending.clear();
-        self.file.flush()
     }
 
     /// Finds the next part and its length, if it is complete.
@@ -205,8 +240,8 @@ impl Recorder {
     fn begin_next(&mut self) -> io::Result<()> {
         self.file_count += 1;
         let path = numbered(&self.path, self.file_count);
-        self.file = create(self.readers, &path, self.overwrite)?;
-        self.files.push_back(path);
+        self.file = Some(create(self.readers, &path, self.overwrite)?);
+        self.files.push_back(path.clone());
         if let Some(max_files) = self.ring.and_then(|ring| ring.files) {
             while self.files.len() > max_files.max(1) as usize {
                 if let Some(oldest) = self.files.pop_front() {
@@ -215,17 +250,36 @@ impl Recorder {
                 }
             }
         }
-        (self.written, self.has_packets) = (0, false);
-        let preamble = std::mem::take(&mut self.preamble);
-        let outcome = self.write(&preamble);
-        self.preamble = preamble;
-        outcome
+        (self.written, self.has_packets, self.is_sealed) = (0, false, false);
+        if let Err(error) = self.write(&self.preamble.clone(), &[]) {
+            // Without its header, it would be no capture.
+            let _ = std::fs::remove_file(path);
+            return Err(error);
+        }
+        self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.file_count))
     }
 
-    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+    /// Writes blocks that end at these positions.
+    fn write(&mut self, bytes: &[u8], ends: &[usize]) -> io::Result<()> {
+        let Some(file) = &mut self.file else { return Ok(()) };
+        if let Err(error) = file.write_all(bytes).and_then(|()| file.flush()) {
+            // First, because it tries to write its buffer once more.
+            self.file = None;
+            // A reader would report the incomplete block as damage, and go on.
+            let _ = self.truncate(ends);
+            return Err(error);
+        }
         self.written += bytes.len() as u64;
-        self.file.write_all(bytes)?;
-        self.file.flush()
+        Ok(())
+    }
+
+    fn truncate(&self, ends: &[usize]) -> io::Result<()> {
+        // Opening a pipe would wait for its reader.
+        let Some(path) = self.files.back().filter(|path| path.is_file()) else { return Ok(()) };
+        let file = std::fs::OpenOptions::new().write(true).open(path)?;
+        let length = file.metadata()?.len();
+        let mut ends = [0].iter().chain(ends).map(|end| self.written + *end as u64);
+        ends.rfind(|end| *end <= length).map_or(Ok(()), |end| file.set_len(end))
     }
 }
 

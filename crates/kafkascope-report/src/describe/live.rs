@@ -12,7 +12,7 @@ const INTERVAL: i64 = 10 * Time::SECOND;
 
 pub fn watch<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Write) -> io::Result<Summary> {
     let mut shown = 0;
-    crate::watch::watch(input, options, out, &mut |update, out| {
+    crate::watch::watch(input, None, options, out, &mut |update, out| {
         let elapsed = update.analysis.models().coverage.selected.times.map_or(0, |(first, last)| last.since(first));
         if elapsed.saturating_sub(shown) < INTERVAL && !update.is_last {
             return Ok(());

@@ -1,42 +1,79 @@
-//! `live --check`: reports findings as soon as they apply.
+//! `live --check`: reports findings as soon as they apply, for as long as traffic comes.
 
-use std::collections::HashMap;
+mod news;
+
 use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::{Input, Summary};
-use kafkascope_findings::{Severity, Thresholds, check};
+use kafkascope_base::time::Time;
+use kafkascope_findings::{Finding, Thresholds, check};
+use kafkascope_protocol::dissect::TopicNames;
 
+use self::news::Reported;
+pub use self::news::{Alert, Key, News, QUIET};
+use super::Baseline;
 use super::text::{Advice, paragraph};
+use crate::colors::Colors;
 use crate::format::FormatOptions;
 
-/// Findings are reported again when they concern this many times more messages.
-const GROWTH: u64 = 10;
+/// Rules see one to two of these. Clients ask for metadata this often, so each has the brokers and the leaders.
+const PERIOD: i64 = 300 * Time::SECOND;
 
-/// Reads messages, and writes each finding when it first applies or changes.
+/// What is reported.
+#[derive(Debug, Default)]
+pub struct Watching {
+    pub thresholds: Thresholds,
+    pub baseline: Baseline,
+}
+
+/// The findings that apply at a moment.
+#[derive(Debug)]
+pub struct Round<'r> {
+    /// Time of the capture, to a second.
+    pub now: Time,
+    pub alerts: &'r [Alert],
+    pub topics: &'r TopicNames,
+    pub is_last: bool,
+}
+
+/// Reads messages, and writes each finding when it first applies, changes or returns. After that, `listener` gets them.
 pub fn watch<'p>(
     input: Input<'_, 'p>,
-    thresholds: &Thresholds,
+    watching: &Watching,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
+    listener: &mut dyn FnMut(&Round<'_>, &mut dyn Write) -> io::Result<()>,
 ) -> io::Result<Summary> {
-    // Severity and number of messages by name, kind and filter.
-    let mut reported = HashMap::<_, (Severity, u64)>::new();
-    crate::watch::watch(input, options, out, &mut |update, out| {
-        let checked = check(update.analysis, thresholds);
+    let (mut reported, mut heading) = (Reported::new(2 * PERIOD), String::new());
+    crate::watch::watch(input, Some(PERIOD), options, out, &mut |update, out| {
+        let checked = check(update.analysis, &watching.thresholds);
+        let mut findings = watching.baseline.remove_from(&checked.findings);
         // Records are undelivered before every retry.
-        for finding in checked.findings.into_iter().filter(|it| update.is_last || it.info.name != "undelivered-records")
-        {
-            let key = (finding.info.name, finding.kind, finding.filter.clone());
-            let known = reported.get(&key);
-            if !known.is_some_and(|(severity, count)| *severity >= finding.severity && finding.count < count * GROWTH) {
-                let advice = if known.is_none() { Advice::Short } else { Advice::None };
-                writeln!(out, "{}", paragraph(&finding, options, advice).join("\n"))?;
-                reported.insert(key, (finding.severity, finding.count));
+        findings.retain(|it| update.is_last || it.info.name != "undelivered-records");
+        let alerts = &reported.update(findings, update.now, update.turns);
+        for Alert { finding, news, .. } in alerts {
+            let Some(news) = *news else { continue };
+            let text = format!("--- {} ---", options.zone.to_second(update.now));
+            if text != heading {
+                heading = text;
+                writeln!(out, "{}", Colors { enabled: options.color }.dim(&heading))?;
             }
+            let advice = if matches!(news, News::New | News::Returned) { Advice::Short } else { Advice::None };
+            let mut finding = finding.clone();
+            finding.summary.extend((news == News::Returned).then_some(" (again)"));
+            writeln!(out, "{}", paragraph(&finding, options, advice).join("\n"))?;
         }
         if update.is_last && !checked.unexamined.texts.is_empty() {
             writeln!(out, "Incomplete: {}", checked.unexamined.texts.join(", "))?;
         }
-        Ok(())
+        let topics = update.analysis.models().names.topics();
+        listener(&Round { now: update.now, alerts, topics, is_last: update.is_last }, out)
     })
+}
+
+/// The lines of a finding without numbers of messages and packets, which differ in a part of the capture.
+pub fn uncited(finding: &Finding, options: &FormatOptions<'_>) -> Vec<String> {
+    let mut finding = finding.clone();
+    (finding.evidence, finding.packets, finding.precursors) = Default::default();
+    paragraph(&finding, options, Advice::Short)
 }

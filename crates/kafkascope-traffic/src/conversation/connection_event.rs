@@ -9,7 +9,7 @@ use super::Unanswered;
 use crate::stream::ConnectionId;
 
 /// What a capture consists of, in any representation of its messages.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Item<M> {
     /// A request or response.
     Message(M),

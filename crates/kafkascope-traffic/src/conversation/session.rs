@@ -81,6 +81,12 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.tls_stage().alerts();
     }
 
+    /// Makes the states of connections cover only the current [period](kafkascope_base::time::Time::period) of this
+    /// many nanoseconds and the one before, so that a long life doesn't hide new losses and stalls.
+    pub fn forget_after(&mut self, period: i64) {
+        self.reassembler.forget_after(period);
+    }
+
     /// Passes on the states of connections that were reported since the last call.
     #[inline]
     pub fn transports(&mut self, mut receive: impl FnMut(&mut S, Transport)) {

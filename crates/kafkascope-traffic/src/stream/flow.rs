@@ -277,7 +277,7 @@ impl Flow {
             self.notifier.watch = Some(Box::new(Watch::new(segment, out.watcher.signals)));
         }
         let watch = self.notifier.watch.as_mut();
-        watch.is_some_and(|watch| watch.segment(side == Endpoint::Low, segment, out.watcher.signals))
+        watch.is_some_and(|watch| watch.segment(side == Endpoint::Low, segment, out.watcher))
     }
 
     #[inline(never)]

@@ -83,6 +83,11 @@ impl Reassembler {
         self.watcher.is_enabled = true;
     }
 
+    /// Limits their states to the current period of this length and the one before.
+    pub(crate) fn forget_after(&mut self, period: i64) {
+        self.watcher.period = Some(period);
+    }
+
     /// The states of connections that were reported so far: at their ends, and once a second while they have traffic.
     #[inline]
     pub(crate) fn transports(&mut self) -> &mut Vec<Transport> {

@@ -9,7 +9,7 @@
 
 use std::io::{BufRead, BufReader, Read};
 
-use kafkascope_protocol::dissect::{MAX_TOPICS, topic_name, uuid_of};
+use kafkascope_protocol::dissect::{MAX_TOPICS, topic_name, uuid_of, uuid_text};
 
 use super::{Pairs, SourceError};
 
@@ -38,6 +38,11 @@ pub fn described(input: impl Read) -> Result<Pairs, SourceError> {
         (true, true) => Err(SourceError::NoIds),
         (true, false) => Err(SourceError::Unknown),
     }
+}
+
+/// Writes topics so that [`described`] reads them.
+pub fn description(pairs: &Pairs) -> String {
+    pairs.iter().map(|(id, name)| ["Topic: ", name, "\tTopicId: ", &uuid_text(*id), "\n"].concat()).collect()
 }
 
 #[derive(Debug, Default)]

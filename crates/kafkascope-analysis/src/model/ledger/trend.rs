@@ -42,6 +42,7 @@ impl Trend {
             self.messages.add(message, Some(fact));
         }
         self.messages.is_selected |= message.is_match;
+        self.messages.extend_to(message.time);
         let seconds =
             self.messages.first().map_or(0, |start| message.time.since(start) / Time::SECOND).max(0).unsigned_abs();
         while seconds >> self.doublings >= SLOTS as u64 {

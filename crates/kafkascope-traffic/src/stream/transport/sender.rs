@@ -21,6 +21,8 @@ const MAX_HOLE: i64 = 1 << 26;
 #[derive(Debug, Default)]
 pub(super) struct Sender {
     sent: Sent,
+    /// What happened in the period before the current one.
+    earlier: Option<Box<Sent>>,
     origin: Option<u32>,
     /// The end of what was sent, and of what was acknowledged.
     next: i64,
@@ -65,6 +67,17 @@ impl Sender {
 
     pub(super) fn is_window_closed(&self) -> bool {
         self.window_closed.is_some()
+    }
+
+    /// Forgets the traffic and troubles before the period that ends now.
+    pub(super) fn start_period(&mut self) {
+        let Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, .. } = self.sent;
+        let Sent { largest_delivered, not_captured, quickest_acknowledgment, .. } = self.sent;
+        let opening = Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, ..Sent::default() };
+        let lasting = Sent { largest_delivered, not_captured, quickest_acknowledgment, ..opening };
+        self.syns.take_if(|_| self.earlier.is_some());
+        self.earlier = Some(Box::new(std::mem::replace(&mut self.sent, lasting)));
+        (self.last_recovery, self.earlier_stall) = (0, None);
     }
 
     fn position(&self, sequence: u32) -> Option<i64> {
@@ -329,8 +342,27 @@ impl Sender {
         if let Some(since) = self.window_closed {
             add_zero_window(&mut sent, since, last);
         }
+        if let Some(earlier) = &self.earlier {
+            add_period(&mut sent, earlier);
+        }
         sent
     }
+}
+
+fn add_period(sent: &mut Sent, earlier: &Sent) {
+    sent.segments += earlier.segments;
+    sent.retransmissions += earlier.retransmissions;
+    sent.harmless += earlier.harmless;
+    sent.losses += earlier.losses;
+    sent.zero_windows += earlier.zero_windows;
+    sent.recovery = sent.recovery.saturating_add(earlier.recovery);
+    sent.zero_window_time = sent.zero_window_time.saturating_add(earlier.zero_window_time);
+    sent.pauses.iter_mut().zip(earlier.pauses).for_each(|(total, more)| *total = total.saturating_add(more));
+    let losses = earlier.first_losses.iter().chain(&sent.first_losses);
+    sent.first_losses = losses.copied().take(sent.first_losses.capacity()).collect();
+    sent.longest_stall = earlier.longest_stall.into_iter().chain(sent.longest_stall).max_by_key(|it| it.duration);
+    sent.longest_zero_window =
+        earlier.longest_zero_window.into_iter().chain(sent.longest_zero_window).max_by_key(|(_, duration)| *duration);
 }
 
 fn add_zero_window(sent: &mut Sent, (since, last): (Mark, Time), until: Time) {

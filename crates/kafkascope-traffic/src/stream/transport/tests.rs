@@ -2,13 +2,14 @@
 
 use kafkascope_base::time::Time;
 
-use super::{Sent, Watch};
+use super::{Sent, Watch, Watcher};
 use crate::capture::{Location, Segment, Signals};
 use crate::stream::{Connection, ConnectionId, Direction, Origin};
 
 /// A client that sends, and a server that acknowledges. Sequence numbers wrap around after 1500 bytes.
 struct Pair {
     watch: Option<Watch>,
+    period: Option<i64>,
     packet: u64,
     time: Time,
     identifications: [u16; 2],
@@ -18,7 +19,8 @@ const ORIGIN: u32 = u32::MAX - 1500;
 
 impl Pair {
     fn new() -> Self {
-        let mut pair = Self { watch: None, packet: 0, time: Time::default(), identifications: [100, 200] };
+        let mut pair =
+            Self { watch: None, period: None, packet: 0, time: Time::default(), identifications: [100, 200] };
         pair.data(0, 0).ack(0);
         pair
     }
@@ -55,7 +57,8 @@ impl Pair {
         let next = &mut self.identifications[usize::from(is_client)];
         *next = next.wrapping_add(1);
         let signals = Signals { identification: signals.identification.or(Some(*next)), ..signals };
-        self.watch.get_or_insert_with(|| Watch::new(&segment, signals)).segment(is_client, &segment, signals);
+        let watcher = Watcher { period: self.period, signals, ..Watcher::default() };
+        self.watch.get_or_insert_with(|| Watch::new(&segment, signals)).segment(is_client, &segment, &watcher);
         self
     }
 
@@ -114,6 +117,19 @@ fn loss_counts_on_either_side_of_the_capture_point() {
     let mut before = Pair::new();
     before.data(1000, 1000).ack_with(0, GAP).data(0, 1000).ack(2000);
     assert_eq!(before.counts(), [1, 0, 1, 0]);
+}
+
+#[test]
+fn old_stall_doesnt_hide_a_shorter_one_two_periods_later() {
+    let longest = |pair: &mut Pair| pair.sent()[0].longest_stall.map(|stall| stall.duration / Time::SECOND);
+    for (period, losses, seconds) in [(None, 2, 9), (Some(60 * Time::SECOND), 1, 3)] {
+        let mut pair = Pair { period, ..Pair::new() };
+        pair.data(0, 100).after(9000).data(0, 100).ack(100);
+        pair.after(60_000).data(100, 100).ack(200);
+        assert_eq!((pair.counts()[2], longest(&mut pair)), (1, Some(9)));
+        pair.after(60_000).data(200, 100).after(3000).data(200, 100).ack(300);
+        assert_eq!((pair.counts()[2], longest(&mut pair)), (losses, Some(seconds)));
+    }
 }
 
 #[test]

@@ -15,6 +15,8 @@ const INTERVAL: i64 = Time::SECOND;
 #[derive(Debug, Default)]
 pub(in crate::stream) struct Watcher {
     pub(in crate::stream) is_enabled: bool,
+    /// Reports only cover the current period of this length and the one before.
+    pub(in crate::stream) period: Option<i64>,
     /// Of the current packet.
     pub(in crate::stream) signals: Signals,
     pub(in crate::stream) reports: Vec<Transport>,
@@ -52,8 +54,13 @@ impl Watch {
     }
 
     /// Adds a segment from one of the two `sides`. Returns whether a report is due.
-    pub(in crate::stream) fn segment(&mut self, is_first_side: bool, segment: &Segment<'_>, signals: Signals) -> bool {
-        let idle = segment.time.since(self.last);
+    pub(in crate::stream) fn segment(&mut self, is_first_side: bool, segment: &Segment<'_>, watcher: &Watcher) -> bool {
+        let (idle, signals) = (segment.time.since(self.last), watcher.signals);
+        if let Some(period) = watcher.period {
+            for _ in (self.last.period(period)..segment.time.period(period)).take(2) {
+                self.sides.iter_mut().for_each(Sender::start_period);
+            }
+        }
         (self.last, self.longest_idle) = (self.last.max(segment.time), self.longest_idle.max(idle));
         let [first, second] = &mut self.sides;
         let (sender, receiver) = if is_first_side { (first, second) } else { (second, first) };

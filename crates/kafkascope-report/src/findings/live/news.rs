@@ -1,0 +1,114 @@
+//! Decides which of the findings that apply now are news.
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+use kafkascope_findings::{Finding, Severity};
+
+/// A problem is over when there was no sign of it for this long.
+pub const QUIET: i64 = 60 * Time::SECOND;
+/// Findings are reported again when they concern this many times more messages.
+const GROWTH: u64 = 10;
+
+/// What stays the same while a finding grows: its name, kind and filter.
+pub type Key = (&'static str, Option<&'static str>, String);
+
+/// A finding that applies now.
+#[derive(Debug, Clone)]
+pub struct Alert {
+    pub finding: Finding,
+    pub key: Key,
+    pub news: Option<News>,
+    /// The first sign since the problem was last over, and the latest one.
+    pub times: (Time, Time),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum News {
+    New,
+    Returned,
+    /// Its severity has risen.
+    Worse,
+    Grown,
+}
+
+/// The findings of earlier rounds.
+#[derive(Debug)]
+pub(super) struct Reported {
+    known: HashMap<Key, Known>,
+    /// For how many nanoseconds a finding that no longer applies is remembered.
+    memory: i64,
+    turns: u64,
+    rounds: u64,
+}
+
+#[derive(Debug)]
+struct Known {
+    /// As last reported.
+    severity: Severity,
+    count: u64,
+    times: (Time, Time),
+    /// Start and count of the finding with the latest sign.
+    latest: (Time, u64),
+    /// Time and number of the last round in which it applied.
+    seen: Time,
+    round: u64,
+}
+
+impl Reported {
+    pub(super) fn new(memory: i64) -> Self {
+        Self { known: HashMap::default(), memory, turns: 0, rounds: 0 }
+    }
+
+    /// Leaves out the findings about earlier occurrences of a problem. `turns` counts how often the models forgot.
+    pub(super) fn update(&mut self, findings: Vec<Finding>, now: Time, turns: u64) -> Vec<Alert> {
+        let has_turned = std::mem::replace(&mut self.turns, turns) != turns;
+        self.rounds += 1;
+        let alert = |finding: Finding| {
+            let key = (finding.info.name, finding.kind, finding.filter.clone());
+            let (times, severity, count) = (finding.times.unwrap_or((now, now)), finding.severity, finding.count);
+            let fresh = Known { severity, count, times, latest: (times.0, count), seen: now, round: self.rounds };
+            let (news, times) = if let Some(known) = self.known.get_mut(&key) {
+                let news = known.update(fresh, has_turned);
+                (times.1 >= known.times.0).then_some((news, known.times))?
+            } else {
+                self.known.insert(key.clone(), fresh);
+                // Without its beginning, a past incident can look like another one. It was judged when all was known.
+                let is_past = has_turned && now.since(times.1) >= QUIET;
+                ((!is_past).then_some(News::New), times)
+            };
+            Some(Alert { finding, key, news, times })
+        };
+        let alerts = findings.into_iter().filter_map(alert).collect();
+        self.known.retain(|_, known| now.since(known.seen) <= self.memory);
+        alerts
+    }
+}
+
+impl Known {
+    fn update(&mut self, fresh: Self, has_turned: bool) -> Option<News> {
+        let ((first, last), previous) = (fresh.times, self.times.1);
+        // A figure that wavers around its threshold makes a finding come and go, but its evidence goes on.
+        let has_wavered = self.round + 1 < fresh.round && first <= previous;
+        (self.seen, self.round) = (fresh.seen, fresh.round);
+        if last < self.times.0 {
+            return None;
+        }
+        // With the same start and count, only the end of one event has become known, such as that of an outage.
+        if last.since(previous) >= QUIET && fresh.latest != self.latest && !has_wavered {
+            *self = Self { times: (if first > previous { first } else { last }, last), ..fresh };
+            return Some(News::Returned);
+        }
+        if last >= previous {
+            (self.times.1, self.latest) = (last, fresh.latest);
+        }
+        let news = if fresh.severity > self.severity {
+            News::Worse
+        } else if fresh.count >= self.count.max(1).saturating_mul(GROWTH) {
+            News::Grown
+        } else {
+            return None;
+        };
+        (self.severity, self.count) = (fresh.severity.max(self.severity), fresh.count);
+        (!has_turned || fresh.seen.since(last) < QUIET).then_some(news)
+    }
+}

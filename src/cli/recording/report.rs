@@ -1,0 +1,138 @@
+//! The report in the folder of an incident.
+
+use std::cell::Cell;
+use std::io::{self, Write};
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+
+use kafkascope_analysis::pipeline::{CaptureInput, Input, Selection};
+use kafkascope_base::text::sanitize;
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_findings::Thresholds;
+use kafkascope_io::live::Kept;
+use kafkascope_io::os::files::{Output, Readers};
+use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions};
+use kafkascope_report::format::FormatOptions;
+use kafkascope_report::html::{Contents, Subject};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::{conversation, topic_sources};
+
+use super::incident::Incident;
+use crate::cli::check::HEIGHT;
+
+const REPORT: &str = "report.txt";
+const TOPICS: &str = "topics.txt";
+
+/// Writes reports, for which it reads the kept files like the live traffic.
+pub(super) struct Reporter<'r> {
+    conversation: conversation::Options,
+    keys: KeyLog,
+    thresholds: &'r Thresholds,
+    options: FormatOptions<'static>,
+    pub(super) readers: Readers,
+}
+
+impl<'r> Reporter<'r> {
+    pub(super) fn new(
+        live: &CaptureInput<'static>,
+        thresholds: &'r Thresholds,
+        options: &FormatOptions<'static>,
+        readers: Readers,
+    ) -> Self {
+        let options = FormatOptions::plain(options.decoding, options.zone.clone());
+        Self { conversation: live.options.clone(), keys: live.keys.clone(), thresholds, options, readers }
+    }
+
+    pub(super) fn time(&self, time: Time) -> String {
+        self.options.zone.to_second(time)
+    }
+
+    /// Writes what is known at once, in case the program or the disk doesn't last.
+    pub(super) fn write_findings(&self, incident: &Incident) -> io::Result<()> {
+        let text = format!("{}\nThe incident wasn't over when this was written.\n", self.findings(incident));
+        self.save(&incident.folder.join(REPORT), &text)
+    }
+
+    /// Replaces that with the whole report. The files may be too short to have the names of their topics.
+    pub(super) fn write_all(&self, incident: &Incident, kept: &Kept, topics: &TopicNames) -> io::Result<()> {
+        let (pairs, mut names) = (topic_sources::pairs(topics, incident.onset()), TopicNames::default());
+        topic_sources::give(&mut names, &pairs);
+        let mut command = "kafkascope check".to_owned();
+        if !pairs.is_empty() {
+            self.save(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
+            command.extend([" --topics ", TOPICS]);
+        }
+        let extension = kept.files.first().and_then(|path| path.extension());
+        let pattern = sanitize(&extension.map_or("*_[0-9]*".to_owned(), |it| format!("*.{}", it.display())));
+        let examined = self.examine(incident, kept, names);
+        let examined =
+            examined.unwrap_or_else(|error| format!("They can't be read: {}\n", sanitize(&error.to_string())));
+        let text = format!("{}\n--- In the kept files ({command} {pattern}) ---\n{examined}", self.findings(incident));
+        self.save(&incident.folder.join(REPORT), &text)
+    }
+
+    fn findings(&self, incident: &Incident) -> String {
+        let mut lines = Vec::new();
+        for alert in &incident.alerts {
+            lines.push(format!("--- {} to {} ---", self.time(alert.times.0), self.time(alert.times.1)));
+            lines.extend(findings::uncited(&alert.finding, &self.options));
+        }
+        lines.extend(incident.has_more.then(|| "There were more findings.".to_owned()));
+        lines.join("\n") + "\n"
+    }
+
+    /// What the files lack, their description and their findings. Unlike the live ones, these cite the right numbers.
+    fn examine(&self, incident: &Incident, kept: &Kept, topics: TopicNames) -> anyhow::Result<String> {
+        let mut captures = Captures::open(&kept.files, Reread::No)?;
+        let mut text = Vec::new();
+        if let Some(first) = captures.peek_time()? {
+            writeln!(text, "They start at {}.", self.time(first))?;
+            if let late @ 1.. = first.since(incident.onset()) {
+                let late = units::duration(late);
+                writeln!(text, "That is {late} after the first sign of the problem: the ring is too small.")?;
+            }
+        }
+        if kept.is_cut {
+            writeln!(text, "They end before the incident does: only as many files as the ring has follow a finding.")?;
+        }
+        writeln!(text)?;
+        let catalog = self.options.decoding.catalog;
+        let input = CaptureInput {
+            topics: topic_sources::looking_ahead(&topics, &captures, catalog, &self.conversation, &self.keys),
+            captures,
+            catalog,
+            options: self.conversation.clone(),
+            keys: self.keys.clone(),
+            selection: Selection::new(Vec::new(), None),
+            filter: None,
+            jobs: NonZeroUsize::MIN,
+            early_damage: Vec::new(),
+            // The report counts it.
+            on_damage: Box::new(|_| ()),
+        };
+        let check = CheckOptions {
+            format: CheckFormat::Text,
+            thresholds: self.thresholds.clone(),
+            baseline: Baseline::default(),
+            all: false,
+            is_described: true,
+            height: HEIGHT,
+            source: PathBuf::new(),
+            subject: Subject::new(&kept.files, &[]),
+            contents: Contents::Hidden,
+            verdict: Cell::new(None),
+        };
+        findings::write(Input::Captures(Box::new(input)), &check, &self.options, &mut text)?;
+        Ok(String::from_utf8(text)?)
+    }
+
+    /// If this fails, an earlier version stays.
+    fn save(&self, path: &Path, text: &str) -> io::Result<()> {
+        let mut output = Output::create_for(self.readers, path, true)?;
+        output.write_all(text.as_bytes())?;
+        output.publish()
+    }
+}
