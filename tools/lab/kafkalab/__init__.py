@@ -1,0 +1,1 @@
+"""The code of lab.py and production.py."""

@@ -1,0 +1,1 @@
+"""A cluster with applications, and its recording."""
