@@ -1,0 +1,113 @@
+# Builds the files of a release (see CONTRIBUTING.md). For a tag, it attaches them to a draft; it publishes nothing.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  RUSTUP_TOOLCHAIN: "1.95"
+
+jobs:
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: ubuntu-24.04, target: x86_64-unknown-linux-gnu }
+          - { os: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu }
+          - { os: macos-latest, target: aarch64-apple-darwin }
+          - { os: windows-latest, target: x86_64-pc-windows-msvc, suffix: .exe }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    env:
+      TARGET: ${{ matrix.target }}
+      PROGRAMS: target/${{ matrix.target }}/release
+      SUFFIX: ${{ matrix.suffix }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - name: Compare the version with the tag
+        run: |
+          version=$(cargo pkgid --locked -p kafkascope)
+          version=${version##*[#@]}
+          echo "VERSION=$version" >>"$GITHUB_ENV"
+          if [ "$GITHUB_REF_TYPE" = tag ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "the tag is $GITHUB_REF_NAME, but Cargo.toml has version $version" >&2
+            exit 1
+          fi
+      # pyproject.toml leaves out libpcap, so Windows needs no Npcap SDK.
+      - name: Build the programs and the Python package
+        run: |
+          pip install 'maturin>=1.9,<2'
+          options=(--release --locked --target "$TARGET" --out target/package)
+          if [ "$RUNNER_OS" = Linux ]; then
+            pip install ziglang
+            options+=(--zig --compatibility manylinux2014)
+          fi
+          maturin build "${options[@]}"
+      - name: Build the archive for cargo binstall
+        run: |
+          tar -czf "target/package/kafkascope-$VERSION-$TARGET.tar.gz" \
+            -C "$PROGRAMS" "kafkascope$SUFFIX" "kafkascope-capture$SUFFIX"
+      - name: Build the Debian package
+        if: runner.os == 'Linux'
+        run: |
+          cargo install --locked cargo-deb
+          "$PROGRAMS/kafkascope" man --all target/package/man
+          for shell in bash zsh fish; do
+            "$PROGRAMS/kafkascope" completions "$shell" -o "target/package/kafkascope.$shell"
+          done
+          cargo deb --no-build --target "$TARGET" --output target/package
+      - name: Install the packages, and open a capture
+        run: |
+          pip install --no-index target/package/*.whl
+          kafkascope describe captures/tour.pcapng
+          if [ "$RUNNER_OS" = Linux ]; then
+            sudo dpkg -i target/package/*.deb
+            /usr/bin/kafkascope describe captures/tour.pcapng
+          fi
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.target }}
+          if-no-files-found: error
+          path: |
+            target/package/*.whl
+            target/package/*.tar.gz
+            target/package/*.deb
+
+  # The only job that may write. It runs none of the project's code.
+  draft:
+    if: github.ref_type == 'tag'
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          path: files
+          merge-multiple: true
+      - name: Attach the files to a draft
+        working-directory: files
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum -- * >../SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" \
+            --notes "See CHANGELOG.md." ./* ../SHA256SUMS
