@@ -1,7 +1,7 @@
 //! `kafkascope live`: captures messages from a network interface.
 
 use kafkascope_base::text::sanitize;
-use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveOptions, Stop};
+use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveError, LiveOptions, Process, Remote, Stop};
 use kafkascope_tui::Subject;
 
 use super::args::{Common, LiveArgs};
@@ -9,14 +9,16 @@ use super::common::{self, End};
 use super::session::{Control, Session};
 
 pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> {
-    let mut words = arguments.words.iter();
-    let Some(interface) = arguments.interface.as_ref().or_else(|| words.next()) else {
+    let is_elsewhere = arguments.pid.is_some() || arguments.ssh.is_some();
+    let mut words = arguments.words.iter().map(String::as_str).peekable();
+    let named = arguments.interface.as_deref().or_else(|| words.next_if(|word| !(is_elsewhere && starts_filter(word))));
+    let Some(interface) = named.or(is_elsewhere.then_some("any")) else {
         return list_interfaces(common);
     };
     let has_filter = words.len() > 0;
-    let filter = words.map(String::as_str).collect::<Vec<_>>().join(" ");
+    let filter = words.collect::<Vec<_>>().join(" ");
     let options = LiveOptions {
-        interface: interface.clone(),
+        interface: interface.to_owned(),
         filter: if has_filter { filter } else { DEFAULT_FILTER.to_owned() },
         snap_length: arguments.snaplen,
         buffer: arguments.buffer,
@@ -26,15 +28,59 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
     };
     let session = Session::prepare(&arguments.session, common)?;
     let recording = session.recording();
+    let (place, name) = Place::reach(arguments, &options, common)?;
     let start = || {
-        let mut live = Live::start(&options)?;
+        let mut live = place.start(&options)?;
         if let Some(recording) = &recording {
             live.record(recording.start()?);
         }
         let stop = live.stop();
         Ok((live.into_feed(), stop))
     };
-    session.run(Subject { name: interface.clone(), ..Subject::default() }, start)
+    session.run(Subject { name, ..Subject::default() }, start)
+}
+
+/// Where the interface is.
+enum Place {
+    Here,
+    Process(Process),
+    Host(Box<Remote>),
+}
+
+impl Place {
+    /// Returns the place and the name of the capture. `ssh` may ask questions, so this precedes the terminal UI.
+    fn reach(arguments: &LiveArgs, options: &LiveOptions, common: &Common) -> Result<(Self, String), LiveError> {
+        let note = |text: &str| common::note(text, common);
+        let interface = &options.interface;
+        if let Some(host) = &arguments.ssh {
+            let remote = Remote::connect(host, options, &note)?;
+            note(&format!("running on {host}: {}", remote.command()));
+            return Ok((Self::Host(Box::new(remote)), format!("{host}:{interface}")));
+        }
+        let Some(pid) = arguments.pid else { return Ok((Self::Here, interface.clone())) };
+        let process = Process::find(pid)?;
+        if process.shares_network() {
+            note(&format!("process {pid} has no network namespace of its own; other processes are captured, too"));
+        }
+        Ok((Self::Process(process), format!("{interface} of process {pid}")))
+    }
+
+    fn start(self, options: &LiveOptions) -> Result<Live, LiveError> {
+        match self {
+            Self::Here => Live::start(options),
+            Self::Process(process) => Live::start_in(process, options),
+            Self::Host(remote) => remote.start(),
+        }
+    }
+}
+
+/// Whether an argument is the start of a filter instead of an interface. See pcap-filter(7).
+fn starts_filter(word: &str) -> bool {
+    const KEYWORDS: &str = "arp broadcast dst ether geneve greater host icmp icmp6 inbound ip ip6 len less mpls \
+                            multicast net not outbound port portrange pppoes proto sctp src tcp udp vlan";
+    word.is_empty()
+        || word.contains(|character: char| character.is_whitespace() || "([!<>=&|".contains(character))
+        || KEYWORDS.split(' ').any(|keyword| keyword == word)
 }
 
 impl Control for Stop {

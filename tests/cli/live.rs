@@ -23,12 +23,12 @@ use crate::json::Json;
 use crate::stdout;
 use crate::support::{project_path, read};
 
-const LOOPBACK: &str = if cfg!(target_os = "linux") { "lo" } else { "lo0" };
+pub(crate) const LOOPBACK: &str = if cfg!(target_os = "linux") { "lo" } else { "lo0" };
 /// Timeout, also for slow machines.
 const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Whether the tests have the privileges for capturing.
-fn can_capture() -> bool {
+pub(crate) fn can_capture() -> bool {
     let mut capture = Command::new(env!("CARGO_BIN_EXE_kafkascope-capture"));
     let output = capture.args(["-i", LOOPBACK, "-c", "0"]).output().unwrap();
     if !output.status.success() {
@@ -41,7 +41,7 @@ fn can_capture() -> bool {
 }
 
 /// The bytes that one side sends before the other side responds.
-struct Turn {
+pub(crate) struct Turn {
     is_client: bool,
     bytes: Vec<u8>,
 }
@@ -73,9 +73,14 @@ fn turns(capture: &str, client: u16) -> Vec<Turn> {
 }
 
 /// Replays a connection between two sockets. Returns the address of the client.
-fn replay(turns: &[Turn], listener: &TcpListener) -> SocketAddr {
-    let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let (mut broker, address) = listener.accept().unwrap();
+pub(crate) fn replay(turns: &[Turn], listener: &TcpListener) -> SocketAddr {
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let (broker, address) = listener.accept().unwrap();
+    replay_over(turns, (client, broker));
+    address
+}
+
+pub(crate) fn replay_over(turns: &[Turn], (mut client, mut broker): (TcpStream, TcpStream)) {
     for socket in [&client, &broker] {
         socket.set_nodelay(true).unwrap();
     }
@@ -86,11 +91,26 @@ fn replay(turns: &[Turn], listener: &TcpListener) -> SocketAddr {
             to.read_exact(&mut vec![0; turn.bytes.len()]).unwrap();
         });
     }
-    address
+}
+
+#[track_caller]
+pub(crate) fn wait_until(what: &str, mut is_done: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_done() {
+        assert!(start.elapsed() < TIMEOUT, "timeout: waiting for {what}");
+        thread::sleep(Duration::from_millis(5));
+    }
+}
+
+/// Creates a program from a shell script. If this process wrote the file, children of other tests could inherit it, and
+/// running it would fail.
+pub(crate) fn script(path: &Path, text: &str) {
+    let write = r#"printf '#!/bin/sh\n%s\n' "$1" > "$0" && chmod 755 "$0""#;
+    assert!(Command::new("sh").args(["-c", write]).arg(path).arg(text).status().unwrap().success());
 }
 
 /// A running `kafkascope live`.
-struct Running {
+pub(crate) struct Running {
     child: Child,
     lines: Receiver<String>,
 }
@@ -102,7 +122,12 @@ impl Running {
     }
 
     fn start_as(command: &mut Command, arguments: &[&str], recorded: &Path) -> Self {
-        command.process_group(0).args(["live", LOOPBACK]).args(arguments).arg("-w").arg(recorded);
+        Self::start_at(command, &[&[LOOPBACK], arguments].concat(), recorded)
+    }
+
+    /// The same without an interface in front of the arguments.
+    pub(crate) fn start_at(command: &mut Command, arguments: &[&str], recorded: &Path) -> Self {
+        command.process_group(0).arg("live").args(arguments).arg("-w").arg(recorded);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let printed = BufReader::new(child.stdout.take().unwrap());
         let (sender, lines) = channel();
@@ -127,8 +152,17 @@ impl Running {
     }
 
     /// Stops the program like Ctrl-C. Returns the remaining lines.
-    fn end(mut self) -> (Output, Vec<String>) {
-        killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGINT).unwrap();
+    pub(crate) fn end(self) -> (Output, Vec<String>) {
+        self.signal(Signal::SIGINT);
+        self.wait()
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) {
+        killpg(Pid::from_raw(self.child.id().cast_signed()), signal).unwrap();
+    }
+
+    /// Waits for the end of the program. Returns the remaining lines.
+    pub(crate) fn wait(mut self) -> (Output, Vec<String>) {
         let start = Instant::now();
         while self.child.try_wait().unwrap().is_none() {
             if start.elapsed() > TIMEOUT {
@@ -153,7 +187,7 @@ fn comparable_members(line: &str) -> Vec<Json> {
 const CAPTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/captures/44-librdkafka-admin.pcap");
 
 /// The messages and bytes of the last connection in the capture.
-fn reference() -> (Vec<String>, Vec<Turn>) {
+pub(crate) fn reference() -> (Vec<String>, Vec<Turn>) {
     let lines: Vec<String> = stdout(&["export", "-q", CAPTURE]).lines().map(str::to_owned).collect();
     let ends = |line: &str| Json::read(line.as_bytes()).unwrap().at("client").text().unwrap().to_owned();
     let client = ends(lines.last().unwrap());
@@ -367,7 +401,7 @@ fn default_filter_is_valid() {
     }
 }
 
-fn installed(name: &str) -> Option<PathBuf> {
+pub(crate) fn installed(name: &str) -> Option<PathBuf> {
     std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(name)).find(|path| path.is_file())
 }
 

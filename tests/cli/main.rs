@@ -32,6 +32,10 @@ mod layout;
 mod list;
 #[cfg(unix)]
 mod live;
+#[cfg(target_os = "linux")]
+mod live_pid;
+#[cfg(target_os = "linux")]
+mod live_ssh;
 mod manual;
 mod midstream;
 mod order;

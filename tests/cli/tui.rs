@@ -8,13 +8,13 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 /// A tmux session that runs the program.
-struct Terminal {
+pub(crate) struct Terminal {
     socket: String,
 }
 
 impl Terminal {
     /// Runs a shell command in a terminal of this size. Returns `None` without tmux.
-    fn start(name: &str, (width, height): (u16, u16), command: &str) -> Option<Self> {
+    pub(crate) fn start(name: &str, (width, height): (u16, u16), command: &str) -> Option<Self> {
         let socket = format!("kafkascope-{name}-{}", std::process::id());
         let (width, height) = (width.to_string(), height.to_string());
         let program = format!("PATH='{}':$PATH; {command}; echo ENDED $?; sleep 60", folder());
@@ -37,7 +37,7 @@ impl Terminal {
         Command::new("tmux").args(["-L", &self.socket]).args(arguments).output().unwrap()
     }
 
-    fn press(&self, keys: &[&str]) {
+    pub(crate) fn press(&self, keys: &[&str]) {
         for key in keys {
             self.tmux(&["send-keys", key]);
         }
@@ -49,7 +49,7 @@ impl Terminal {
 
     /// Waits until the screen contains all these texts.
     #[track_caller]
-    fn expect(&self, texts: &[&str]) -> String {
+    pub(crate) fn expect(&self, texts: &[&str]) -> String {
         self.wait(&format!("expected {texts:?}"), |screen| texts.iter().all(|text| screen.contains(text)))
     }
 
@@ -72,7 +72,7 @@ impl Terminal {
     }
 
     #[track_caller]
-    fn quit(&self) -> String {
+    pub(crate) fn quit(&self) -> String {
         self.press(&["q"]);
         let screen =
             self.wait("still running", |screen| ["ENDED", "q quit, esc stay"].iter().any(|end| screen.contains(end)));

@@ -3,21 +3,28 @@
 //! Capturing needs privileges, so a separate program does it, and its output is read like any piped capture. This is
 //! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
 //! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
-//! saved to files.
+//! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
+//! host.
 
 mod error;
+mod process;
+mod program;
 mod recorder;
+mod remote;
 mod tool;
 
-use std::io::{self, BufRead, BufReader, Cursor, Read};
-use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::io::{self, Cursor, Read};
+use std::process::{ChildStdout, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::{Duration, Instant};
 
-pub use error::LiveError;
+pub use error::{LiveError, is_other_source};
+pub use process::Process;
+use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
+pub use remote::Remote;
 use tool::Tool;
 
 #[cfg(test)]
@@ -43,6 +50,8 @@ pub const DEFAULT_FILTER: &str = "tcp or udp port 53 or icmp or icmp6 or \
 pub const EXIT_FAILED: u8 = 1;
 /// Exit code of `kafkascope-capture` when it was built without libpcap (`EX_UNAVAILABLE` of sysexits.h).
 pub const EXIT_UNAVAILABLE: u8 = 69;
+/// Exit code of `kafkascope-capture` when it can't enter the namespace of a process (`EX_OSERR` of sysexits.h).
+pub const EXIT_NAMESPACE: u8 = 71;
 /// Exit code of `kafkascope-capture` when it doesn't have sufficient privileges (`EX_NOPERM` of sysexits.h).
 pub const EXIT_NOT_PERMITTED: u8 = 77;
 
@@ -99,27 +108,17 @@ pub struct Feed {
 #[derive(Debug)]
 struct Capturing {
     tool: Tool,
-    child: Mutex<Child>,
-    /// [`GRACE`], except in tests.
-    grace: Duration,
+    /// The tool itself, or `ssh`.
+    program: Program,
+    is_remote: bool,
     /// Whether it was asked to end.
     stopped: AtomicBool,
     /// Set whenever the feed had to wait for it, so that no packets were queued.
     is_caught_up: AtomicBool,
-    notes: Mutex<Notes>,
+    /// Why it was ended, if the user didn't ask for it.
+    cause: Mutex<Option<String>>,
 }
 
-/// The last lines of the program's standard error output.
-#[derive(Debug, Default)]
-struct Notes {
-    lines: Vec<String>,
-    reader: Option<JoinHandle<()>>,
-}
-
-/// Number of lines to keep.
-const NOTES: usize = 16;
-/// Maximum length of a line.
-const NOTE_LENGTH: u64 = 1024;
 /// Time for a program to end after it was asked to, or after it has closed its output.
 const GRACE: Duration = Duration::from_secs(2);
 /// Interval for checking whether a silent program was asked to end.
@@ -135,6 +134,9 @@ static STARTED: Mutex<Vec<Weak<Capturing>>> = Mutex::new(Vec::new());
 pub fn stop_all() {
     for capturing in lock(&STARTED).iter().filter_map(Weak::upgrade) {
         capturing.stop();
+        if capturing.is_remote {
+            capturing.program.terminate();
+        }
     }
 }
 
@@ -143,15 +145,17 @@ pub fn stop_all() {
 /// # Errors
 /// When there is no capturing program, or it fails.
 pub fn interfaces() -> Result<Vec<String>, LiveError> {
-    tool::try_tools("list interfaces", |tool| {
-        let output = command(tool, &[tool::LIST.to_owned()]).stderr(Stdio::piped()).output();
-        let output = output.map_err(|error| LiveError::cannot_run(tool, &error))?;
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect::<Vec<_>>();
-        if output.status.success() {
-            return Ok(text(&output.stdout));
-        }
-        Err(LiveError::of(tool, None, output.status.code(), &text(&output.stderr)))
-    })
+    tool::try_tools("list interfaces", tool::installed(), list)
+}
+
+fn list(tool: &Tool) -> Result<Vec<String>, LiveError> {
+    let output = tool.command(&[tool::LIST.to_owned()]).stderr(Stdio::piped()).output();
+    let output = output.map_err(|error| LiveError::cannot_run(tool, &error))?;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect::<Vec<_>>();
+    if output.status.success() {
+        return Ok(text(&output.stdout));
+    }
+    Err(LiveError::of(tool, None, output.status.code(), &text(&output.stderr)))
 }
 
 impl Live {
@@ -160,43 +164,61 @@ impl Live {
     /// # Errors
     /// When there is no such program, or it can't capture.
     pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
-        tool::try_tools(&format!("capture on {}", options.interface), |tool| Self::start_with(tool, options, GRACE))
+        Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options)
+    }
+
+    /// Starts a capture in the network namespace of a process. When the process ends, the feed ends with an error.
+    ///
+    /// # Errors
+    /// Like [`Live::start`], and when the user isn't allowed to enter the namespace.
+    pub fn start_in(process: Process, options: &LiveOptions) -> Result<Self, LiveError> {
+        let what = format!("capture in process {}", process.id());
+        // Without another namespace to enter, the program may use the rights of its file.
+        let tools = if process.shares_network() { Some(tool::installed()) } else { tool::installed_for(process.id()) };
+        let Some(tools) = tools else {
+            let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
+            return Err(LiveError::Failed { what, message });
+        };
+        let live = Self::start_any(&what, tools, options)?;
+        // The capture keeps the namespace alive, so it would stay silent after the end of a container.
+        let watched = Arc::downgrade(&live.capturing);
+        thread::spawn(move || {
+            while let Some(capturing) = watched.upgrade().filter(|capturing| !capturing.is_stopped()) {
+                if !process.is_running() {
+                    *lock(&capturing.cause) = Some(format!("process {} has ended", process.id()));
+                    return Stop(capturing).drain();
+                }
+                thread::sleep(TICK);
+            }
+        });
+        Ok(live)
+    }
+
+    fn start_any(what: &str, tools: Vec<Tool>, options: &LiveOptions) -> Result<Self, LiveError> {
+        tool::try_tools(what, tools, |tool| match Self::start_with(tool, options, GRACE) {
+            Err(LiveError::Failed { what, message }) if error::lacks_interface(&message) => {
+                let message = list(tool).map_or(message, |list| error::no_such_interface(&list));
+                Err(LiveError::Failed { what, message })
+            }
+            outcome => outcome,
+        })
     }
 
     fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Self, LiveError> {
-        let mut command = command(tool, &tool.arguments(options));
+        let mut command = tool.command(&tool.arguments(options));
         // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
         #[cfg(unix)]
         if !tool.lag().is_zero() {
             std::os::unix::process::CommandExt::process_group(&mut command, 0);
         }
-        let mut child = command
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .map_err(|error| LiveError::cannot_run(tool, &error))?;
-        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-        let capturing = Arc::new(Capturing {
-            tool: tool.clone(),
-            child: Mutex::new(child),
-            grace,
-            stopped: AtomicBool::new(false),
-            is_caught_up: AtomicBool::new(false),
-            notes: Mutex::default(),
-        });
-        lock(&STARTED).retain(|earlier| earlier.strong_count() > 0);
-        lock(&STARTED).push(Arc::downgrade(&capturing));
-        if let Some(stderr) = stderr {
-            let owner = capturing.clone();
-            let reader = thread::spawn(move || owner.read_notes(stderr));
-            lock(&capturing.notes).reader = Some(reader);
-        }
-        let Some(mut stdout) = stdout else {
-            return Err(LiveError::cannot_run(tool, &io::ErrorKind::BrokenPipe.into()));
-        };
-        #[cfg(target_os = "linux")]
-        kafkascope_traffic::capture::enlarge_pipe(&stdout);
-        // The header is written when the interface is open.
+        let (program, stdout) =
+            Program::spawn(&mut command, grace).map_err(|error| LiveError::cannot_run(tool, &error))?;
+        Self::open(Capturing::new(tool.clone(), program, false), stdout, options)
+    }
+
+    /// Waits for the header of the capture, which is written when the interface is open.
+    fn open(capturing: Arc<Capturing>, mut stdout: ChildStdout, options: &LiveOptions) -> Result<Self, LiveError> {
+        let Capturing { tool, program, .. } = &*capturing;
         let mut first = vec![0; 1 << 16];
         let count = loop {
             match stdout.read(&mut first) {
@@ -206,9 +228,11 @@ impl Live {
         };
         first.truncate(count);
         if count == 0 {
-            let code = capturing.wait();
-            return Err(LiveError::of(tool, Some(&options.interface), code, &capturing.notes()));
+            let code = program.wait();
+            return Err(LiveError::of(tool, Some(&options.interface), code, &program.notes()));
         }
+        // What is on its way: in the pipe, and in the window and the buffers of an SSH connection.
+        let underway = if capturing.is_remote { 16 << 20 } else { 1 << 20 };
         let feed = Feed {
             first: Cursor::new(first),
             stdout: Some(stdout),
@@ -216,9 +240,9 @@ impl Live {
             recorder: None,
             bytes: 0,
             byte_limit: options.bytes.unwrap_or(u64::MAX),
-            patience: grace,
+            patience: program.grace(),
             // The content of the system's buffer, with headers.
-            rest: (u64::from(options.buffer) << 21).saturating_add(1 << 20),
+            rest: (u64::from(options.buffer) << 21).saturating_add(underway),
             ended: false,
         };
         Ok(Self { capturing, feed })
@@ -251,7 +275,7 @@ impl Stop {
     pub fn drain(&self) {
         let Self(capturing) = self;
         let lag = capturing.tool.lag();
-        let is_running = || !capturing.stopped.load(Ordering::Relaxed);
+        let is_running = || !capturing.is_stopped();
         if !lag.is_zero() && is_running() {
             thread::sleep(lag);
             capturing.is_caught_up.store(false, Ordering::Relaxed);
@@ -268,7 +292,7 @@ impl Stop {
         if self.0.tool.reports_drops() {
             return None;
         }
-        let notes = self.0.notes();
+        let notes = self.0.program.notes();
         notes.into_iter().find(|note| note.contains("dropped by") && !note.starts_with("0 "))
     }
 }
@@ -286,17 +310,13 @@ impl Read for Feed {
             self.ended = true;
             self.stdout = None;
             self.finish()?;
-            let code = self.capturing.wait();
-            if code != Some(0) && !self.capturing.stopped.load(Ordering::Relaxed) {
-                return Err(io::Error::other(error::last_words(&self.capturing.notes())));
-            }
-            return Ok(0);
+            return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.take(buffer.get(..count).unwrap_or_default())?;
         }
         self.bytes = self.bytes.saturating_add(count as u64);
-        if self.capturing.stopped.load(Ordering::Relaxed) {
+        if self.capturing.is_stopped() {
             self.rest = self.rest.saturating_sub(count as u64);
         }
         if self.bytes >= self.byte_limit {
@@ -313,11 +333,11 @@ impl Feed {
             if self.patience.is_zero() || self.rest == 0 {
                 // This isn't permitted if it runs as another user. It then ends when it writes to the closed pipe.
                 self.stdout = None;
-                let _ = lock(&self.capturing.child).kill();
+                self.capturing.program.kill();
                 return Ok(0);
             }
             let Some(stdout) = &mut self.stdout else { return Ok(0) };
-            let was_stopped = self.capturing.stopped.load(Ordering::Relaxed);
+            let was_stopped = self.capturing.is_stopped();
             let start = Instant::now();
             let is_there = wait_for(stdout, self.patience.min(TICK));
             if start.elapsed() >= SILENCE {
@@ -352,109 +372,42 @@ impl Drop for Feed {
         }
         self.capturing.stop();
         self.stdout = None;
-        self.capturing.wait();
+        self.capturing.program.wait();
     }
 }
 
 impl Capturing {
+    fn new(tool: Tool, program: Program, is_remote: bool) -> Arc<Self> {
+        let (stopped, is_caught_up) = (AtomicBool::new(false), AtomicBool::new(false));
+        let capturing = Arc::new(Self { tool, program, is_remote, stopped, is_caught_up, cause: Mutex::default() });
+        let mut started = lock(&STARTED);
+        started.retain(|earlier| earlier.strong_count() > 0);
+        started.push(Arc::downgrade(&capturing));
+        capturing
+    }
+
     /// Asks the program to end.
     fn stop(&self) {
-        let mut child = lock(&self.child);
-        if self.stopped.swap(true, Ordering::Relaxed) {
-            return;
-        }
-        // If it has ended, its process id may have been reused.
-        if matches!(child.try_wait(), Ok(None)) {
-            terminate(&mut child);
+        if !self.stopped.swap(true, Ordering::Relaxed) {
+            self.program.stop();
         }
     }
 
-    /// Waits for the program and returns its exit code. Kills it if it doesn't end in time.
-    fn wait(&self) -> Option<i32> {
-        let deadline = Instant::now() + self.grace;
-        let code = loop {
-            let mut child = lock(&self.child);
-            match child.try_wait() {
-                Ok(Some(status)) => break status.code(),
-                Ok(None) if Instant::now() < deadline => {}
-                // Don't wait for a program that can't be killed.
-                _ => break child.kill().and_then(|()| child.wait()).ok().and_then(|status| status.code()),
-            }
-            drop(child);
-            thread::sleep(Duration::from_millis(2));
-        };
-        let reader = lock(&self.notes).reader.take();
-        if let Some(reader) = reader {
-            // A grandchild may keep the pipe open.
-            while !reader.is_finished() && Instant::now() < deadline {
-                thread::sleep(Duration::from_millis(2));
-            }
+    fn is_stopped(&self) -> bool {
+        self.stopped.load(Ordering::Relaxed)
+    }
+
+    /// Waits for the program, and explains its end unless that is what the user asked for.
+    fn failure(&self) -> Option<String> {
+        let code = self.program.wait();
+        // The exit code of ssh for its own errors.
+        if self.is_remote && matches!(code, None | Some(255)) {
+            let cause = error::unusual(&self.program.notes()).map(|cause| format!(": {cause}")).unwrap_or_default();
+            return Some(format!("the connection ended before the last packets arrived{cause}"));
         }
-        code
+        let has_failed = code != Some(0) && !self.is_stopped();
+        lock(&self.cause).take().or_else(|| has_failed.then(|| error::last_words(&self.program.notes())))
     }
-
-    fn read_notes(&self, stderr: ChildStderr) {
-        let mut stderr = BufReader::new(stderr);
-        loop {
-            let mut line = Vec::new();
-            match stderr.by_ref().take(NOTE_LENGTH).read_until(b'\n', &mut line) {
-                Ok(0) | Err(_) => return,
-                Ok(_) => {}
-            }
-            let line = String::from_utf8_lossy(&line).trim().to_owned();
-            if !line.is_empty() {
-                let lines = &mut lock(&self.notes).lines;
-                if lines.len() >= NOTES {
-                    lines.remove(0);
-                }
-                lines.push(line);
-            }
-        }
-    }
-
-    fn notes(&self) -> Vec<String> {
-        lock(&self.notes).lines.clone()
-    }
-}
-
-fn command(tool: &Tool, arguments: &[String]) -> Command {
-    let mut command = Command::new(tool.path());
-    command.args(arguments).stdin(Stdio::null());
-    command
-}
-
-/// Waits until data or the end can be read. Returns false on timeout.
-#[cfg(unix)]
-fn wait_for(stdout: &ChildStdout, longest: Duration) -> bool {
-    use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-    use std::os::fd::AsFd;
-
-    let longest = PollTimeout::try_from(longest.max(Duration::from_millis(1))).unwrap_or(PollTimeout::ZERO);
-    // For errors other than signals, reading reports the cause.
-    match poll(&mut [PollFd::new(stdout.as_fd(), PollFlags::POLLIN)], longest) {
-        Ok(count) => count > 0,
-        Err(error) => error != nix::errno::Errno::EINTR,
-    }
-}
-
-/// Programs are killed at once here, which ends the read.
-#[cfg(not(unix))]
-fn wait_for(_: &ChildStdout, _: Duration) -> bool {
-    true
-}
-
-#[cfg(unix)]
-fn terminate(child: &mut Child) {
-    use nix::sys::signal::{Signal, kill};
-    use nix::unistd::Pid;
-
-    // Not permitted if it runs as another user. It then ends when its output is closed.
-    let _ = kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM);
-}
-
-#[cfg(not(unix))]
-fn terminate(child: &mut Child) {
-    let _ = child.kill();
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -10,7 +10,7 @@ use kafkascope::capture::{LinkType, Time};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
 
-use crate::{Failure, Options, interfaces};
+use crate::{Failure, Identity, Options, interfaces};
 
 /// Time for which the system may collect packets before delivering them. (libpcap's immediate mode isn't used on
 /// Linux: it reserves the maximum packet size for each packet, so that on loopback 64 MiB hold only 1,023 packets.)
@@ -34,7 +34,7 @@ const RESOLUTION: Resolution = Resolution::Microseconds;
 ///
 /// # Errors
 /// When the interface can't be opened or disappears, or the filter is invalid.
-pub(crate) fn run(interface: &str, options: &Options) -> Result<(), Failure> {
+pub(crate) fn run(interface: &str, options: &Options, identity: Identity) -> Result<(), Failure> {
     let stop = Arc::new(AtomicBool::new(false));
     for signal in signals() {
         let registered = signal_hook::flag::register(*signal, stop.clone());
@@ -46,7 +46,9 @@ pub(crate) fn run(interface: &str, options: &Options) -> Result<(), Failure> {
     let stdout = stdout().map_err(|error| cannot_write(&error))?;
     let opened = open(interface, options)?;
     #[cfg(unix)]
-    crate::privileges::drop_privileges()?;
+    crate::privileges::drop_privileges(identity)?;
+    #[cfg(not(unix))]
+    let _ = identity;
     let capture = filtered(opened, options.filter.as_deref())?;
     let mut feed = Feed::new(stdout);
     feed.begin(interface, options, LinkType(link_type(capture.get_datalink().0)));
@@ -220,7 +222,7 @@ impl Feed {
                 });
             }
             if now >= next_statistics {
-                self.statistics(&mut capture);
+                self.statistics(&mut capture, options);
                 next_statistics = now + STATISTICS_EVERY;
             }
             match self.take(&mut capture, left(self)) {
@@ -232,7 +234,7 @@ impl Feed {
                 Err(error) => break Err(error),
             }
         };
-        self.statistics(&mut capture);
+        self.statistics(&mut capture, options);
         outcome
     }
 
@@ -263,10 +265,12 @@ impl Feed {
     }
 
     /// Writes the number of dropped packets.
-    fn statistics(&mut self, capture: &mut Capture<Active>) {
+    fn statistics(&mut self, capture: &mut Capture<Active>, options: &Options) {
         // If the interface has disappeared, the last counts are still valid.
         if let Ok(now) = capture.stats() {
-            self.counted.count([now.received, now.if_dropped, now.dropped]);
+            // libpcap reads this from /sys, where an interface of the same name belongs to another namespace.
+            let by_interface = if options.pid.is_some() { 0 } else { now.if_dropped };
+            self.counted.count([now.received, by_interface, now.dropped]);
         }
         let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         let [received, dropped_by_interface, dropped_by_system] = self.counted.sums;

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use kafkascope::capture::live::EXIT_FAILED;
+use kafkascope::capture::live::{EXIT_FAILED, is_other_source};
 use kafkascope_base::table::{Align, Table};
 use pcap::{ConnectionStatus, Device};
 
@@ -34,12 +34,10 @@ pub(crate) fn names() -> Vec<String> {
 
 /// Lists network interfaces, without libpcap's other sources (USB, Bluetooth, netfilter).
 fn list() -> Result<Vec<Device>, Failure> {
-    const OTHER: [&str; 6] = ["bluetooth", "usbmon", "nflog", "nfqueue", "dbus-", "rdma"];
-
     let devices = Device::list();
     let mut devices =
         devices.map_err(|error| Failure { exit: EXIT_FAILED, text: format!("cannot list interfaces: {error}") })?;
-    devices.retain(|device| !OTHER.iter().any(|other| device.name.starts_with(other)));
+    devices.retain(|device| !is_other_source(&device.name));
     Ok(devices)
 }
 

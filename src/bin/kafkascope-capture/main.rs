@@ -8,9 +8,12 @@
 mod capture;
 #[cfg(all(feature = "live", libpcap))]
 mod interfaces;
-#[cfg(all(feature = "live", libpcap, unix))]
+#[cfg(target_os = "linux")]
+mod namespace;
+#[cfg(any(target_os = "linux", all(feature = "live", libpcap, unix)))]
 mod privileges;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -24,8 +27,11 @@ use kafkascope_base::quantity::duration;
 #[cfg_attr(not(all(feature = "live", libpcap)), allow(dead_code, reason = "without libpcap nothing is captured"))]
 struct Options {
     /// Interface to capture from, or `any`
-    #[arg(short, long, value_name = "IFACE", required_unless_present = "list")]
+    #[arg(short, long, value_name = "IFACE", required_unless_present_any = ["list", "program"])]
     interface: Option<String>,
+    /// Enter the network namespace of a process, with your own rights
+    #[arg(long, value_name = "PID")]
+    pid: Option<u32>,
     /// Capture filter, see pcap-filter(7) [default: all packets]
     #[arg(short, long, value_name = "BPF")]
     filter: Option<String>,
@@ -49,6 +55,9 @@ struct Options {
     /// List interfaces
     #[arg(short = 'D', long)]
     list: bool,
+    /// Another capturing program to run in the namespace, for builds without libpcap.
+    #[arg(last = true, hide = true, requires = "pid", conflicts_with_all = ["interface", "list"])]
+    program: Vec<OsString>,
 }
 
 fn main() -> ExitCode {
@@ -76,16 +85,44 @@ struct Failure {
     text: String,
 }
 
-#[cfg(all(feature = "live", libpcap))]
+/// Who this process is when it opens the interface.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Identity {
+    /// Who it was started as.
+    Unchanged,
+    /// An ordinary user in a user namespace of their own, where they may appear as root.
+    #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has namespaces"))]
+    NamespaceOwner,
+}
+
 fn run(options: &Options) -> Result<(), Failure> {
+    let Some(pid) = options.pid else { return use_libpcap(options, Identity::Unchanged) };
+    #[cfg(target_os = "linux")]
+    {
+        let identity = namespace::enter(pid)?;
+        match options.program.split_first() {
+            Some((program, arguments)) => Err(namespace::execute(program, arguments, identity)),
+            None => use_libpcap(options, identity),
+        }
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _ = (pid, &options.program);
+        let text = "only Linux has network namespaces".to_owned();
+        Err(Failure { exit: kafkascope::capture::live::EXIT_NAMESPACE, text })
+    }
+}
+
+#[cfg(all(feature = "live", libpcap))]
+fn use_libpcap(options: &Options, identity: Identity) -> Result<(), Failure> {
     match &options.interface {
-        Some(interface) if !options.list => capture::run(interface, options),
+        Some(interface) if !options.list => capture::run(interface, options, identity),
         _ => interfaces::print(),
     }
 }
 
 #[cfg(not(all(feature = "live", libpcap)))]
-fn run(_: &Options) -> Result<(), Failure> {
+fn use_libpcap(_: &Options, _: Identity) -> Result<(), Failure> {
     let text = if cfg!(feature = "live") {
         "kafkascope-capture was built without libpcap; install its development files (libpcap-dev on Debian, Ubuntu \
          and Alpine, libpcap-devel on Fedora, libpcap on Arch), then run: touch build.rs && cargo build --release"

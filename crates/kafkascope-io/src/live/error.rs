@@ -3,7 +3,7 @@
 use std::io;
 
 use super::tool::Tool;
-use super::{EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE};
+use super::{EXIT_NAMESPACE, EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE};
 
 /// Why capturing fails. Contains output of other programs, which may have any characters.
 #[derive(Debug, thiserror::Error)]
@@ -57,6 +57,12 @@ impl LiveError {
         if is_code(EXIT_UNAVAILABLE) {
             return Self::Unavailable { message };
         }
+        if let Some(pid) = tool.pid() {
+            // `setcap` wouldn't help.
+            let is_ours = tool.is_own() || code == Some(EXIT_NAMESPACE.into());
+            let message = if is_ours { message } else { format!("{}: {message}", tool.name()) };
+            return Self::Failed { what: format!("capture in process {pid}"), message };
+        }
         let what = interface.map_or("list interfaces".to_owned(), |interface| format!("capture on {interface}"));
         let is_refused = is_code(EXIT_NOT_PERMITTED) || (!tool.is_own() && lower.contains("permi"));
         match interface {
@@ -92,30 +98,57 @@ fn remedy(tool: &Tool) -> String {
     }
 }
 
-/// Quotes a path for a shell.
-fn quoted(path: &str) -> String {
+/// Quotes an argument for a POSIX shell.
+pub(super) fn quoted(word: &str) -> String {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "/._-+".contains(character);
-    if path.chars().all(is_plain) { path.to_owned() } else { format!("'{}'", path.replace('\'', r"'\''")) }
+    let is_plain = !word.is_empty() && word.chars().all(is_plain);
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
+/// Whether a message of tcpdump or dumpcap says that the interface doesn't exist.
+pub(super) fn lacks_interface(message: &str) -> bool {
+    ["No such device", "no device named"].iter().any(|part| message.contains(part))
+}
+
+/// Whether libpcap's name of a source isn't that of a network interface: USB, Bluetooth, netfilter and others.
+pub fn is_other_source(name: &str) -> bool {
+    ["bluetooth", "usbmon", "nflog", "nfqueue", "dbus-", "rdma"].iter().any(|other| name.starts_with(other))
+}
+
+/// Words it like `kafkascope-capture`, from the list of tcpdump or dumpcap: `1.eth0 [Up]` or `1. eth0`.
+pub(super) fn no_such_interface(list: &[String]) -> String {
+    let names = list.iter().filter_map(|line| {
+        let (_, rest) = line.split_once('.').filter(|(number, _)| number.parse::<u32>().is_ok())?;
+        rest.split_whitespace().next().filter(|name| !is_other_source(name))
+    });
+    format!("no such interface; available: {}", names.collect::<Vec<_>>().join(", "))
 }
 
 /// Finds the message that explains why a program ended.
 pub(super) fn last_words(notes: &[String]) -> String {
-    // The cause comes first, then advice.
-    let first = notes.iter().find(|note| !is_usual(note)).or(notes.last());
-    first.map_or_else(|| "the capturing program ended".to_owned(), |note| plain(note))
+    let words = unusual(notes).or_else(|| notes.last().map(|note| plain(note)));
+    words.unwrap_or_else(|| "the capturing program ended".to_owned())
+}
+
+/// Finds the first message that a program doesn't always print. The cause comes first, then advice.
+pub(super) fn unusual(notes: &[String]) -> Option<String> {
+    notes.iter().find(|note| !is_usual(note)).map(|note| plain(note))
 }
 
 /// Whether a line is a normal message or warning of tcpdump or dumpcap.
 fn is_usual(note: &str) -> bool {
     let parts = [
         "listening on ",
+        "data link type ",
+        "dropped privs to ",
         "Capturing on ",
         "File: ",
         "Packets captured: ",
         "Packets received/dropped ",
+        "packet captured",
         "packets captured",
-        "packets received by filter",
-        "packets dropped by ",
+        " received by filter",
+        " dropped by ",
         "WARNING",
         "Warning",
     ];

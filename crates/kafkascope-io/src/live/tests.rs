@@ -367,7 +367,7 @@ fn kills_program_that_keeps_writing() {
         drop(feed);
         // The recording must end with a complete block.
         packets(&fs::read(&path).unwrap());
-        assert!(stop.0.wait().is_none(), "{name}: still running");
+        assert!(stop.0.program.wait().is_none(), "{name}: still running");
     }
 }
 

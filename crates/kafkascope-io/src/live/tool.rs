@@ -1,6 +1,8 @@
 //! Finds and runs capturing programs.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::{LiveError, LiveOptions};
@@ -10,10 +12,26 @@ use super::{LiveError, LiveOptions};
 pub(super) struct Tool {
     kind: Kind,
     path: PathBuf,
+    via: Via,
+}
+
+/// What starts a program.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Via {
+    Nothing,
+    /// `kafkascope-capture` at this path enters the network namespace of a process.
+    Namespace {
+        own: PathBuf,
+        pid: u32,
+    },
+    /// `sudo`, called by this user.
+    Sudo {
+        user: String,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+pub(super) enum Kind {
     Own,
     Dumpcap,
     Tcpdump,
@@ -21,14 +39,20 @@ enum Kind {
 
 /// In order of preference.
 const KINDS: [Kind; 3] = [Kind::Own, Kind::Dumpcap, Kind::Tcpdump];
+/// The same on other hosts.
+pub(super) const REMOTE: [Kind; 2] = [Kind::Own, Kind::Tcpdump];
 
 /// The argument for listing interfaces.
 pub(super) const LIST: &str = "-D";
 
-/// Tries the installed programs until one is able to capture.
-pub(super) fn try_tools<T>(what: &str, mut attempt: impl FnMut(&Tool) -> Result<T, LiveError>) -> Result<T, LiveError> {
+/// Tries programs until one is able to capture.
+pub(super) fn try_tools<T>(
+    what: &str,
+    tools: Vec<Tool>,
+    mut attempt: impl FnMut(&Tool) -> Result<T, LiveError>,
+) -> Result<T, LiveError> {
     let mut unusable = Vec::new();
-    for tool in tools() {
+    for tool in tools {
         match attempt(&tool) {
             Err(LiveError::Unavailable { message }) => unusable.push(message),
             outcome => return outcome,
@@ -37,7 +61,15 @@ pub(super) fn try_tools<T>(what: &str, mut attempt: impl FnMut(&Tool) -> Result<
     Err(LiveError::NoTool { what: what.to_owned(), unusable })
 }
 
-fn tools() -> Vec<Tool> {
+/// The installed programs, to be run in the network namespace of a process. Entering it needs `kafkascope-capture`.
+pub(super) fn installed_for(pid: u32) -> Option<Vec<Tool>> {
+    let tools = installed();
+    let via = Via::Namespace { own: tools.iter().find(|tool| tool.is_own())?.path.clone(), pid };
+    Some(tools.into_iter().map(|tool| tool.via(via.clone())).collect())
+}
+
+/// The installed programs.
+pub(super) fn installed() -> Vec<Tool> {
     let beside = std::env::current_exe().ok().into_iter().flat_map(|program| {
         let whole = program.canonicalize().ok();
         [Some(program), whole].into_iter().flatten().filter_map(|path| path.parent().map(Path::to_path_buf))
@@ -52,10 +84,43 @@ fn tools() -> Vec<Tool> {
         let mut folders = own.chain(&on_path).chain(&system).filter(|folder| !folder.as_os_str().is_empty());
         folders.find_map(|folder| Some(folder.join(&name)).filter(|path| path.is_file()))
     };
-    KINDS.into_iter().filter_map(|kind| find(kind).map(|path| Tool { kind, path })).collect()
+    KINDS.into_iter().filter_map(|kind| find(kind).map(|path| Tool::new(kind, path))).collect()
 }
 
 impl Tool {
+    pub(super) fn new(kind: Kind, path: PathBuf) -> Self {
+        Self { kind, path, via: Via::Nothing }
+    }
+
+    pub(super) fn via(self, via: Via) -> Self {
+        Self { via, ..self }
+    }
+
+    /// The process whose network namespace it runs in.
+    pub(super) fn pid(&self) -> Option<u32> {
+        if let Via::Namespace { pid, .. } = self.via { Some(pid) } else { None }
+    }
+
+    /// The command line that runs it with these arguments.
+    pub(super) fn words(&self, arguments: &[String]) -> Vec<OsString> {
+        let path = self.path.clone().into();
+        let mut words = match &self.via {
+            Via::Nothing => vec![path],
+            Via::Namespace { pid, .. } if self.is_own() => vec![path, format!("--pid={pid}").into()],
+            Via::Namespace { own, pid } => vec![own.into(), format!("--pid={pid}").into(), "--".into(), path],
+            Via::Sudo { .. } => vec!["sudo".into(), "-n".into(), path],
+        };
+        words.extend(arguments.iter().map(OsString::from));
+        words
+    }
+
+    pub(super) fn command(&self, arguments: &[String]) -> Command {
+        let mut words = self.words(arguments).into_iter();
+        let mut command = Command::new(words.next().unwrap_or_default());
+        command.args(words).stdin(Stdio::null());
+        command
+    }
+
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -117,14 +182,26 @@ impl Tool {
             add(&["-c", &packets.to_string()]);
         }
         if self.kind == Kind::Tcpdump {
+            // Only the user who it switches to can end it.
+            if let Via::Sudo { user } = &self.via {
+                add(&["-Z", user]);
+            }
             add(&["--", filter]);
         }
         arguments
     }
+
+    /// Arguments for only opening the interface and compiling the filter.
+    pub(super) fn trial_arguments(&self, options: &LiveOptions) -> Vec<String> {
+        if self.is_own() {
+            return self.arguments(&LiveOptions { packets: Some(0), ..options.clone() });
+        }
+        [vec!["-d".to_owned()], self.arguments(options)].concat()
+    }
 }
 
 impl Kind {
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Own => "kafkascope-capture",
             Self::Dumpcap => "dumpcap",
@@ -137,6 +214,6 @@ impl Kind {
 impl Tool {
     pub(super) fn of(name: &str, path: &Path) -> Self {
         let kind = KINDS.into_iter().find(|kind| kind.name() == name).unwrap();
-        Self { kind, path: path.to_owned() }
+        Self::new(kind, path.to_owned())
     }
 }

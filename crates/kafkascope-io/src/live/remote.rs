@@ -1,0 +1,152 @@
+//! Captures on another host, through the user's `ssh`.
+//!
+//! One connection finds a program that may capture there, and then carries its output. So a password is asked for once.
+
+mod filter;
+mod shell;
+#[cfg(unix)]
+mod terminal;
+
+#[cfg(test)]
+mod tests;
+
+use std::io;
+
+use super::error::{self, quoted};
+use super::tool::{self, Tool, Via};
+use super::{Capturing, Live, LiveError, LiveOptions};
+use shell::{Answer, Shell};
+
+/// A connection to a host that is ready to capture.
+#[derive(Debug)]
+pub struct Remote {
+    shell: Shell,
+    tool: Tool,
+    /// Their filter excludes the connection.
+    options: LiveOptions,
+}
+
+impl Remote {
+    /// Logs in to `[USER@]HOST`, and chooses a capturing program. `ssh` may ask questions on the terminal; `note`
+    /// receives its other messages, which may contain any characters.
+    ///
+    /// # Errors
+    /// When the login fails or is interrupted, or no program can capture with these options.
+    pub fn connect(host: &str, options: &LiveOptions, note: &dyn Fn(&str)) -> Result<Self, LiveError> {
+        let what = format!("capture on {host}:{}", options.interface);
+        let failed = |message| LiveError::Failed { what: what.clone(), message };
+        check_host(host).and_then(|()| filter::check(&options.filter)).map_err(failed)?;
+        let mut shell = Shell::log_in(host, note)?;
+        let mut prepare = || {
+            // These folders aren't on the PATH of commands that ssh runs.
+            let folders = "/usr/local/bin:/usr/local/sbin:/usr/sbin:/sbin:$HOME/.cargo/bin:$HOME/.local/bin";
+            let connection = shell.ask(&format!("PATH=$PATH:{folders}; echo \"$SSH_CONNECTION\""))?;
+            let exclusion = filter::exclusion(connection.line()).unwrap_or_else(|| {
+                note(&format!("{host} has no addresses in SSH_CONNECTION; excluding all traffic of port 22"));
+                "not tcp port 22".to_owned()
+            });
+            Ok::<_, io::Error>((choose(&mut shell, options)?, exclusion))
+        };
+        let (tool, exclusion) = prepare().map_err(|error| failed(error.to_string()))?;
+        let options = LiveOptions { filter: filter::both(&exclusion, &options.filter), ..options.clone() };
+        Ok(Self { shell, tool, options })
+    }
+
+    /// The command that captures there, as a line for `sh`.
+    pub fn command(&self) -> String {
+        line(&self.tool, &self.tool.arguments(&self.options))
+    }
+
+    /// Starts the capture and waits until the interface is open.
+    ///
+    /// # Errors
+    /// When the program or the connection fails.
+    pub fn start(self) -> Result<Live, LiveError> {
+        let command = self.command();
+        let (program, stdout) = self.shell.run(&command);
+        Live::open(Capturing::new(self.tool, program, true), stdout, &self.options)
+    }
+}
+
+/// Refuses what `ssh` would take for an option, or could pass to the shell of a `ProxyCommand`.
+fn check_host(host: &str) -> Result<(), String> {
+    let is_allowed = |character: char| character.is_alphanumeric() || "._-@:/[]%+".contains(character);
+    if host.chars().all(is_allowed)
+        && !host.is_empty()
+        && !host.split(['@', '/', '[']).any(|part| part.starts_with('-'))
+    {
+        return Ok(());
+    }
+    Err("invalid host; use [USER@]HOST or ssh://[USER@]HOST:PORT, and put options into ~/.ssh/config".to_owned())
+}
+
+/// Finds a program that can capture: one that the user may run, or else one that `sudo` runs without a password.
+fn choose(shell: &mut Shell, options: &LiveOptions) -> io::Result<Tool> {
+    let mut unusable = Vec::new();
+    let mut refused = Vec::new();
+    for kind in tool::REMOTE {
+        let found = shell.ask(&format!("command -v {}", kind.name()))?;
+        if found.code != 0 {
+            continue;
+        }
+        let tool = Tool::new(kind, found.line().into());
+        match try_out(shell, &tool, options)? {
+            Trial::Works => return Ok(tool),
+            Trial::Refused => refused.push(tool),
+            Trial::Unusable(message) => unusable.push(message),
+        }
+    }
+    let Some(first) = refused.first() else {
+        let missing = "neither kafkascope-capture nor tcpdump is installed there";
+        let cause = if unusable.is_empty() { missing.to_owned() } else { unusable.join("; ") };
+        return Err(io::Error::other(format!("{cause}; install tcpdump on that host")));
+    };
+    let user = shell.ask("id -un")?.line().to_owned();
+    for tool in &refused {
+        let tool = tool.clone().via(Via::Sudo { user: user.clone() });
+        if let Trial::Works = try_out(shell, &tool, options)? {
+            return Ok(tool);
+        }
+    }
+    let path = quoted(&first.path().to_string_lossy());
+    Err(io::Error::other(format!(
+        "permission denied; on that host, run `sudo setcap cap_net_raw,cap_net_admin=eip {path}`, or let {user} run \
+         `sudo {path}` without a password"
+    )))
+}
+
+/// Whether a program can capture.
+enum Trial {
+    Works,
+    Refused,
+    /// It doesn't start, or was built without libpcap.
+    Unusable(String),
+}
+
+/// Lets a program open the interface and compile the filter. Fails if another program wouldn't do better.
+fn try_out(shell: &mut Shell, tool: &Tool, options: &LiveOptions) -> io::Result<Trial> {
+    let mut run = |arguments: &[String]| shell.ask(&format!("{} >/dev/null", line(tool, arguments)));
+    let version = run(&["--version".to_owned()])?;
+    if version.code != 0 {
+        return Ok(Trial::Unusable(format!("cannot run {}: {}", tool.name(), error::last_words(&version.lines))));
+    }
+    let Answer { code, lines } = run(&tool.trial_arguments(options))?;
+    if code == 0 {
+        return Ok(Trial::Works);
+    }
+    match LiveError::of(tool, Some(&options.interface), Some(code), &lines) {
+        LiveError::NotPermitted { .. } => Ok(Trial::Refused),
+        LiveError::Failed { message, .. } if error::lacks_interface(&message) => {
+            let listed = shell.ask(&line(tool, &[tool::LIST.to_owned()]))?;
+            Err(io::Error::other(error::no_such_interface(&listed.lines)))
+        }
+        LiveError::Failed { message, .. } => Err(io::Error::other(message)),
+        _ => Ok(Trial::Unusable(format!("{} was built without libpcap", tool.name()))),
+    }
+}
+
+/// A command for `sh` that runs a program.
+fn line(tool: &Tool, arguments: &[String]) -> String {
+    let words: Vec<String> = tool.words(arguments).iter().map(|word| quoted(&word.to_string_lossy())).collect();
+    words.join(" ")
+}
