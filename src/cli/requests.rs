@@ -63,7 +63,10 @@ fn request<'b>(catalog: &Catalog, frame: &'b [u8], start: usize) -> Option<Reque
         return None;
     }
     let fit = fit_request(catalog, head.key, head.version, frame, start > 0, 0);
-    let is_exact = is_convincing(head.key, dissect(&fit.layout, frame, &mut NullVisitor));
+    let is_exact = is_convincing(
+        head.key,
+        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&fit.layout, frame, &mut NullVisitor),
+    );
     // Responses with a small correlation id look like truncated requests with API key 0.
     let is_truncated = start > 0 && frame_length(frame) > Some(frame.len());
     (is_exact || is_truncated && head.key.0 > 0).then_some(head)

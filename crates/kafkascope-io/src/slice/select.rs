@@ -127,7 +127,7 @@ pub(super) fn named_topics(index: &MessageIndex<'_>, numbers: impl Iterator<Item
 fn topic_ids(message: &Message<'_, '_>) -> Vec<TopicId> {
     let mut ids = TopicIds(Vec::new());
     if message.layout.body.is_some_and(|plan| plan.top().has_topics) {
-        dissect(&message.layout, message.frame, &mut ids);
+        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&message.layout, message.frame, &mut ids);
     }
     ids.0
 }

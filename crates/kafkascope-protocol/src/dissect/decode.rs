@@ -1,4 +1,7 @@
 //! Entry points of the decoder.
+//!
+//! They are never inlined, so that the compiler shares them between crates. Otherwise each crate would get its own copy of
+//! the whole decoder for the same visitor.
 
 use super::context::DecodeContext;
 use super::primitive::integer;
@@ -10,6 +13,7 @@ use crate::values::framing::RecordPart;
 use crate::wire::Bytes;
 
 /// Decodes a frame.
+#[inline(never)]
 pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
     layout: &MessageLayout<'p>,
     frame: &[u8],
@@ -24,6 +28,7 @@ pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
 
 /// Decodes a payload from a field, record or file, including its prefix: a version or record type as int16 or, in the
 /// metadata log, frame version, record type and version as varints (KIP-631).
+#[inline(never)]
 pub fn dissect_payload<'p, V: Visitor<'p> + ?Sized>(plan: &'p Plan, payload: &[u8], visitor: &mut V) -> DecodeOutcome {
     let secret_policy = SecretPolicy::for_payload(visitor.options(), plan, payload);
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
@@ -34,6 +39,7 @@ pub fn dissect_payload<'p, V: Visitor<'p> + ?Sized>(plan: &'p Plan, payload: &[u
 
 /// Decodes consecutive record batches or legacy messages, as in a log segment. The last one may be incomplete. The
 /// visitor must return [`Visitor::options`].
+#[inline(never)]
 pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mut V) -> DecodeOutcome {
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
     let mut input = Bytes::new(records);
@@ -49,6 +55,7 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
 
 /// Decodes the value of a record, or its key, with the decoders of the visitor's options. Without a topic, eight bytes
 /// that fit a schema aren't taken for a number.
+#[inline(never)]
 pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart, bytes: &[u8], visitor: &mut V) {
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
     let at = Span { buffer: 0, start: 0, len: bytes.len() as u32 };

@@ -70,7 +70,7 @@ impl ConnectionContext {
         self.may_authenticate = match key {
             ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE => true,
             ApiKey::API_VERSIONS => self.may_authenticate,
-            _ => self.may_authenticate && !dissect(layout, frame, &mut NullVisitor).is_exact(),
+            _ => self.may_authenticate && !dissect::<dyn Visitor>(layout, frame, &mut NullVisitor).is_exact(),
         };
         self.may_use_sasl |= self.may_authenticate;
         let mut known = DecodeContext { may_hold_secrets: self.may_authenticate, ..DecodeContext::default() };

@@ -204,7 +204,7 @@ impl<'p> Visitor<'p> for Partitions<'_> {
 /// fetches them without a fetch session.
 pub(super) fn names_metadata_log<'p>(catalog: &'p Catalog, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
     let mut log = MetadataLog { catalog, is_found: false, interest: Interest::All };
-    dissect(layout, frame, &mut log);
+    dissect::<dyn kafkascope_protocol::dissect::Visitor>(layout, frame, &mut log);
     log.is_found
 }
 
