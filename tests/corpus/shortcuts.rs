@@ -1,10 +1,11 @@
-//! Skipping and reused buffers give the same results as decoding everything.
+//! Skipping, reused buffers and output in pieces give the same results as decoding everything.
 
 use std::path::Path;
 
 use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::dissect::{DecodeOptions, Fault, Interest, Member, Span, Value, Visitor, dissect};
+use kafkascope::output::json::JsonWriter;
 use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::output::summary::Summarizer;
 use kafkascope::protocol::Catalog;
@@ -52,6 +53,12 @@ impl<'p> MessageSink<'p> for Comparison<'p> {
             });
             assert_eq!((&all.errors, &all.faults), (&errors.errors, &errors.faults), "message {}", message.index);
             assert_eq!(all.faults, none.faults, "message {}", message.index);
+
+            let (options, mut whole, mut taken, mut rest) = (DecodeOptions::new(self.catalog), vec![], vec![], vec![]);
+            dissect(&message.layout, frame, &mut JsonWriter::new(options, &mut whole));
+            let mut take = |piece: &mut Vec<u8>| taken.append(piece);
+            dissect(&message.layout, frame, &mut JsonWriter::new(options, &mut rest).in_pieces(&mut take));
+            assert!([taken, rest].concat() == whole, "JSON of message {} in pieces", message.index);
         }
     }
 }

@@ -9,7 +9,9 @@ use std::thread;
 /// Batches in flight for each job.
 const BATCHES_PER_JOB: usize = 4;
 /// Size of the large results, for each job, that may be ready before it is their turn.
-const RESULTS_PER_JOB: usize = 8 << 20;
+const RESULTS_PER_JOB: usize = 4 << 20;
+/// More workers would only take memory: one thread finds their messages.
+const MAX_JOBS: usize = 32;
 
 /// What the thread that adds batches does in between.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,9 +48,8 @@ struct State<B, P> {
     first: u64,
     /// Batches whose buffers can be used again.
     spare: Vec<B>,
-    /// Merged results whose buffers can be used again. Huge ones are kept apart, or all would become huge in time.
+    /// Merged results whose buffers can be used again.
     spare_parts: Vec<P>,
-    spare_huge_parts: Vec<P>,
     is_closed: bool,
     /// The feeder waits for results, so its core is free.
     is_waiting: bool,
@@ -74,7 +75,6 @@ impl<B: Default, P: Default> Pool<B, P> {
             first: 0,
             spare: Vec::new(),
             spare_parts: Vec::new(),
-            spare_huge_parts: Vec::new(),
             is_closed: false,
             is_waiting: false,
         };
@@ -82,7 +82,7 @@ impl<B: Default, P: Default> Pool<B, P> {
             state: Mutex::new(state),
             work: Condvar::new(),
             results: Condvar::new(),
-            jobs: jobs.get(),
+            jobs: jobs.get().min(MAX_JOBS),
             feeder,
             has_failed: AtomicBool::new(false),
         }
@@ -242,17 +242,14 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     /// An empty result, with the buffers of an earlier one if possible.
-    pub(crate) fn spare_part(&self, is_huge: bool) -> P {
-        let mut state = self.lock();
-        is_huge.then(|| state.spare_huge_parts.pop()).flatten().or_else(|| state.spare_parts.pop()).unwrap_or_default()
+    pub(crate) fn spare_part(&self) -> P {
+        self.lock().spare_parts.pop().unwrap_or_default()
     }
 
     /// Returns the buffers of a merged result.
-    pub(crate) fn recycle(&self, part: P, is_huge: bool) {
-        let state = &mut *self.lock();
-        let (spare, limit) =
-            if is_huge { (&mut state.spare_huge_parts, self.jobs) } else { (&mut state.spare_parts, self.limit()) };
-        if spare.len() <= limit {
+    pub(crate) fn recycle(&self, part: P) {
+        let spare = &mut self.lock().spare_parts;
+        if spare.len() <= self.limit() {
             spare.push(part);
         }
     }

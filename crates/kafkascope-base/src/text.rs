@@ -64,10 +64,17 @@ pub fn is_unsafe(character: char) -> bool {
             | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 
+/// Whether a text has only ASCII letters, digits, punctuation and spaces.
+#[inline]
+pub fn is_printable_ascii(text: &str) -> bool {
+    // Without an early exit, the compiler tests many bytes at once.
+    text.bytes().fold(true, |is_printable, byte| is_printable & matches!(byte, b' '..=b'~'))
+}
+
 /// Replaces characters that a terminal may act on with spaces.
 pub fn sanitize(text: &str) -> String {
     // Fast path: most texts are plain ASCII, and every node of a tree has one.
-    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+    if is_printable_ascii(text) {
         return text.to_owned();
     }
     text.chars().map(|character| if is_unsafe(character) { ' ' } else { character }).collect()

@@ -7,7 +7,8 @@ use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::{Component, Path};
 
-use kafkascope_base::text::is_unsafe;
+use kafkascope_base::text::{is_printable_ascii, is_unsafe};
+use kafkascope_protocol::render::json::double_quotes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 #[cfg(test)]
@@ -22,7 +23,7 @@ pub(crate) fn csv(out: &mut Vec<u8>, text: &str) {
         out.extend_from_slice(text.as_bytes());
     } else {
         out.push(b'"');
-        out.extend_from_slice(field.replace('"', "\"\"").as_bytes());
+        double_quotes(out, field.as_bytes());
         out.push(b'"');
     }
 }
@@ -119,7 +120,7 @@ pub(crate) fn uri(path: &Path) -> String {
 
 /// Spells out control and invisible characters.
 pub(super) fn visible(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_unsafe) {
+    if is_printable_ascii(text) || !text.contains(is_unsafe) {
         return text.into();
     }
     let mut out = String::with_capacity(text.len());

@@ -33,9 +33,11 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
         &mut self,
         message: &Message<'_, 'p>,
         part: &mut Vec<u8>,
-        _: &mut dyn FnMut(&mut Vec<u8>),
+        flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        NdjsonWriter::message(self, part, message)
+        part.push(b'{');
+        write_envelope(part, self.decoding, message);
+        self.rest(part, message, flush)
     }
 }
 
@@ -54,14 +56,18 @@ impl<'p> NdjsonWriter<'p> {
 
     /// Appends a message as a line.
     pub fn message(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
-        out.push(b'{');
-        write_envelope(out, self.decoding, message);
-        self.rest(out, message)
+        Renderer::message(self, message, out, &mut |_| ())
     }
 
-    /// Appends the members after the envelope, and ends the line.
-    pub(crate) fn rest(&mut self, out: &mut Vec<u8>, message: &Message<'_, 'p>) -> FaultSummary {
-        let mut writer = JsonWriter::with_scratch(self.decoding.with_topics(message.topics), out, &mut self.scratch);
+    /// Appends the members after the envelope, and ends the line. `flush` may take the output after each partition.
+    pub(crate) fn rest(
+        &mut self,
+        out: &mut Vec<u8>,
+        message: &Message<'_, 'p>,
+        flush: &mut dyn FnMut(&mut Vec<u8>),
+    ) -> FaultSummary {
+        let decoding = self.decoding.with_topics(message.topics);
+        let mut writer = JsonWriter::with_scratch(decoding, out, &mut self.scratch).in_pieces(flush);
         dissect(&message.layout, message.frame, &mut writer);
         writer.note_withheld_bytes(WITHHELD_NOTE);
         let faults = writer.finish(&mut self.scratch);

@@ -1,5 +1,6 @@
 //! One line per record: who produced or fetched it, and where it is in the log.
 
+use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, S
 use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_analysis::row::MAX_CLIENT_ID;
 use kafkascope_analysis::sheet::Contents;
-use kafkascope_base::text::{display_text, escaped, is_unsafe, sanitize};
+use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
@@ -21,8 +22,7 @@ use kafkascope_traffic::conversation::Message;
 use serde_json::value::RawValue;
 
 use super::format::FormatOptions;
-use super::rows;
-use super::tables::{NO_RECORD, RowReader, Table, TableFormat, TableLayout};
+use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
 use super::time_format::{TimeFormat, with_milliseconds};
 
 /// Output formats of `records`.
@@ -80,7 +80,7 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
     fn renderer(&self) -> Self::Renderer {
         let Self { format, options, start, .. } = *self;
         let table = RowReader::new(Arc::clone(&self.layout), options.decoding);
-        RecordsRenderer { format, options, start, layout: Arc::clone(&self.layout), table }
+        RecordsRenderer { format, options, start, json: LineWriter::new(&self.layout), table }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
@@ -122,7 +122,7 @@ struct RecordsRenderer<'o, 'p> {
     format: RecordsFormat,
     options: &'o FormatOptions<'p>,
     start: Time,
-    layout: Arc<TableLayout>,
+    json: LineWriter,
     table: RowReader<'p>,
 }
 
@@ -145,7 +145,7 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         part: &mut Lines,
         flush: &mut dyn FnMut(&mut Lines),
     ) -> FaultSummary {
-        let mut add = |tallies: &[&Tally], write: &dyn Fn(&mut Vec<u8>)| {
+        let mut add = |tallies: &[&Tally], write: &mut dyn FnMut(&mut Vec<u8>)| {
             part.tallies.extend(tallies.iter().map(|tally| (part.ends.len(), Tally::clone(tally))));
             write(&mut part.text);
             part.text.push(b'\n');
@@ -154,20 +154,20 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         };
         if self.format == RecordsFormat::Ndjson {
             return self.table.read(message, rows, &mut |row| {
-                add(row.tallies, &|out| rows::json(out, self.layout.columns().map(|(name, _)| name).zip(row.cells())));
+                add(row.tallies, &mut |out| self.json.write(out, row));
             });
         }
         let lines = RecordLines { options: self.options, start: self.start };
-        let start = lines.start(message, rows.history);
+        let mut shared = lines.start(message, rows.history);
         records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
             match found {
                 Found::Record(batch, record, tallies) if self.format == RecordsFormat::Text => {
-                    let line = lines.line(&start, (message, rows.history), batch, record);
-                    add(tallies, &|out| out.extend_from_slice(line.as_bytes()));
+                    let line = lines.line(&mut shared, (message, rows.history), batch, record);
+                    add(tallies, &mut |out| out.extend_from_slice(line.as_bytes()));
                 }
                 // Applications never see markers.
                 Found::Record(_, Record { control: None, value, value_decoded, .. }, tallies) => {
-                    add(tallies, &|out| match (value, value_decoded.whole()) {
+                    add(tallies, &mut |out| match (value, value_decoded.whole()) {
                         (Contents::Null, _) => {}
                         (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
                         (_, whole) if self.options.width.is_some() => {
@@ -192,6 +192,18 @@ const KEY: usize = 10;
 /// What is left of a key or value, however narrow the terminal is.
 const MIN_CONTENTS: usize = 16;
 
+/// What the lines of a message share, and the last of them.
+#[derive(Debug, Default)]
+pub struct SharedText {
+    /// Time, role and client.
+    start: String,
+    /// The position of the last batch, its partition, and its notes.
+    batch: Option<u32>,
+    partition: String,
+    notes: Vec<String>,
+    line: String,
+}
+
 /// Formats records as lines of text.
 pub struct RecordLines<'o, 'p> {
     pub options: &'o FormatOptions<'p>,
@@ -205,8 +217,8 @@ impl RecordLines<'_, '_> {
         self.options.width.filter(|_| !self.options.verbose)
     }
 
-    /// Time, role and client, with which all lines of a message start.
-    pub fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> String {
+    /// Prepares for the lines of a message.
+    pub fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> SharedText {
         let FormatOptions { time, ref zone, decoding, .. } = *self.options;
         // Records have no previous message.
         let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
@@ -214,21 +226,31 @@ impl RecordLines<'_, '_> {
         let max = if self.window().is_some() { 4 * CLIENT } else { MAX_CLIENT_ID };
         let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), max).into_owned());
         let role = history.map_or("", |history| history.role.name());
-        format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone))
+        let start = format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone));
+        SharedText { start, ..SharedText::default() }
     }
 
-    pub fn line(
+    pub fn line<'s>(
         &self,
-        line_start: &str,
+        shared: &'s mut SharedText,
         (message, history): (&Message<'_, '_>, Option<&History>),
         batch: &Batch,
         record: &Record,
-    ) -> String {
-        let notes = &self.notes(message, history, batch, record);
-        let known = |number: Option<i64>| number.map_or_else(|| "?".to_owned(), |number| number.to_string());
-        let topic = escaped(batch.topic.as_deref().unwrap_or("?"));
-        let place = format!("{topic}[{}]@{}", known(batch.partition.map(Into::into)), known(record.offset));
-        let mut line = format!("{line_start}{place:<PLACE$}  ");
+    ) -> &'s str {
+        if shared.batch.replace(batch.start) != Some(batch.start) {
+            let partition = batch.partition.map_or_else(|| "?".to_owned(), |number| number.to_string());
+            shared.partition = [&escaped(batch.topic.as_deref().unwrap_or("?")), "[", &partition, "]@"].concat();
+            shared.notes = self.batch_notes(message, history, batch);
+        }
+        let SharedText { line, partition, .. } = shared;
+        shared.start.clone_into(line);
+        line.push_str(partition);
+        match record.offset {
+            Some(offset) => units::integer(line, offset),
+            None => line.push('?'),
+        }
+        end_column(line, shared.start.len(), PLACE);
+        let notes = &notes(&shared.notes, record);
         // Writing to a string can't fail.
         if self.options.verbose {
             let _ = write!(line, "{}  ", self.timestamp(record.timestamp));
@@ -246,11 +268,14 @@ impl RecordLines<'_, '_> {
             let room =
                 |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
             let key = readable(&record.key, &record.key_decoded);
-            let _ = write!(line, "{:<KEY$}  ", start(&key, (room(&line) / 3).max(MIN_CONTENTS)));
+            let column = line.len();
+            line.push_str(&start(&key, (room(line) / 3).max(MIN_CONTENTS)));
+            end_column(line, column, KEY);
             let value = readable(&record.value, &record.value_decoded);
-            line.push_str(&start(&value, room(&line).max(MIN_CONTENTS)));
+            line.push_str(&start(&value, room(line).max(MIN_CONTENTS)));
         }
-        line + notes
+        line.push_str(notes);
+        line
     }
 
     /// The timestamp of a record, given in milliseconds. A number that can't be a time stays one.
@@ -261,53 +286,74 @@ impl RecordLines<'_, '_> {
         with_milliseconds(Time::default().after(time), &self.options.zone)
     }
 
-    /// What else is known about a record, in parentheses.
-    fn notes(&self, message: &Message<'_, '_>, history: Option<&History>, batch: &Batch, record: &Record) -> String {
+    /// What else is known about a batch.
+    fn batch_notes(&self, message: &Message<'_, '_>, history: Option<&History>, batch: &Batch) -> Vec<String> {
         let later = batch.history.produced.map(|produced| {
             let mut text = String::new();
             units::latency(&mut text, message.time.since(produced));
             text + " later"
         });
-        let internal = record.value_decoded.schema.as_ref().or(record.key_decoded.schema.as_ref());
         let notes = [
-            internal.filter(|_| record.is_internal).cloned(),
             later,
             (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
             batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),
             history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
             batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
-            (record.faults > 0).then(|| "damaged".to_owned()),
-            decoding_note("key", &record.key_decoded),
-            decoding_note("value", &record.value_decoded),
         ];
-        let notes: Vec<String> = notes.into_iter().flatten().collect();
-        if notes.is_empty() { String::new() } else { format!("  ({})", notes.join(", ")) }
+        notes.into_iter().flatten().collect()
     }
 }
 
+/// Pads the text from a position on to a number of characters, and adds the gap to the next column.
+fn end_column(line: &mut String, start: usize, width: usize) {
+    const SPACES: &str = "                    ";
+    let used = line.get(start..).map_or(0, |text| text.chars().count());
+    line.push_str(SPACES.get(..width.saturating_sub(used) + 2).unwrap_or(SPACES));
+}
+
+/// What else is known about a record and its batch, in parentheses.
+fn notes(of_batch: &[String], record: &Record) -> String {
+    let schema = record.value_decoded.schema.as_deref().or(record.key_decoded.schema.as_deref());
+    let undecoded = [decoding_note("key", &record.key_decoded), decoding_note("value", &record.value_decoded)];
+    let own =
+        (record.faults > 0).then_some("damaged").into_iter().chain(undecoded.iter().flatten().map(String::as_str));
+    let mut text = String::new();
+    for note in schema.filter(|_| record.is_internal).into_iter().chain(of_batch.iter().map(String::as_str)).chain(own)
+    {
+        text.reserve(note.len() + 4);
+        text.extend([if text.is_empty() { "  (" } else { ", " }, note]);
+    }
+    text.extend((!text.is_empty()).then_some(')'));
+    text
+}
+
 /// Like [`shown`], in the readable form if there is one.
-fn readable(contents: &Contents, decoded: &Decoded) -> String {
-    decoded.readable.clone().unwrap_or_else(|| shown(contents, decoded.value.as_ref()))
+fn readable<'r>(contents: &'r Contents, decoded: &'r Decoded) -> Cow<'r, str> {
+    decoded.readable.as_deref().map_or_else(|| shown(contents, decoded.value.as_ref()), Cow::Borrowed)
 }
 
 /// A key or value in one line.
-fn shown(contents: &Contents, decoded: Option<&DecodedValue>) -> String {
-    let plain = |text: &str| match text {
-        "" | "null" => format!("\"{text}\""),
-        _ => json_as_written(text).unwrap_or_else(|| escaped(text)),
+fn shown<'r>(contents: &'r Contents, decoded: Option<&'r DecodedValue>) -> Cow<'r, str> {
+    let plain = |text: &'r str| match text {
+        "" | "null" => format!("\"{text}\"").into(),
+        _ if memchr::memchr2(b'"', b'\\', text.as_bytes()).is_none() && is_printable_ascii(text) => text.into(),
+        _ => json_as_written(text).unwrap_or_else(|| escaped(text).into()),
     };
     match (contents, decoded) {
-        (_, Some(DecodedValue::Json(json))) => json.clone(),
-        (Contents::Null, _) => "null".to_owned(),
+        (_, Some(DecodedValue::Json(json))) => json.into(),
+        (Contents::Null, _) => "null".into(),
         (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => plain(text),
-        (Contents::Bytes(bytes), None) => display_text(bytes),
+        (Contents::Bytes(bytes), None) => display_text(bytes).into(),
     }
 }
 
 /// A JSON object or array with its own quotes and backslashes. Only what is unsafe on a terminal is escaped.
-fn json_as_written(text: &str) -> Option<String> {
+fn json_as_written(text: &str) -> Option<Cow<'_, str>> {
     if !text.trim_ascii_start().starts_with(['{', '[']) || serde_json::from_str::<&RawValue>(text).is_err() {
         return None;
+    }
+    if is_printable_ascii(text) {
+        return Some(text.into());
     }
     let mut shown = String::with_capacity(text.len());
     for character in text.chars() {
@@ -325,7 +371,7 @@ fn json_as_written(text: &str) -> Option<String> {
             _ => shown.push(character),
         }
     }
-    Some(shown)
+    Some(shown.into())
 }
 
 fn headers(record: &Record) -> String {

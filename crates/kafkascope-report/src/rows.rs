@@ -22,18 +22,31 @@ pub(crate) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>
         if number > 0 {
             out.push(b',');
         }
-        let cell = &cell;
-        match cell {
-            _ if cell.is_empty() => {}
-            CellRef::Text(text) => escape::csv(out, text),
-            CellRef::Flag(_) | CellRef::Int(_) | CellRef::Float(_) | CellRef::Size(_) | CellRef::Duration(_) => {
-                write_json(out, cell);
-            }
-            // A spreadsheet may split names into cells.
-            _ => escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned())),
-        }
+        write_csv(out, &cell);
     }
     out.push(b'\n');
+}
+
+#[inline]
+pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) {
+    match cell {
+        _ if cell.is_empty() => {}
+        CellRef::Text(text) => escape::csv(out, text),
+        CellRef::Flag(_) | CellRef::Int(_) | CellRef::Float(_) | CellRef::Size(_) | CellRef::Duration(_) => {
+            write_json(out, cell);
+        }
+        CellRef::Time(microseconds) => write_time(out, *microseconds),
+        // A spreadsheet may split names into cells.
+        _ => escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned())),
+    }
+}
+
+fn write_time(out: &mut Vec<u8>, microseconds: i64) {
+    let mut buffer = [0; Time::TEXT_LENGTH];
+    let text = Time::from_nanoseconds(microseconds.saturating_mul(1000)).write_rfc3339(&mut buffer);
+    // Without the nanoseconds.
+    out.extend_from_slice(text.get(..26).unwrap_or(text).as_bytes());
+    out.push(b'Z');
 }
 
 /// Formats a value as in JSON, but without quotes. Texts and names are passed to `escape`, and names are separated by
@@ -63,7 +76,7 @@ pub(crate) fn json<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = (&'c str, 
     close_bracket(out, b'}');
 }
 
-fn write_json(out: &mut Vec<u8>, cell: &CellRef<'_>) {
+pub(crate) fn write_json(out: &mut Vec<u8>, cell: &CellRef<'_>) {
     match cell {
         CellRef::Null => out.extend_from_slice(b"null"),
         CellRef::Flag(flag) => out.extend_from_slice(if *flag { b"true" } else { b"false" }),
@@ -72,10 +85,9 @@ fn write_json(out: &mut Vec<u8>, cell: &CellRef<'_>) {
         CellRef::Size(bytes) => integer(out, *bytes),
         CellRef::Duration(nanoseconds) => out.extend_from_slice(exact_milliseconds(*nanoseconds).as_bytes()),
         CellRef::Time(microseconds) => {
-            let mut buffer = [0; Time::TEXT_LENGTH];
-            let text = Time::from_nanoseconds(microseconds.saturating_mul(1000)).write_rfc3339(&mut buffer);
-            // Without the nanoseconds.
-            string(out, &format!("{}Z", text.get(..26).unwrap_or(text)));
+            out.push(b'"');
+            write_time(out, *microseconds);
+            out.push(b'"');
         }
         CellRef::Text(text) => string(out, text),
         CellRef::Bytes(bytes) => base64(out, bytes),

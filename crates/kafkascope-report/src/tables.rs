@@ -4,6 +4,7 @@
 
 mod field;
 mod json_path;
+mod lines;
 mod message;
 #[cfg(feature = "parquet")]
 mod parquet;
@@ -22,6 +23,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_traffic::conversation::Message;
 
 pub use self::field::FieldColumn;
+pub(crate) use self::lines::LineWriter;
 pub(crate) use self::reader::RowReader;
 use self::schema::Row;
 pub use self::schema::Table;
@@ -134,7 +136,12 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
 
     fn renderer(&self) -> TableRenderer<'o, 'p> {
         let reader = RowReader::new(Arc::clone(&self.layout), self.decoding);
-        TableRenderer { layout: Arc::clone(&self.layout), reader, only: self.only }
+        TableRenderer {
+            layout: Arc::clone(&self.layout),
+            lines: LineWriter::new(&self.layout),
+            reader,
+            only: self.only,
+        }
     }
 
     fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
@@ -158,6 +165,7 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
 struct TableRenderer<'o, 'p> {
     only: Option<&'o Only<'o>>,
     layout: Arc<TableLayout>,
+    lines: LineWriter,
     reader: RowReader<'p>,
 }
 
@@ -188,7 +196,7 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
         }
         self.reader.read(message, rows, &mut |row| {
             row.tallies.iter().for_each(|tally| tally.add());
-            part.add_row(&self.layout, row);
+            part.add_row(&self.layout, &mut self.lines, row);
             flush(part);
         })
     }
@@ -203,7 +211,11 @@ pub(crate) struct Rows {
 }
 
 impl Rows {
-    fn add_row(&mut self, layout: &TableLayout, row: &Row<'_, '_>) {
+    fn add_row(&mut self, layout: &TableLayout, lines: &mut LineWriter, row: &Row<'_, '_>) {
+        if !layout.format.is_binary() {
+            lines.write(&mut self.text, row);
+            return self.text.push(b'\n');
+        }
         #[cfg(feature = "parquet")]
         if row.continues_batch && self.columns.size() > 0 {
             self.columns.add(row.cells_of_record());

@@ -22,8 +22,8 @@ use crate::pool::{Pool, Turn};
 /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
 const MAX_BATCHED: usize = 16 << 20;
 
-/// Size from which the buffers of a result are only used again for similar ones.
-const HUGE: usize = 4 << 20;
+/// Size from which the buffers of a result aren't used again, or all would become as large in time.
+const HUGE: usize = 8 << 20;
 
 /// The rendered messages of a batch, or of a part of it.
 #[derive(Debug, Default)]
@@ -31,8 +31,6 @@ pub(super) struct Rendered<P> {
     part: P,
     /// It ends with a complete message.
     is_complete: bool,
-    /// Its buffers have grown to [`HUGE`].
-    is_huge: bool,
     faulty: u64,
     limited: u64,
 }
@@ -53,8 +51,6 @@ struct Worker<'p, R> {
     filter: Option<Matcher<'p>>,
     unit: Unit,
     bits: RowBits,
-    /// The last result was [`HUGE`] although its batch wasn't heavy, as with well compressed records.
-    expands: bool,
 }
 
 impl<'p, R: Renderer<'p>> Worker<'p, R> {
@@ -90,15 +86,11 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         turn: Turn,
         batch: &mut Batch<'p>,
     ) -> Rendered<R::Part> {
-        let is_heavy = batch.weight() > 1;
-        // Records are rendered in many small parts.
-        let mut result = pool.spare_part(self.expands || is_heavy && self.unit == Unit::Messages);
-        let mut is_huge = result.is_huge;
+        let mut result = pool.spare_part();
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
                 pool.reserve(turn, part.size());
-                let mut full = pool.spare_part(false);
-                full.is_huge = std::mem::take(&mut is_huge) || part.size() >= HUGE;
+                let mut full = pool.spare_part();
                 std::mem::swap(&mut full.part, part);
                 pool.submit_result(turn, full);
             }
@@ -117,8 +109,6 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
             }
         }
         batch.clear();
-        result.is_huge = is_huge || result.part.size() >= HUGE;
-        self.expands = !is_heavy && result.part.size() >= HUGE;
         if result.part.size() >= LARGE {
             pool.reserve(turn, result.part.size());
         }
@@ -158,13 +148,8 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         let unit = report.unit();
         let bits = filter.as_ref().filter(|_| unit != Unit::Messages).map(|filter| RowBits::new(filter.filter()));
         let bits = bits.unwrap_or_default();
-        let worker = Worker {
-            renderer: report.renderer(),
-            filter: filter.as_ref().map(Matcher::for_thread),
-            unit,
-            bits,
-            expands: false,
-        };
+        let worker =
+            Worker { renderer: report.renderer(), filter: filter.as_ref().map(Matcher::for_thread), unit, bits };
         let needs_history = matches!(unit, Unit::Records | Unit::Partitions { needs_history: true });
         Self {
             report,
@@ -207,8 +192,7 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
         let (pool, Worker { filter, unit, bits, .. }) = (self.pool, &self.worker);
         let work = |_| {
             let filter = filter.as_ref().map(Matcher::for_thread);
-            let mut worker =
-                Worker { renderer: self.report.renderer(), filter, unit: *unit, bits: *bits, expands: false };
+            let mut worker = Worker { renderer: self.report.renderer(), filter, unit: *unit, bits: *bits };
             move |turn, batch: &mut Batch<'p>| worker.batch(pool, turn, batch)
         };
         (0..pool.workers()).map(work).collect()
@@ -363,10 +347,11 @@ impl<'q, 'p, R: Report<'p>> Collector<'q, 'p, R> {
 
     fn merge(&mut self, may_wait: bool) {
         for mut rendered in self.pool.pop(may_wait) {
+            let is_huge = rendered.part.size() >= HUGE;
             self.merge_one(&mut rendered);
-            rendered.is_complete = false;
-            let is_huge = rendered.is_huge;
-            self.pool.recycle(rendered, is_huge);
+            if !is_huge {
+                self.pool.recycle(Rendered { is_complete: false, ..rendered });
+            }
         }
     }
 

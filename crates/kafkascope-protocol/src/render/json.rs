@@ -18,7 +18,7 @@ use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
 pub use self::text::close_bracket;
-pub use self::text::{base64, float, integer, lossy_string, member, string, withheld};
+pub use self::text::{base64, double_quotes, float, integer, lossy_string, member, string, withheld};
 use super::token_text::{TokenText, is_token_text, token_text};
 use crate::dissect::{
     BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope, Span, Value,
@@ -43,6 +43,18 @@ pub struct JsonWriter<'w, 'p> {
     batch_info: Option<BatchInfo>,
     decoded: DecodedContents,
     has_withheld_bytes: bool,
+    pieces: Option<Pieces<'w>>,
+    /// Bytes that `pieces` has taken.
+    taken: usize,
+}
+
+/// May take the output so far.
+struct Pieces<'w>(&'w mut dyn FnMut(&mut Vec<u8>));
+
+impl std::fmt::Debug for Pieces<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Pieces")
+    }
 }
 
 /// Maximum length of a line in bytes. Without it, millions of tiny elements would make lines of gigabytes.
@@ -75,7 +87,34 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
             batch_info: None,
             decoded: DecodedContents::default(),
             has_withheld_bytes: false,
+            pieces: None,
+            taken: 0,
         }
+    }
+
+    /// Offers the output to a function after records, when it is final. That may replace it with an empty buffer.
+    #[must_use]
+    pub fn in_pieces(mut self, take: &'w mut dyn FnMut(&mut Vec<u8>)) -> Self {
+        self.pieces = Some(Pieces(take));
+        self
+    }
+
+    /// Called after an element of an array.
+    fn offer_piece(&mut self) {
+        let Some(Pieces(take)) = &mut self.pieces else { return };
+        let is_final = |level: &Level| level.order == FieldOrder::Schema && !level.is_tagged;
+        if is_final(&self.level) && self.buffers.outer.iter().all(is_final) {
+            // A bracket may replace the comma.
+            let (comma, length) = (self.out.pop(), self.out.len());
+            take(self.out);
+            self.taken += length - self.out.len();
+            self.out.extend(comma);
+        }
+    }
+
+    #[inline]
+    fn length(&self) -> usize {
+        self.taken + self.out.len() + self.buffers.deferred.len()
     }
 
     /// Adds a member that says how to see undecoded bytes, if some were withheld. The message must have ended.
@@ -428,11 +467,16 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         let is_in_batch = self.is_in_batch();
         self.open(start, b'{', Some(of));
         self.level.batch = is_in_batch.then_some(BatchLevel::Record);
+        self.level.is_tagged = is_tagged(member);
     }
 
     fn close_struct(&mut self, member: Member<'_>) {
+        let has_records = self.level.has_records;
         let (key_start, value_start) = self.close(b'}');
         self.finish_entry(member, key_start, value_start);
+        if has_records && self.level.is_array {
+            self.offer_piece();
+        }
     }
 
     fn open_array(&mut self, member: Member<'_>, count: Option<u32>) {
@@ -444,6 +488,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
         }
         let start = self.key(member);
         self.open(start, b'[', None);
+        self.level.is_tagged = is_tagged(member);
         if count.is_none() {
             // `close_array` writes no bracket.
             self.out.pop();
@@ -469,7 +514,9 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
             }
             Scope::Records(member, _) => {
                 let start = self.key(member);
+                self.level.has_records = true;
                 self.open(start, b'[', None);
+                self.level.is_tagged = is_tagged(member);
             }
             Scope::Batch(_, _, Nesting::TopLevel) => self.open(start, b'{', None),
             Scope::Batch(_, _, Nesting::Inner) => {
@@ -520,7 +567,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
 
     #[inline]
     fn is_full(&self) -> bool {
-        self.out.len() + self.buffers.deferred.len() > MAX_LINE
+        self.length() > MAX_LINE
     }
 
     fn payload(&mut self, member: Member<'p>, value: Value<'_>) {
@@ -550,7 +597,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     #[inline]
     fn takes_plain_records(&self) -> bool {
         // Close to the limit, the line may have to end between the headers of a record.
-        self.out.len() + self.buffers.deferred.len() < MAX_LINE / 2
+        self.length() < MAX_LINE / 2
     }
 
     fn plain_record(&mut self, record: &PlainRecord<'_>) {
@@ -634,6 +681,11 @@ pub fn record_part(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, (topic, part)
     writer.level.batch = Some(BatchLevel::Record);
     dissect_value::<dyn Visitor>(topic.as_bytes(), part, bytes, &mut writer);
     writer.decoded.write(writer.out);
+}
+
+#[inline]
+fn is_tagged(member: Member<'_>) -> bool {
+    member.field().is_some_and(|field| field.tag.is_some())
 }
 
 /// Returns whether an array has the messages inside a compressed message.

@@ -80,6 +80,19 @@ fn csv_has_one_field_and_no_formula() {
 }
 
 #[test]
+fn csv_doubles_quotes_at_any_position() {
+    let mut random = fastrand::Rng::with_seed(1);
+    for length in 0..200 {
+        for alphabet in [&['"', 'a', 'é'][..], &['"']] {
+            let text: String = (0..length).map(|_| *random.choice(alphabet).unwrap()).chain([',']).collect();
+            let mut line = Vec::new();
+            csv(&mut line, &text);
+            assert_eq!(String::from_utf8(line).unwrap(), format!("\"{}\"", text.replace('"', "\"\"")));
+        }
+    }
+}
+
+#[test]
 fn negative_numbers_are_no_formulas() {
     for number in ["-1", "-0.50", "-1.5e-7", "-12345678901234567890123"] {
         assert_eq!(without_formula(number), number);

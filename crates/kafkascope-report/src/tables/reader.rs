@@ -62,7 +62,7 @@ impl<'p> RowReader<'p> {
             faults = json.message(line, message);
         } else if !has_rows_of_records {
             line.push(b'{');
-            faults = json.rest(line, message);
+            faults = json.rest(line, message, &mut |_| ());
         }
         if connections.len() >= MAX_CONNECTIONS {
             connections.clear();

@@ -34,7 +34,6 @@ pub(crate) struct Column {
     /// In the table of exchanges: which message has the value. By default the request, or the response without one.
     pub(crate) side: Option<Side>,
     /// Its value can differ between the records of a batch.
-    #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]
     is_of_record: bool,
     get: Getter,
 }
@@ -60,7 +59,6 @@ pub(crate) struct Row<'r, 'p> {
     /// Counters for the record's problems, incremented if the row is printed.
     pub(crate) tallies: &'r [&'r Tally],
     /// The last row was another record of the same batch.
-    #[cfg_attr(not(feature = "parquet"), allow(dead_code, reason = "only Parquet leaves out values"))]
     pub(super) continues_batch: bool,
     pub(super) table: Table,
     /// The values of the columns that the user has added.
@@ -75,6 +73,21 @@ impl<'r> Row<'r, '_> {
             if self.table.takes(column.side, self.message) { (column.get)(self) } else { CellRef::Null }
         };
         self.table.columns().iter().map(get).chain(self.fields.iter().map(Into::into))
+    }
+
+    /// The value of one column.
+    #[inline]
+    pub(super) fn cell(&self, number: usize) -> CellRef<'r> {
+        let columns = self.table.columns();
+        match columns.get(number) {
+            Some(column) if self.table.takes(column.side, self.message) => (column.get)(self),
+            Some(_) => CellRef::Null,
+            None => self.fields.get(number - columns.len()).map_or(CellRef::Null, Into::into),
+        }
+    }
+
+    pub(super) fn is_of_record(&self, column: usize) -> bool {
+        self.table.columns().get(column).is_some_and(|column| column.is_of_record)
     }
 
     /// The values of a record, without those of its batch, each with the number of its column.

@@ -83,7 +83,7 @@ pub(crate) fn format<'p>(
             rows.iter().map(|(row, run)| ((run.batch, run.positions.start), *row)).collect();
         let mut lines = Vec::new();
         let outcome = index.message(*number, &mut buffer).map(|message| {
-            let (start, history) = (formatter.start(&message, Some(history)), Some(&**history));
+            let (mut shared, history) = (formatter.start(&message, Some(history)), Some(&**history));
             records::read(
                 &message,
                 (options.decoding, Decoding::Wanted),
@@ -92,7 +92,7 @@ pub(crate) fn format<'p>(
                     if let Found::Record(batch, record, _) = found
                         && let Some(row) = missing.remove(&(batch.start, batch.position()))
                     {
-                        lines.push((row, formatter.line(&start, (&message, history), batch, record)));
+                        lines.push((row, formatter.line(&mut shared, (&message, history), batch, record).to_owned()));
                     }
                 },
             )

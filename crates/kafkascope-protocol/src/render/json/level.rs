@@ -17,6 +17,10 @@ pub(super) struct Level {
     /// Number of parts that could not be decoded.
     pub(super) undecoded: u32,
     pub(super) is_array: bool,
+    /// It may be removed or moved when it is complete.
+    pub(super) is_tagged: bool,
+    /// One of its own fields has batches.
+    pub(super) has_records: bool,
     /// Set inside record batches.
     pub(super) batch: Option<BatchLevel>,
     pub(super) topic: TopicName,

@@ -92,11 +92,24 @@ fn escape_into(out: &mut Vec<u8>, text: &[u8]) -> bool {
             is_valid = true;
         }
         position += match suspects {
-            0 => escape_quotes(out, window, length, quotes),
+            0 => escape_quotes(out, window, length, quotes, b'\\'),
             suspects => escape_marked(out, window, length, quotes | suspects),
         };
     }
     true
+}
+
+/// Writes bytes with each quote doubled, as in CSV.
+pub fn double_quotes(out: &mut Vec<u8>, mut text: &[u8]) {
+    while !text.is_empty() {
+        let mut padded = [0; size_of::<Window>()];
+        let window = text.first_chunk().unwrap_or_else(|| {
+            padded.split_at_mut(text.len()).0.copy_from_slice(text);
+            &padded
+        });
+        let quotes = u8x32::from_array(block_at(window, 0)).simd_eq(u8x32::splat(b'"')).to_bitmask();
+        text = text.split_at(escape_quotes(out, window, text.len().min(BLOCK), quotes, b'"')).1;
+    }
 }
 
 #[inline]
@@ -104,9 +117,9 @@ fn block_at(window: &Window, position: usize) -> [u8; BLOCK] {
     window.get(position..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default()
 }
 
-/// Writes `length` bytes, with a backslash before each one whose bit is set in `quotes`. Returns the length.
+/// Writes `length` bytes, with `escape` before each one whose bit is set in `quotes`. Returns the length.
 #[inline]
-fn escape_quotes(out: &mut Vec<u8>, window: &Window, length: usize, mut quotes: u32) -> usize {
+fn escape_quotes(out: &mut Vec<u8>, window: &Window, length: usize, mut quotes: u32, escape: u8) -> usize {
     let (end, mut added) = (out.len() + length, 0);
     out.extend_from_slice(&block_at(window, 0));
     if quotes != 0 {
@@ -116,8 +129,8 @@ fn escape_quotes(out: &mut Vec<u8>, window: &Window, length: usize, mut quotes: 
             let position = quotes.trailing_zeros() as usize;
             // The remainder changes nothing, but lets the compiler remove all bounds checks.
             let start = position + added % BLOCK;
-            if let Some([backslash, rest @ ..]) = target.get_mut(start..=start + BLOCK) {
-                *backslash = b'\\';
+            if let Some([first, rest @ ..]) = target.get_mut(start..=start + BLOCK) {
+                *first = escape;
                 rest.copy_from_slice(&block_at(window, position));
             }
             added += 1;
