@@ -125,9 +125,11 @@ mod unix {
         assert_eq!(reader.join().unwrap(), "piped");
         assert_eq!(names(folder.path()), ["fifo"]);
         Output::create(Path::new("/dev/null"), false).unwrap().publish().unwrap();
-        let mut full = Output::create(Path::new("/dev/full"), true).unwrap();
-        full.write_all(b"x").unwrap();
-        assert_eq!(full.publish().unwrap_err().to_string(), "cannot write /dev/full: no space left");
+        if cfg!(target_os = "linux") {
+            let mut full = Output::create(Path::new("/dev/full"), true).unwrap();
+            full.write_all(b"x").unwrap();
+            assert_eq!(full.publish().unwrap_err().to_string(), "cannot write /dev/full: no space left");
+        }
     }
 
     #[test]
