@@ -318,12 +318,12 @@ impl Connections {
             next.by_number.insert(number, next.all.len());
             next.all.push(Connection {
                 transport,
-                trouble,
                 client_id,
                 software,
                 software_version,
                 mechanism,
                 user,
+                trouble,
                 ..*known
             });
         }
