@@ -26,8 +26,10 @@ pub struct Position {
     pub delivered: Option<Delivery>,
     /// Fetches that returned the same records as the one before.
     pub refetches: Repeats,
-    /// Commits of the last committed offset, although later records had been delivered.
+    /// Commits of the last committed offset, although later records had been delivered, and the consumer wasn't busy with
+    /// another partition.
     pub recommits: Repeats,
+    committed: Option<i64>,
     /// The last delivery had a codec that earlier ones didn't, and nothing of it was committed.
     pub new_codec: Option<Box<(Codec, Tally)>>,
     /// As a bit set.
@@ -142,8 +144,13 @@ impl Positions {
     }
 
     pub(super) fn commit(&mut self, request: &Observation<'_>) {
+        let mut is_busy = false;
         for (row, offset) in request.rows_with(Field::CommittedOffset) {
-            self.find(request, row).into_iter().for_each(|position| position.commit(request, offset));
+            let position = row.place().and_then(|place| self.all.entry((request.instance(), place)));
+            is_busy |= position.is_some_and(|position| position.works_off_backlog(request.time, offset.int()));
+        }
+        for (row, offset) in request.rows_with(Field::CommittedOffset) {
+            self.find(request, row).into_iter().for_each(|position| position.commit(request, offset, is_busy));
         }
     }
 
@@ -203,7 +210,14 @@ impl Position {
         self.codecs = records.codecs().fold(self.codecs, |all, codec| all | 1 << codec.0);
     }
 
-    fn commit<'p>(&mut self, request: &Observation<'p>, offset: &Fact<'p>) {
+    /// Whether a commit shows progress, and that more may be left to do. Records from other brokers may not be captured.
+    fn works_off_backlog(&self, now: Time, offset: i64) -> bool {
+        let is_behind = |it: Delivery| !self.is_caught_up || offset < it.end && now.since(it.time) >= Time::SECOND;
+        self.committed.is_some_and(|known| known < offset) && self.delivered.is_none_or(is_behind)
+    }
+
+    fn commit<'p>(&mut self, request: &Observation<'p>, offset: &Fact<'p>, is_busy: bool) {
+        self.committed = Some(offset.int());
         let Some(Delivery { first, end, .. }) = self.delivered else { return };
         self.has_committed_all |= offset.int() >= end;
         if self.has_committed_all {
@@ -212,6 +226,10 @@ impl Position {
             self.short_commits.get_or_insert_default().sample(request, Some(offset));
         }
         let recommits = self.recommits.at(offset.int());
+        // A slow consumer takes its partitions in turns.
+        if is_busy {
+            *recommits = Tally::default();
+        }
         if offset.int() < end {
             recommits.add(request, Some(offset));
         }

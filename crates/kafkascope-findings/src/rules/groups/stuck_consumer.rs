@@ -25,3 +25,65 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.also(Subject::ALL.place(*place)).filter("api in {Fetch, OffsetCommit}").rank(0);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+    use kafkascope_protocol::protocol::ApiKey;
+
+    use crate::tests::{Link, Scenario, int, summaries, text};
+
+    fn deliver(scenario: &mut Scenario, partition: i64, offsets: std::ops::Range<i64>, end: i64) {
+        let batch = RecordBatch::new(offsets.start, 0, offsets.map(|_| Record::default()).collect());
+        let response = [
+            ("responses[0].topic", text("t")),
+            ("responses[0].partitions[0].partitionIndex", int(partition)),
+            ("responses[0].partitions[0].highWatermark", int(end)),
+            ("responses[0].partitions[0].records", Datum::Records(Some(batch.encode()))),
+        ];
+        scenario.exchange(Link("shop", 1, 1), ApiKey::FETCH, 11, &[("replicaId", int(-1))], &response);
+    }
+
+    /// A consumer stays at the start of partition 0 for 40 s. `other` returns its offset in partition 1 at each commit.
+    fn is_stuck(other: impl Fn(&mut Scenario, i64) -> i64) -> bool {
+        let mut scenario = Scenario::new();
+        deliver(&mut scenario, 0, 0..10, 10);
+        for round in 0..8 {
+            let offset = other(&mut scenario, round);
+            scenario.wait(5000);
+            let request = [
+                ("topics[0].name", text("t")),
+                ("topics[0].partitions[0].committedOffset", int(0)),
+                ("topics[0].partitions[1].partitionIndex", int(1)),
+                ("topics[0].partitions[1].committedOffset", int(offset)),
+            ];
+            scenario.exchange(Link("shop", 2, 1), ApiKey::OFFSET_COMMIT, 8, &request, &[]);
+        }
+        summaries(&scenario.findings(), "stuck-consumer").iter().any(|it| it.contains("offset 0 of t[0]"))
+    }
+
+    #[test]
+    fn a_consumer_that_works_off_another_partition_is_not_stuck() {
+        assert!(!is_stuck(|scenario, round| {
+            deliver(scenario, 1, round..round + 1, 100);
+            round + 1
+        }));
+        assert!(!is_stuck(|scenario, round| {
+            if round == 0 {
+                deliver(scenario, 1, 0..100, 100);
+            }
+            round + 1
+        }));
+        // The leader of the other partition isn't in the capture.
+        assert!(!is_stuck(|_, round| round));
+    }
+
+    #[test]
+    fn a_consumer_with_time_to_spare_is_stuck() {
+        assert!(is_stuck(|_, _| 7));
+        assert!(is_stuck(|scenario, round| {
+            deliver(scenario, 1, round..round + 1, round + 1);
+            round + 1
+        }));
+    }
+}
