@@ -10,7 +10,9 @@ mod collector;
 mod coverage;
 mod feed;
 mod filtering;
+mod reader;
 mod relay;
+mod rendering;
 mod replay;
 mod selection;
 
@@ -22,14 +24,12 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters};
-use kafkascope_traffic::conversation::{self, Event, Message, MessageReader, ProxyCounters};
+use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::Transport;
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
 
 use crate::filter::{Matcher, RowFilter};
-use crate::history::{History, Patience};
-use crate::pool::{Feeder, Pool};
-use collector::{Collector, PoolOf};
+use crate::history::History;
 pub(crate) use feed::run_fed;
 pub use relay::run_relayed;
 pub use replay::Replay;
@@ -290,146 +290,16 @@ pub const UNKNOWN_PROTOCOL: &str = "unrecognized";
 ///
 /// # Errors
 /// When the report can't be written.
-pub fn run<'p, R: Report<'p>>(input: Input<'_, 'p>, report: &mut R) -> io::Result<Summary> {
-    match input {
-        Input::Captures(input) => {
-            let pool = &Pool::new(input.jobs, Feeder::Busy);
-            let mut reader = Reader::new(*input, report, pool);
-            pool.run(reader.sink().workers(), || reader.run())
-        }
-        Input::Messages(MessageInput { catalog, start, events, jobs, read }) => {
-            if let Some(start) = start {
-                report.start(start);
-            }
-            run_fed(report, (catalog, jobs), None, |feed| {
-                let mut events = events.into_iter().peekable();
-                read(&mut |message| {
-                    while let Some((_, event)) = events.next_if(|(before, _)| *before <= message.index) {
-                        feed.event(event);
-                    }
-                    feed.message(message)
-                });
-                events.for_each(|(_, event)| feed.event(event));
-            })
-        }
+pub fn run<'p>(mut input: Input<'_, 'p>, report: &mut impl Report<'p>) -> io::Result<Summary> {
+    let start = reader::start(&mut input);
+    if let Some(time) = start.time {
+        report.start(time);
     }
-}
-
-/// The reading thread.
-struct Reader<'q, 'p, R: Report<'p>> {
-    captures: Captures,
-    session: MessageReader<'p, Collector<'q, 'p, R>>,
-    on_damage: Box<dyn FnMut(&Damage) + 'p>,
-    start: Option<Time>,
-    /// For a report with a period: the time from which on its next tick is due.
-    next_tick: Option<Time>,
-}
-
-impl<'q, 'p, R: Report<'p>> Reader<'q, 'p, R> {
-    fn new(input: CaptureInput<'p>, report: &'q mut R, pool: &'q PoolOf<'p, R>) -> Self {
-        let CaptureInput {
-            mut captures,
-            catalog,
-            options,
-            keys,
-            topics,
-            selection,
-            filter,
-            early_damage,
-            mut on_damage,
-            ..
-        } = input;
-        early_damage.iter().for_each(&mut on_damage);
-        let mut input_errors = early_damage.len() as u64;
-        let start = loop {
-            match captures.peek_time() {
-                Ok(start) => break start,
-                Err(damage) => on_damage(&damage),
-            }
-            input_errors += 1;
-        };
-        if let Some(start) = start {
-            report.start(start);
-        }
-        let (needs_transports, period) = (report.needs_transports(), report.period());
-        let mut collector = Collector::new(report, pool, catalog, selection, filter);
-        collector.summary.input_errors = input_errors;
-        let mut session = MessageReader::new(catalog, options, collector);
-        session.use_names(captures.names().clone());
-        session.use_overlap(captures.overlap());
-        session.use_keys(keys);
-        session.use_topics(&topics);
-        if needs_transports {
-            session.watch();
-        }
-        if let Some(period) = period {
-            session.forget_after(period);
-        }
-        if captures.may_have_secrets() {
-            session.expect_keys();
-        }
-        Self { captures, session, on_damage, start, next_tick: period.and(start) }
-    }
-
-    fn sink(&mut self) -> &mut Collector<'q, 'p, R> {
-        self.session.sink()
-    }
-
-    fn run(mut self) -> io::Result<Summary> {
-        let is_live = self.captures.may_wait();
-        while self.sink().wants_more() {
-            if is_live && !self.captures.is_ready() {
-                let is_waiting = self.sink().is_waiting();
-                if self.session.release_if_stalled(&mut self.captures, is_waiting) {
-                    self.sink().release(Patience::Live);
-                }
-                // Everything that has arrived is visible before waiting for more.
-                self.sink().settle();
-            }
-            match &self.captures.next() {
-                Ok(Some(packet)) => {
-                    if self.next_tick.is_some_and(|due| packet.time >= due) {
-                        let second = packet.time.period(Time::SECOND).saturating_add(1);
-                        self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
-                        self.session.sink().tick(packet.time);
-                    }
-                    self.session.packet(packet);
-                }
-                Ok(None) => break,
-                Err(damage) => {
-                    (self.on_damage)(damage);
-                    self.session.sink().summary.input_errors += 1;
-                }
-            }
-            self.session.transports(Collector::transport);
-            self.session.notices(Collector::notice);
-        }
-        for secrets in self.captures.last_secrets() {
-            self.session.learn(secrets);
-        }
-        self.session.finish();
-        self.session.transports(Collector::transport);
-        let summary = self.sink().finish()?;
-        let (packets, streams, tls) = (self.session.packets(), *self.session.streams(), self.session.tls());
-        let (messages, proxies) = (self.session.counters(), self.session.proxies());
-        let drops = self.captures.drops();
-        let collector = self.session.sink();
-        let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
-        let no_match = collector.explain_no_match();
-        let no_match = no_match.filter(|_| messages.messages > 0);
-        let start = self.start;
-        Ok(Summary {
-            start,
-            packets,
-            streams,
-            messages,
-            tls,
-            proxies,
-            drops,
-            stopped_early,
-            unavailable,
-            no_match,
-            ..summary
-        })
-    }
+    let (jobs, filter) = (input.jobs(), input.take_filter());
+    rendering::run(
+        report,
+        jobs,
+        filter,
+        Box::new(|destination, filter| reader::read(input, start, filter, destination)),
+    )
 }

@@ -104,13 +104,14 @@ impl<B: Default, P: Default> Pool<B, P> {
             for (number, mut work) in (1..).zip(workers) {
                 // A busy feeder takes a core as well, so the last worker only helps out when batches pile up.
                 let backlog = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
-                scope.spawn(move || {
+                let work = move || {
                     let _close = CloseGuard(self);
                     while let Some((turn, mut batch)) = self.take(backlog) {
                         let result = work(turn, &mut batch);
                         self.finish(turn, result, batch);
                     }
-                });
+                };
+                spawn(scope, Box::new(work));
             }
             feed()
         })
@@ -265,6 +266,11 @@ impl<B: Default, P: Default> Pool<B, P> {
     pub(crate) fn has_failed(&self) -> bool {
         self.has_failed.load(Ordering::Relaxed)
     }
+}
+
+/// Starting a thread takes much code, which the box keeps from being compiled for each kind of work.
+fn spawn<'scope>(scope: &'scope thread::Scope<'scope, '_>, work: Box<dyn FnOnce() + Send + 'scope>) {
+    scope.spawn(work);
 }
 
 /// Ends the workers when a thread has finished, and keeps the others from waiting for one that panicked.

@@ -8,35 +8,41 @@ use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::conversation::{Event, Message, MessageSink};
 
 use super::collector::Collector;
+use super::rendering::{self, Destination};
 use super::{Report, Selection, Summary};
 use crate::filter::Matcher;
 use crate::history::Patience;
-use crate::pool::{Feeder, Pool};
 
 /// Receives messages and events in capture order.
-pub(crate) struct Feed<'q, 'p, R: Report<'p>> {
-    collector: Collector<'q, 'p, R>,
+pub(crate) struct Feed<'q, 'p> {
+    collector: Collector<'q, 'p>,
     /// The filter conditions that pending requests meet. A stored response doesn't carry those of its request.
     tags: HashMap<u64, u64>,
 }
 
 /// Adds the messages that `read` supplies, and that match a filter, to a report.
-pub(crate) fn run_fed<'p, R: Report<'p>>(
-    report: &mut R,
+pub(crate) fn run_fed<'p>(
+    report: &mut impl Report<'p>,
     (catalog, jobs): (&'p Catalog, NonZeroUsize),
     filter: Option<Matcher<'p>>,
-    read: impl FnOnce(&mut Feed<'_, 'p, R>),
+    read: impl FnOnce(&mut Feed<'_, 'p>),
 ) -> io::Result<Summary> {
-    let pool = &Pool::new(jobs, Feeder::Busy);
-    let collector = Collector::new(report, pool, catalog, Selection::new(Vec::new(), None), filter);
-    let mut feed = Feed { collector, tags: HashMap::default() };
-    pool.run(feed.collector.workers(), || {
-        read(&mut feed);
-        feed.collector.finish()
-    })
+    rendering::run(report, jobs, filter, Box::new(|destination, filter| feed(destination, catalog, filter, read)))
 }
 
-impl<'p, R: Report<'p>> Feed<'_, 'p, R> {
+pub(super) fn feed<'p>(
+    destination: &mut dyn Destination<'p>,
+    catalog: &'p Catalog,
+    filter: Option<Matcher<'p>>,
+    read: impl FnOnce(&mut Feed<'_, 'p>),
+) -> io::Result<Summary> {
+    let collector = Collector::new(destination, catalog, Selection::new(Vec::new(), None), filter);
+    let mut feed = Feed { collector, tags: HashMap::default() };
+    read(&mut feed);
+    feed.collector.finish()
+}
+
+impl<'p> Feed<'_, 'p> {
     /// Returns whether the report wants more messages.
     pub(crate) fn message(&mut self, message: &Message<'_, 'p>) -> bool {
         let mut message = *message;

@@ -1,0 +1,160 @@
+//! The reading thread: from an input to the collector.
+
+use std::io;
+
+use kafkascope_base::time::Time;
+use kafkascope_traffic::capture::{Captures, Damage};
+use kafkascope_traffic::conversation::MessageReader;
+
+use super::collector::Collector;
+use super::feed::feed;
+use super::rendering::{Demands, Destination};
+use super::{CaptureInput, Input, MessageInput, Summary};
+use crate::filter::Matcher;
+use crate::history::Patience;
+
+/// What is known once the first packet was found.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Start {
+    pub(super) time: Option<Time>,
+    input_errors: u64,
+}
+
+/// Reports the damage before the first packet.
+pub(super) fn start(input: &mut Input<'_, '_>) -> Start {
+    let CaptureInput { captures, early_damage, on_damage, .. } = match input {
+        Input::Captures(input) => &mut **input,
+        Input::Messages(input) => return Start { time: input.start, input_errors: 0 },
+    };
+    early_damage.iter().for_each(&mut *on_damage);
+    let mut input_errors = early_damage.len() as u64;
+    loop {
+        match captures.peek_time() {
+            Ok(time) => return Start { time, input_errors },
+            Err(damage) => on_damage(&damage),
+        }
+        input_errors += 1;
+    }
+}
+
+/// Reads an input whose filter was taken out.
+pub(super) fn read<'p>(
+    input: Input<'_, 'p>,
+    start: Start,
+    filter: Option<Matcher<'p>>,
+    destination: &mut dyn Destination<'p>,
+) -> io::Result<Summary> {
+    match input {
+        Input::Captures(input) => Reader::new(*input, start, filter, destination).run(),
+        Input::Messages(MessageInput { catalog, events, read, .. }) => feed(destination, catalog, filter, |feed| {
+            let mut events = events.into_iter().peekable();
+            read(&mut |message| {
+                while let Some((_, event)) = events.next_if(|(before, _)| *before <= message.index) {
+                    feed.event(event);
+                }
+                feed.message(message)
+            });
+            events.for_each(|(_, event)| feed.event(event));
+        }),
+    }
+}
+
+struct Reader<'q, 'p> {
+    captures: Captures,
+    session: MessageReader<'p, Collector<'q, 'p>>,
+    on_damage: Box<dyn FnMut(&Damage) + 'p>,
+    start: Option<Time>,
+    /// For a report with a period: the time from which on its next tick is due.
+    next_tick: Option<Time>,
+}
+
+impl<'q, 'p> Reader<'q, 'p> {
+    fn new(
+        input: CaptureInput<'p>,
+        Start { time: start, input_errors }: Start,
+        filter: Option<Matcher<'p>>,
+        destination: &'q mut dyn Destination<'p>,
+    ) -> Self {
+        let CaptureInput { mut captures, catalog, options, keys, topics, selection, on_damage, .. } = input;
+        let Demands { needs_transports, period, .. } = destination.demands();
+        let mut collector = Collector::new(destination, catalog, selection, filter);
+        collector.summary.input_errors = input_errors;
+        let mut session = MessageReader::new(catalog, options, collector);
+        session.use_names(captures.names().clone());
+        session.use_overlap(captures.overlap());
+        session.use_keys(keys);
+        session.use_topics(&topics);
+        if needs_transports {
+            session.watch();
+        }
+        if let Some(period) = period {
+            session.forget_after(period);
+        }
+        if captures.may_have_secrets() {
+            session.expect_keys();
+        }
+        Self { captures, session, on_damage, start, next_tick: period.and(start) }
+    }
+
+    fn sink(&mut self) -> &mut Collector<'q, 'p> {
+        self.session.sink()
+    }
+
+    fn run(mut self) -> io::Result<Summary> {
+        let is_live = self.captures.may_wait();
+        while self.sink().wants_more() {
+            if is_live && !self.captures.is_ready() {
+                let is_waiting = self.sink().is_waiting();
+                if self.session.release_if_stalled(&mut self.captures, is_waiting) {
+                    self.sink().release(Patience::Live);
+                }
+                // Everything that has arrived is visible before waiting for more.
+                self.sink().settle();
+            }
+            match &self.captures.next() {
+                Ok(Some(packet)) => {
+                    if self.next_tick.is_some_and(|due| packet.time >= due) {
+                        let second = packet.time.period(Time::SECOND).saturating_add(1);
+                        self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
+                        self.session.sink().tick(packet.time);
+                    }
+                    self.session.packet(packet);
+                }
+                Ok(None) => break,
+                Err(damage) => {
+                    (self.on_damage)(damage);
+                    self.session.sink().summary.input_errors += 1;
+                }
+            }
+            self.session.transports(|sink, transport| sink.destination.transport(transport));
+            self.session.notices(|sink, notice| sink.destination.notice(notice));
+        }
+        for secrets in self.captures.last_secrets() {
+            self.session.learn(secrets);
+        }
+        self.session.finish();
+        self.session.transports(|sink, transport| sink.destination.transport(transport));
+        let summary = self.sink().finish()?;
+        let (packets, streams, tls) = (self.session.packets(), *self.session.streams(), self.session.tls());
+        let (messages, proxies) = (self.session.counters(), self.session.proxies());
+        let drops = self.captures.drops();
+        let collector = self.session.sink();
+        let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
+        let no_match = collector.explain_no_match();
+        let no_match = no_match.filter(|_| messages.messages > 0);
+        let start = self.start;
+        Ok(Summary {
+            start,
+            packets,
+            streams,
+            messages,
+            tls,
+            proxies,
+            drops,
+            stopped_early,
+            unavailable,
+            no_match,
+            ..summary
+        })
+    }
+}
