@@ -10,7 +10,7 @@ use kafkascope_base::time::Time;
 
 use super::arrival::Arrival;
 use super::clocks::{self, Alignment, Overlap};
-use super::container::{Input as BoxedReader, unpacked};
+use super::container::{Filling, Input as BoxedReader, unpacked};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, Location, Names, Packet};
@@ -232,6 +232,7 @@ impl Captures {
         let reader = FileReader::new(file.clone(), self.stop_following.clone());
         let (reader, was_compressed) = decompress(name, Box::new(reader))?;
         if was_compressed {
+            let reader = if self.stop_following.is_none() { Box::new(Filling::new(reader)) } else { reader };
             return self.add_once(name, reader, Some(file), reread);
         }
         self.length =

@@ -131,6 +131,33 @@ impl Read for Unpacked {
     }
 }
 
+/// Joins short reads, each of which would be a system call for a spool. Only for inputs that never wait for data.
+pub(super) struct Filling {
+    reader: Input,
+    /// Occurred after the data that was returned last.
+    error: Option<io::Error>,
+}
+
+impl Filling {
+    pub(super) fn new(reader: Input) -> Self {
+        Self { reader, error: None }
+    }
+}
+
+impl Read for Filling {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let mut length = 0;
+        while let (None, Some(rest @ [_, ..])) = (&self.error, buffer.get_mut(length..)) {
+            match self.reader.read(rest) {
+                Ok(0) => break,
+                Ok(count) => length += count,
+                Err(error) => self.error = Some(error),
+            }
+        }
+        self.error.take_if(|_| length == 0).map_or(Ok(length), Err)
+    }
+}
+
 /// Decodes the frames of an lz4 file, each with a new decoder because block sizes differ. None at the end.
 struct Lz4Frames<R: BufRead>(Option<FrameDecoder<Watched<R>>>);
 

@@ -203,3 +203,16 @@ fn containers_never_panic() {
         }
     }
 }
+
+#[test]
+fn joined_reads_return_all_data_before_an_error() {
+    let plain = pcap(2000);
+    let packed = compress(Container::Gzip, &plain);
+    let truncated = || unpacked(Box::new(Cursor::new(packed[..100_000].to_vec()))).unwrap().0;
+    let mut expected = Vec::new();
+    truncated().read_to_end(&mut expected).unwrap_err();
+    let (mut reader, mut buffer) = (Filling::new(truncated()), vec![0; plain.len()]);
+    assert_eq!(reader.read(&mut buffer).unwrap(), expected.len());
+    assert!(expected.len() > 90_000 && buffer[..expected.len()] == plain[..expected.len()]);
+    assert!(reader.read(&mut buffer).unwrap_err().to_string().starts_with("the gzip data is truncated"));
+}
