@@ -1,5 +1,4 @@
 //! The public API, used as other crates use it.
-#![cfg(test)]
 
 use kafkascope::{
     Capture, CapturedMessage, Error, Message, Value, decode_request, decode_response, encode_request, encode_response,
