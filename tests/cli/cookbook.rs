@@ -93,7 +93,10 @@ fn check(file: &str, has_duckdb: bool) {
 
 #[test]
 fn commands_print_what_the_documentation_says() {
+    check("docs/tutorial.md", false);
+    check("docs/cli.md", false);
     check("docs/cookbook.md", false);
+    check("docs/describe.md", false);
     check("docs/diff.md", false);
     check("docs/check.md", false);
     check("docs/stats.md", false);
