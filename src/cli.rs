@@ -42,7 +42,7 @@ use kafkascope_report::records;
 use args::{Command, Common, RecordsArgs};
 use common::End;
 
-/// Runs the command that the process was started with. Returns its exit code: 0 to 3.
+/// Runs the command that the process was started with. Returns its exit code.
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {

@@ -1,6 +1,6 @@
 //! Reads the input as a file of a client, as certificates, or as a response that the proxy rewrites.
 
-use kafkascope::fuzzing::{read_properties, read_store, rewrite, verify};
+use kafkascope::fuzzing::{read_properties, read_store, rewrite, rewrite_arguments, verify};
 use kafkascope::protocol::ApiKey;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm};
@@ -15,8 +15,10 @@ pub fn store(data: &[u8]) {
     }
 }
 
-/// The input is the file.
+/// The input is the file. Its words are also read as the arguments of a client.
 pub fn properties(data: &[u8]) {
+    let words: Vec<_> = String::from_utf8_lossy(data).split_whitespace().map(Into::into).collect();
+    assert_eq!(rewrite_arguments(&words), words);
     for message in read_properties(data).unwrap_or_else(|cause| vec![cause]) {
         check_line(&message);
     }

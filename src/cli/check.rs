@@ -7,8 +7,8 @@ use anyhow::{Context, bail};
 use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_config::Config;
-use kafkascope_findings::{Thresholds, infos};
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions};
+use kafkascope_findings::{Severity, Thresholds, infos};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Verdict};
 use kafkascope_report::html::Contents;
 
 use super::args::{CheckArgs, Common};
@@ -64,7 +64,12 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
     if outcome.as_ref().is_err_and(|error| !common::is_broken_pipe(error)) {
         return outcome;
     }
-    let verdict = check.verdict.get().context("the capture wasn't examined")?;
+    judge(check.verdict.get(), level)
+}
+
+/// The result of `--fail-on`.
+pub(super) fn judge(verdict: Option<Verdict>, level: Severity) -> anyhow::Result<End> {
+    let verdict = verdict.context("the capture wasn't examined")?;
     match verdict.inconclusive {
         _ if verdict.worst >= Some(level) => Ok(End::Found),
         _ if verdict.is_damaged => Ok(End::Damaged),

@@ -28,8 +28,10 @@ pub(super) enum End {
     Found,
     /// An input is damaged or truncated; everything readable was processed.
     Damaged,
-    /// A signal ended the terminal UI.
+    /// A signal ended the terminal UI, or the command of a proxy.
     Signal(i32),
+    /// The command of a proxy has failed with this exit code.
+    Command(u8),
 }
 
 /// Reports an error and returns the exit code.
@@ -38,6 +40,7 @@ pub(super) fn exit(outcome: anyhow::Result<End>) -> u8 {
         Ok(End::Done) => 0,
         Ok(End::Found) => 1,
         Ok(End::Damaged) => 3,
+        Ok(End::Command(code)) => code,
         // The convention of shells.
         Ok(End::Signal(signal)) => u8::try_from(signal).map_or(u8::MAX, |signal| signal.saturating_add(128)),
         Err(error) if is_broken_pipe(&error) => 0,

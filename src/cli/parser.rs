@@ -168,7 +168,8 @@ fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
     inputs.extend(topics::inputs(common));
     match command {
         Command::Explain(explain) => inputs.extend(explain.read.clone()),
-        Command::Proxy(proxy) => inputs.extend(proxy.client_config.clone()),
+        Command::Proxy(proxy) => inputs.extend(proxy.client_config.iter().chain(&proxy.session.baseline).cloned()),
+        Command::Live(live) => inputs.extend(live.session.baseline.clone()),
         Command::Check(check) => inputs.extend(check.baseline.clone()),
         Command::Schema(SchemaCommand::Diff { what, .. }) => {
             // Files can be given with a version: `draft.json:3`.

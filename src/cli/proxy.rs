@@ -1,81 +1,191 @@
 //! `kafkascope proxy`: shows the traffic of clients that connect through it.
 
+mod child;
+mod command;
+mod readiness;
+
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail};
+use anyhow::{Context, anyhow, bail};
 use kafkascope_base::text::sanitize;
 use kafkascope_io::notes::Notes;
 use kafkascope_io::os::files::Readers;
 use kafkascope_io::os::process;
 use kafkascope_proxy::address::Address;
-use kafkascope_proxy::client_config::ClientConfig;
-use kafkascope_proxy::tap::{Limits, Masker, Tap};
-use kafkascope_proxy::{self as proxy, ProxyOptions};
+use kafkascope_proxy::client_config::{self, ClientConfig, SettingsFile, Sources};
+use kafkascope_proxy::command::ClientCommand;
+use kafkascope_proxy::tap::{Feed, Limits, Masker, Tap};
+use kafkascope_proxy::{self as proxy, Proxy, ProxyOptions};
 use kafkascope_tui::{ProxyInfo, Subject};
 
+use self::readiness::Readiness;
 use super::args::{Common, ProxyArgs};
 use super::common::{self, End};
+use super::recording::Recording;
 use super::session::{Control, Session};
 
 /// How often notes are printed.
 const TICK: Duration = Duration::from_millis(50);
 
 pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<End> {
-    let host = advertised_host(arguments)?;
-    let config = arguments.client_config.as_deref().map(ClientConfig::read).transpose();
-    let config = config.map_err(|error| anyhow!(error))?.unwrap_or_default();
-    let bootstrap = bootstrap(arguments, &config)?;
-    common.inputs.extend(config.files.iter().cloned());
     common.readers = Readers::Owner;
-    let common = &*common;
-    let session = Session::prepare(&arguments.session, common)?;
-    let catalog = common::catalog(common)?;
-
-    let warnings = warnings(arguments, &config);
-    let (tap, mut feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
-    let options =
-        ProxyOptions { bootstrap, connector: config.connector, listen: arguments.listen, advertise: host.clone() };
-    process::raise_file_limit();
-    let address = Address { host, port: proxy::start(options, catalog, tap.clone())?.port() };
-    process::lower_priority();
-    // Only now, so that a port in use doesn't cost an earlier recording.
-    if let Some(recording) = session.recording() {
-        let recorder = recording.start()?;
-        let masker = || Masker::new(common::decoding(catalog, common), common.capture.conversation());
-        feed.record(recorder, (!common.show_secrets).then(masker))?;
+    let file = arguments.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
+    if arguments.command.is_empty() {
+        let config = config(arguments, Sources { file: file.as_ref(), ..Sources::default() })?;
+        common.inputs.extend(config.files.iter().cloned());
+        return serve(arguments, config, common);
     }
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let client =
+        ClientCommand::new(arguments.command.clone(), variables.collect(), file).map_err(anyhow::Error::msg)?;
+    let config = config(arguments, client.sources())?;
+    common.inputs.extend(config.files.iter().chain(client.files().iter().map(|file| &file.path)).cloned());
+    command::run(arguments, &client, config, common)
+}
 
-    let protocol = if config.has_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" };
+/// Adds the proxy's own options to the client's settings, and reads them.
+fn config(arguments: &ProxyArgs, mut sources: Sources<'_>) -> anyhow::Result<ClientConfig> {
+    let mut warnings = Vec::new();
+    for property in &arguments.properties {
+        // The text isn't repeated, because it may be a password.
+        let (key, value) = property.split_once('=').context("-X needs KEY=VALUE, such as security.protocol=SSL")?;
+        warnings.extend(client_config::unused_key(key));
+        sources.options.push((key.to_owned(), value.to_owned()));
+    }
+    if let Some(servers) = &arguments.bootstrap {
+        Address::parse_list(servers).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?;
+        sources.options.push(("bootstrap.servers".to_owned(), servers.clone()));
+    }
+    let mut config = ClientConfig::read(&sources).map_err(anyhow::Error::msg)?;
+    config.warnings.append(&mut warnings);
+    match sources.file {
+        _ if !config.bootstrap.is_empty() => Ok(config),
+        Some(file) => {
+            bail!("{} has no bootstrap.servers; name a broker: kafkascope proxy HOST:PORT", file.path.display())
+        }
+        None => {
+            bail!("no broker to connect to; give its HOST:PORT, or your client's settings with --client-config FILE")
+        }
+    }
+}
+
+/// A proxy that listens, after its first attempt to reach a broker.
+struct Started {
+    proxy: Proxy,
+    tap: Tap,
+    feed: Feed,
+    warnings: Vec<String>,
+    readiness: Readiness,
+}
+
+fn start(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow::Result<Started> {
+    let warnings = warnings(arguments, &config);
+    let (tap, feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
+    let options = ProxyOptions {
+        bootstrap: config.bootstrap,
+        connector: Arc::new(config.connector),
+        listen: arguments.listen,
+        advertise: advertised_host(arguments)?,
+    };
+    let proxy = proxy::start(options, common::catalog(common)?, tap.clone())?;
+    // A warning may explain the failure.
+    let readiness = Readiness::check(&proxy).inspect_err(|_| warnings.iter().for_each(|text| common::log(text)))?;
+    Ok(Started { proxy, tap, feed, warnings, readiness })
+}
+
+/// Starts `-w`. Call it after [`start`], so that a port in use or a wrong broker doesn't cost an earlier recording.
+fn record(feed: &mut Feed, recording: Option<&Recording>, common: &Common) -> anyhow::Result<()> {
+    let Some(recording) = recording else { return Ok(()) };
+    let decoding = common::decoding(common::catalog(common)?, common);
+    let masker = (!common.show_secrets).then(|| Masker::new(decoding, common.capture.conversation()));
+    Ok(feed.record(recording.start()?, masker)?)
+}
+
+/// Shows the traffic of clients that the user starts.
+fn serve(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow::Result<End> {
+    let session = Session::prepare(&arguments.session, common)?;
+    let protocol = config.local_protocol();
+    process::raise_file_limit();
+    let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, common)?;
+    process::lower_priority();
+    record(&mut feed, session.recording().as_ref(), common)?;
+
+    if arguments.client_config.is_none() && arguments.properties.is_empty() {
+        warnings.push("a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
+    }
+    let (address, notes) = (&proxy.address, tap.notes());
     let settings = [format!("bootstrap.servers={address}"), format!("security.protocol={protocol}")];
     let info = ProxyInfo { settings, warnings, notes: tap.notes() };
     for warning in &info.warnings {
         common::log(warning);
     }
-    common::log(&format!("{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
+    match readiness.waiting() {
+        Some(text) if session.is_interactive() => notes.add(&text),
+        Some(text) => common::log(&text),
+        None => {}
+    }
+    let ready = if readiness.broker.is_ok() { "the proxy is ready; " } else { "" };
+    common::log(&format!("{ready}{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
 
     let (ended, has_ended) = mpsc::channel();
-    let start = || Ok((feed, Ending { tap: tap.clone(), ended }));
+    let ending = Ending { tap, ended };
+    let remedy = format!("set the client's {}", info.settings.join(" and "));
+    let failure = keep_trying(readiness, proxy.clone(), ending.clone(), remedy.clone());
+    let start = || Ok((feed, ending));
     let subject = Subject { name: format!("proxy {address}"), proxy: Some(info), ..Subject::default() };
-    if session.is_interactive() {
-        return session.run(subject, start);
+    let end = if session.is_interactive() {
+        session.run(subject, start)?
+    } else {
+        let end = printing_notes(&notes, || {
+            session.run(subject, start).inspect_err(|error| {
+                if common::is_broken_pipe(error) {
+                    common::log("the output was closed, so the proxy ends");
+                } else if is_disk_full(error) && has_ended.try_recv().is_err() {
+                    common::log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
+                    // Until a signal or --duration ends the session.
+                    let _ = has_ended.recv();
+                }
+            })
+        })?;
+        common::check_recording(&notes)?;
+        end
+    };
+    if let Ok(error) = failure.try_recv() {
+        return Err(error);
     }
-    let notes = tap.notes();
-    let end = printing_notes(&notes, || {
-        session.run(subject, start).inspect_err(|error| {
-            if common::is_broken_pipe(error) {
-                common::log("the output was closed, so the proxy ends");
-            } else if is_disk_full(error) && has_ended.try_recv().is_err() {
-                common::log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
-                // Until a signal or --duration ends the session.
-                let _ = has_ended.recv();
-            }
-        })
-    })?;
-    common::check_recording(&notes).map(|()| end)
+    if !proxy.has_had_client() {
+        common::note(&format!("no client has connected; {remedy}"), common);
+    }
+    Ok(end)
+}
+
+/// Waits in the background for a broker, and then for a client. A wrong broker ends the session with an error.
+fn keep_trying(
+    mut readiness: Readiness,
+    proxy: Proxy,
+    ending: Ending,
+    remedy: String,
+) -> mpsc::Receiver<anyhow::Error> {
+    let (failed, failure) = mpsc::channel();
+    thread::spawn(move || {
+        let (notes, was_down) = (ending.tap.notes(), readiness.broker.is_err());
+        if let Err(error) = readiness.wait(Duration::MAX) {
+            // For the terminal UI, which stays open.
+            notes.add(&format!("nothing more is shown: {error}"));
+            drop(failed.send(error));
+            return ending.drain();
+        }
+        if let (true, Ok(broker)) = (was_down, &readiness.broker) {
+            notes.add(&format!("the proxy is ready: {broker} answers"));
+        }
+        readiness::expect_client(&proxy, notes, remedy);
+    });
+    failure
 }
 
 /// The host that clients connect to. Refuses to be reachable from other machines by accident.
@@ -90,21 +200,7 @@ fn advertised_host(ProxyArgs { listen, advertise, .. }: &ProxyArgs) -> anyhow::R
     }
 }
 
-fn bootstrap(arguments: &ProxyArgs, config: &ClientConfig) -> anyhow::Result<Vec<Address>> {
-    let servers = match &arguments.bootstrap {
-        Some(text) => Address::parse_list(text).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?,
-        None => config.bootstrap.clone(),
-    };
-    match &arguments.client_config {
-        _ if !servers.is_empty() => Ok(servers),
-        Some(path) => bail!("{} has no bootstrap.servers; name a broker: kafkascope proxy HOST:PORT", path.display()),
-        None => {
-            bail!("no broker to connect to; give its HOST:PORT, or your client's settings with --client-config FILE")
-        }
-    }
-}
-
-fn warnings(ProxyArgs { listen, client_config, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
+fn warnings(ProxyArgs { listen, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
     let mut warnings = config.warnings.clone();
     if !listen.ip().to_canonical().is_loopback() {
         warnings.push(format!("traffic and passwords are unencrypted between clients and {}", listen.ip()));
@@ -113,9 +209,7 @@ fn warnings(ProxyArgs { listen, client_config, .. }: &ProxyArgs, config: &Client
         warnings
             .push("the proxy presents your client certificate: anyone who reaches its ports acts as you".to_owned());
     }
-    let hint =
-        client_config.is_none().then(|| "a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
-    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).chain(hint).collect()
+    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).collect()
 }
 
 /// Prints notes while something runs. They have a thread of their own, because standard output may be blocked.

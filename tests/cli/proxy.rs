@@ -1,6 +1,8 @@
 //! `kafkascope proxy` between scripted clients and brokers.
 
 mod broker;
+mod command;
+mod readiness;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -14,7 +16,7 @@ use kafkascope::{decode_response, encode_request, encode_response};
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-use self::broker::{Authority, Broker};
+use self::broker::{Authority, Broker, answer_probe};
 use super::{frame, stderr_of_usage_error};
 
 /// Only keeps a failing test from hanging.
@@ -139,7 +141,8 @@ fn metadata(client: &mut TcpStream, broker: &mut (impl Read + Write), nodes: &[(
 #[test]
 fn leads_clients_to_each_broker_over_tls_and_shows_the_real_addresses() {
     let authority = Authority::new("Test CA");
-    let [first, second, moved] = [(); 3].map(|()| Broker::start(Some(authority.server("localhost", 4000, true))));
+    let tls = || Some(authority.server("localhost", 4000, true));
+    let (first, second, moved) = (Broker::bootstrap(tls()), Broker::start(tls()), Broker::start(tls()));
     let settings = "ssl.truststore.type=PEM\nssl.truststore.location=ca.pem\n\
                     ssl.keystore.type=PEM\nssl.keystore.location=client.pem\n";
     let files = [("ca.pem", authority.pem()), ("client.pem", authority.client_pem())];
@@ -165,7 +168,7 @@ fn leads_clients_to_each_broker_over_tls_and_shows_the_real_addresses() {
 
 #[test]
 fn forwards_everything_else_byte_for_byte() {
-    let server = Broker::start(None);
+    let server = Broker::bootstrap(None);
     let proxy = Proxy::start(&[&format!("127.0.0.1:{}", server.port)]);
     let (mut client, mut broker) = (connect(proxy.port), server.accept());
     let mut random = fastrand::Rng::with_seed(1);
@@ -193,7 +196,7 @@ fn forwards_everything_else_byte_for_byte() {
 
 #[test]
 fn loses_nothing_while_its_output_is_blocked() {
-    let server = Broker::start(None);
+    let server = Broker::bootstrap(None);
     let mut proxy = Proxy::start(&[&format!("127.0.0.1:{}", server.port)]);
     let (mut client, mut broker) = (connect(proxy.port), server.accept());
     for correlation in 0..200 {
@@ -212,7 +215,7 @@ fn loses_nothing_while_its_output_is_blocked() {
 
 #[test]
 fn closes_one_side_with_the_other() {
-    let server = Broker::start(None);
+    let server = Broker::bootstrap(None);
     let proxy = Proxy::start(&[&format!("127.0.0.1:{}", server.port)]);
     let (mut client, mut broker) = (connect(proxy.port), server.accept());
     let last = request("Produce", 12, 1, &json!({ "acks": 0 }));
@@ -241,11 +244,19 @@ fn names_the_cause_of_tls_failures() {
         (authority.server("localhost", 4000, true), "client certificate"),
     ];
     for (config, cause) in cases {
-        let broker = Broker::start(Some(config));
-        let (proxy, _folder) = Proxy::with_tls(&broker, "ssl.ca.location=ca.pem", &[("ca.pem", authority.pem())]);
-        assert_closed(&mut connect(proxy.port));
+        let (first, broker) =
+            (Broker::bootstrap(Some(authority.server("localhost", 4000, false))), Broker::start(Some(config)));
+        let (proxy, folder) = Proxy::with_tls(&first, "ssl.ca.location=ca.pem", &[("ca.pem", authority.pem())]);
+        let ports = metadata(&mut connect(proxy.port), &mut first.accept(), &[(1, broker.port)]);
+        assert_closed(&mut connect(ports[0]));
         let note = proxy.note(&format!("localhost:{}:", broker.port));
         assert!(note.contains(cause), "{note}");
+
+        // As a bootstrap server, it ends the proxy.
+        let (address, file) = (format!("localhost:{}", broker.port), folder.path().join("client.properties"));
+        let error =
+            stderr_of_usage_error(&["proxy", &address, "--listen", "0", "--client-config", file.to_str().unwrap()]);
+        assert!(error.contains(cause) && !error.contains("is ready"), "{error}");
         assert!(broker.has_no_connection());
     }
 }
@@ -258,7 +269,13 @@ fn ignores_tls_errors_after_the_client_has_left() {
     fs::write(&path, "security.protocol=SSL\nssl.ca.location=ca.pem").unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("localhost:{}", listener.local_addr().unwrap().port());
-    let mut proxy = Proxy::start(&[&address, "--client-config", path.to_str().unwrap()]);
+    let mut proxy = thread::scope(|scope| {
+        scope.spawn(|| {
+            let tls = rustls::ServerConnection::new(authority.server("localhost", 4000, false)).unwrap();
+            answer_probe(&mut rustls::StreamOwned::new(tls, listener.accept().unwrap().0));
+        });
+        Proxy::start(&[&address, "--client-config", path.to_str().unwrap()])
+    });
     let mut client = connect(proxy.port);
     client.shutdown(Shutdown::Write).unwrap();
 
@@ -279,12 +296,12 @@ fn ignores_tls_errors_after_the_client_has_left() {
 
     assert_closed(&mut client);
     proxy.stop();
-    assert_eq!(proxy.notes.iter().find(|note| note.contains(&address)), None);
+    assert_eq!(proxy.notes.iter().find(|note| note.contains(&format!("{address}:"))), None);
 }
 
 #[test]
 fn names_the_cause_of_other_failures() {
-    let server = Broker::start(None);
+    let server = Broker::bootstrap(None);
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let proxy = Proxy::start(&[&format!("{closed},127.0.0.1:{}", server.port)]);
 

@@ -24,7 +24,7 @@ fn read_frame(stream: &mut TcpStream) -> Option<Vec<u8>> {
 }
 
 /// Starts a broker that knows SASL, `CreateTopics`, `JoinGroup` and Metadata v1, where its name is `kafka.invalid`.
-fn broker() -> SocketAddr {
+pub(super) fn broker() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     thread::spawn(move || {

@@ -2,11 +2,14 @@
 
 mod contents;
 mod encryption;
+mod file;
 pub(super) mod fuzzing;
 mod jks;
+pub(super) mod key;
 mod pem;
 mod pkcs12;
 mod properties;
+mod sources;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -14,11 +17,12 @@ mod tls;
 
 use std::path::{Path, PathBuf};
 
-use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
 
 use self::encryption::Budget;
+pub use self::file::{Redirect, SettingsFile};
 use self::properties::Properties;
+pub use self::sources::{Setting, Sources, unused_key};
 use super::address::Address;
 use super::upstream::Connector;
 
@@ -43,17 +47,29 @@ pub struct ClientConfig {
 }
 
 impl ClientConfig {
-    /// Reads a properties file and the files that it names. Errors are one line with the cause, and have no secrets.
-    pub fn read(path: &Path) -> Result<Self, String> {
+    /// Reads the settings and the files that they name. Errors are one line with the cause, and have no secrets.
+    pub fn read(sources: &Sources<'_>) -> Result<Self, String> {
+        let Some(SettingsFile { path, bytes }) = sources.file else {
+            return Self::from_properties(&sources.merge(&Properties::default()), Path::new(""), Budget::FULL);
+        };
         let name = sanitize(&path.display().to_string());
-        let bytes = small_file::read(path, MAX_FILE).map_err(|error| format!("cannot read {name}: {error}"))?;
         let folder = path.parent().unwrap_or(path);
         let read = || {
-            let (properties, alternative) = Properties::parse(&bytes)?;
-            let read = |properties: &Properties| Self::from_properties(properties, folder, Budget::FULL);
-            read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))
+            let (properties, alternative) = Properties::parse(bytes)?;
+            let read = |file: &Properties| Self::from_properties(&sources.merge(file), folder, Budget::FULL);
+            let mut config =
+                read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))?;
+            if properties.keys().next().is_none() && !config.connector.has_tls() {
+                config.warnings.push(format!("{name} has no properties, so TLS isn't used"));
+            }
+            Ok(config)
         };
-        read().map_err(|cause| format!("{name}: {cause}"))
+        read().map_err(|cause: String| format!("{name}: {cause}"))
+    }
+
+    /// The protocol between the client and the proxy.
+    pub fn local_protocol(&self) -> &'static str {
+        if self.has_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" }
     }
 
     fn from_properties(properties: &Properties, folder: &Path, budget: Budget) -> Result<Self, String> {
@@ -78,8 +94,6 @@ impl ClientConfig {
         }
         if has_tls {
             tls::configure(&mut config, properties, folder, budget)?;
-        } else if properties.keys().next().is_none() {
-            config.warnings.push("the file of --client-config has no properties, so TLS isn't used".into());
         } else if protocol.is_none() && properties.keys().any(suggests_security) {
             config.warnings.push("security.protocol isn't set, so the SSL and SASL settings aren't used".into());
         }
@@ -87,9 +101,10 @@ impl ClientConfig {
     }
 }
 
-/// Also true for keys with a prefix like `producer.` or `spring.kafka.`, which clients don't read themselves.
+/// Also true for keys with a prefix like `producer.`, which clients don't read themselves.
 fn suggests_security(key: &str) -> bool {
-    key.split(['.', '_']).any(|part| ["ssl", "sasl", "security"].iter().any(|word| part.eq_ignore_ascii_case(word)))
+    key.split(['.', '_'])
+        .any(|part| ["ssl", "tls", "sasl", "security"].iter().any(|word| part.eq_ignore_ascii_case(word)))
 }
 
 /// Rejects mechanisms that fail when the client connects to another host name than the broker's.

@@ -1,5 +1,6 @@
 //! Lets the fuzz targets reach the parsers of the proxy. This isn't a stable API.
 
+use std::ffi::OsString;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -9,7 +10,18 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use super::address::Address;
 pub use super::client_config::fuzzing::{read_properties, read_store};
+use super::command::arguments;
 use super::rewrite::Rewriter;
+
+/// Finds the settings in the arguments of a command, and returns the arguments with each value put back.
+pub fn rewrite_arguments(words: &[OsString]) -> Vec<OsString> {
+    let mut rewritten = words.to_vec();
+    for place in arguments::places(words) {
+        place.key(words);
+        place.replace(&mut rewritten, place.value(words));
+    }
+    rewritten
+}
 
 /// Verifies a server's chain in January 2027.
 pub fn verify(

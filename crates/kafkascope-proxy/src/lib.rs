@@ -11,9 +11,11 @@
 pub mod address;
 mod budget;
 pub mod client_config;
+pub mod command;
 mod connection;
 pub mod fuzzing;
 mod ports;
+pub mod probe;
 mod requests;
 mod rewrite;
 mod server;
@@ -22,4 +24,4 @@ pub mod tap;
 mod test_frames;
 pub(crate) mod upstream;
 
-pub use server::{ProxyOptions, start};
+pub use server::{Proxy, ProxyOptions, start};

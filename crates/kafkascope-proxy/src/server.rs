@@ -1,8 +1,9 @@
 //! Accepts clients, and connects each to the broker that its port stands for.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -14,9 +15,10 @@ use super::address::Address;
 use super::budget::Budget;
 use super::connection::{self, Host, STACK};
 use super::ports::Ports;
+use super::probe::{self, Status};
 use super::rewrite::{Node, Rewriter};
 use super::tap::Tap;
-use super::upstream::{ConnectError, Connector};
+use super::upstream::{self, ConnectError, Connector};
 
 /// Maximum number of clients. Further ones wait until one has left.
 const MAX_CONNECTIONS: usize = 2000;
@@ -30,15 +32,15 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub struct ProxyOptions {
     /// At least one.
     pub bootstrap: Vec<Address>,
-    pub connector: Connector,
+    pub connector: Arc<Connector>,
     /// For bootstrap connections. Brokers get the ports after it, or any free ones if its port is 0.
     pub listen: SocketAddr,
     /// The host that clients are given for all brokers.
     pub advertise: String,
 }
 
-/// Starts forwarding on threads that run until the process ends. Returns the address for bootstrap connections.
-pub fn start(options: ProxyOptions, catalog: &'static Catalog, tap: Tap) -> anyhow::Result<SocketAddr> {
+/// Starts forwarding on threads that run until the process ends.
+pub fn start(options: ProxyOptions, catalog: &'static Catalog, tap: Tap) -> anyhow::Result<Proxy> {
     let listen = options.listen;
     let listener = match TcpListener::bind(listen) {
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
@@ -47,6 +49,10 @@ pub fn start(options: ProxyOptions, catalog: &'static Catalog, tap: Tap) -> anyh
         bound => bound.with_context(|| format!("cannot listen on {listen}"))?,
     };
     let address = listener.local_addr()?;
+    if let Some(own) = options.bootstrap.iter().find(|server| leads_to(server, address)) {
+        bail!("{own} is the proxy itself; give the address of a broker, and the client's original settings");
+    }
+    let address = Address { host: options.advertise.clone(), port: address.port() };
     let server = Arc::new(Server {
         options,
         tap,
@@ -54,11 +60,57 @@ pub fn start(options: ProxyOptions, catalog: &'static Catalog, tap: Tap) -> anyh
         budget: Budget::new(RESPONSE_MEMORY),
         ports: Mutex::new(Ports::new(listen)),
         next_bootstrap: AtomicUsize::new(0),
+        has_had_client: AtomicBool::new(false),
         connections: Mutex::new(0),
         connection_ended: Condvar::new(),
     });
     listen_for(&server, listener, None).context("cannot start a thread")?;
-    Ok(address)
+    Ok(Proxy { address, server })
+}
+
+/// A proxy that is running.
+#[derive(Debug, Clone)]
+pub struct Proxy {
+    /// What clients use as `bootstrap.servers`.
+    pub address: Address,
+    server: Arc<Server>,
+}
+
+impl Proxy {
+    /// The bootstrap servers that it stands for.
+    pub fn brokers(&self) -> &[Address] {
+        &self.server.options.bootstrap
+    }
+
+    /// Asks the bootstrap servers for their API versions until one answers or is wrong. The tap doesn't see that.
+    pub fn probe(&self) -> anyhow::Result<Receiver<Status>> {
+        probe::start(Arc::clone(&self.server.options.connector), self.brokers().to_vec())
+            .context("cannot start a thread")
+    }
+
+    pub fn has_had_client(&self) -> bool {
+        self.server.has_had_client.load(Ordering::Relaxed)
+    }
+
+    /// Waits for a limited time until all connections have ended.
+    pub fn wait_until_idle(&self, limit: Duration) {
+        drop(
+            self.server.connection_ended.wait_timeout_while(lock(&self.server.connections), limit, |count| *count > 0),
+        );
+    }
+}
+
+/// Whether a connection to a server could arrive at a listener.
+fn leads_to(server: &Address, listener: SocketAddr) -> bool {
+    let is_listener = |address: &SocketAddr| {
+        let (ip, own) = (address.ip().to_canonical(), listener.ip().to_canonical());
+        // Only the addresses of this machine can be bound.
+        ip == own
+            || (ip.is_unspecified() && own.is_loopback())
+            || (own.is_unspecified() && UdpSocket::bind((ip, 0)).is_ok())
+    };
+    server.port == listener.port()
+        && upstream::resolve(server, upstream::TIMEOUT).is_ok_and(|all| all.iter().any(is_listener))
 }
 
 #[derive(Debug)]
@@ -70,6 +122,7 @@ struct Server {
     ports: Mutex<Ports>,
     /// The bootstrap server that is tried first: the last one that worked.
     next_bootstrap: AtomicUsize,
+    has_had_client: AtomicBool,
     connections: Mutex<usize>,
     connection_ended: Condvar,
 }
@@ -117,7 +170,7 @@ fn serve(server: &Arc<Server>, client: &TcpStream, from: SocketAddr, node: Optio
                 }
                 return;
             }
-            Err(ConnectError { cause, unreachable }) => {
+            Err(ConnectError { cause, unreachable, .. }) => {
                 if let Some((broker, how)) = unreachable {
                     server.tap.unreachable(from, broker, how);
                 }
@@ -157,6 +210,7 @@ struct Slot(Arc<Server>);
 impl Slot {
     /// Waits until there is room for another client.
     fn take(server: &Arc<Server>) -> Self {
+        server.has_had_client.store(true, Ordering::Relaxed);
         let connections = lock(&server.connections);
         if *connections >= MAX_CONNECTIONS {
             server.tap.note(&format!("{MAX_CONNECTIONS} clients are connected; further ones have to wait"));
@@ -170,7 +224,7 @@ impl Slot {
 impl Drop for Slot {
     fn drop(&mut self) {
         *lock(&self.0.connections) -= 1;
-        self.0.connection_ended.notify_one();
+        self.0.connection_ended.notify_all();
     }
 }
 

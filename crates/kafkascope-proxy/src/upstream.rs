@@ -17,7 +17,7 @@ use self::session::{Session, SessionReader};
 use super::address::Address;
 
 /// For each of the name lookup, the TCP connection and the TLS handshake.
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Connects to brokers. The default uses no TLS.
 #[derive(Debug, Default)]
@@ -41,6 +41,8 @@ pub(crate) struct ConnectError {
     pub(crate) cause: String,
     /// Set if a TCP connection to this address was refused or not answered.
     pub(crate) unreachable: Option<(SocketAddr, Unreachable)>,
+    /// One side has refused the other in the TLS handshake, and would do so again.
+    pub(crate) is_permanent: bool,
 }
 
 /// How a TCP connection failed.
@@ -70,7 +72,7 @@ impl Connector {
     }
 
     /// Whether connections use TLS.
-    pub(crate) fn has_tls(&self) -> bool {
+    pub fn has_tls(&self) -> bool {
         self.tls.is_some()
     }
 
@@ -94,7 +96,7 @@ impl Connector {
 
 impl From<String> for ConnectError {
     fn from(cause: String) -> Self {
-        Self { cause, unreachable: None }
+        Self { cause, unreachable: None, is_permanent: false }
     }
 }
 
@@ -126,7 +128,7 @@ impl UpstreamWriter {
     }
 }
 
-fn resolve(address: &Address, timeout: Duration) -> Result<Vec<SocketAddr>, String> {
+pub(super) fn resolve(address: &Address, timeout: Duration) -> Result<Vec<SocketAddr>, String> {
     if let Ok(ip) = address.host.parse::<IpAddr>() {
         return Ok(vec![SocketAddr::new(ip, address.port)]);
     }
@@ -165,7 +167,7 @@ fn connect_to_any(addresses: &[SocketAddr], timeout: Duration) -> Result<TcpStre
         };
         // Other errors are often only about an IP version that this system doesn't have.
         if failure.as_ref().is_none_or(|failure| failure.unreachable.is_none()) {
-            failure = Some(ConnectError { cause, unreachable: how.map(|how| (*address, how)) });
+            failure = Some(ConnectError { cause, unreachable: how.map(|how| (*address, how)), is_permanent: false });
         }
     }
     Err(failure.unwrap_or_else(|| "its host name has no address".to_owned().into()))

@@ -19,7 +19,7 @@ pub struct ProxyInfo {
 
 impl ProxyInfo {
     /// Introduces the settings.
-    pub const INSTRUCTION: &str = "the proxy is ready; change these settings of your client:";
+    pub const INSTRUCTION: &str = "change these settings of your client:";
 
     /// The settings, the warnings, and the notes with the newest first.
     pub(super) fn lines(&self, width: usize, theme: Theme) -> Vec<(String, Style)> {

@@ -1,11 +1,22 @@
 //! Arguments of `proxy`.
 
+use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
+use clap::builder::ArgPredicate;
+use kafkascope_base::quantity::duration;
+use kafkascope_findings::Severity;
 
-use super::SessionArgs;
+use super::{SessionArgs, severity};
+
+/// The heading in the help.
+const COMMAND: &str = "With a command";
+/// A command has standard output, and decides when the proxy ends.
+const NOT_WITH_COMMAND: [&str; 11] =
+    ["list", "exchanges", "records", "check", "describe", "events", "export", "keep_on", "packets", "duration", "size"];
 
 /// Arguments of `proxy`.
 #[derive(Debug, Args)]
@@ -13,20 +24,34 @@ use super::SessionArgs;
 pub(crate) struct ProxyArgs {
     /// Brokers to connect to: HOST:PORT,...
     ///
-    /// Takes precedence over `bootstrap.servers` in the file of --client-config.
+    /// Takes precedence over the client's settings.
     #[arg(value_name = "BOOTSTRAP")]
     pub(crate) bootstrap: Option<String>,
+    /// Run this client through the proxy, and report on it when it ends
+    ///
+    /// The proxy takes brokers and TLS settings from the arguments of kcat and Kafka's tools. The command gets the
+    /// proxy's address in its arguments, in a private copy of its settings file, and in `KAFKA_BOOTSTRAP_SERVERS` and
+    /// the variables of Spring Boot and kcat. The description and findings go to standard error or -o. If the command
+    /// fails, its exit code is passed on.
+    #[arg(value_name = "COMMAND", last = true, conflicts_with_all = NOT_WITH_COMMAND)]
+    pub(crate) command: Vec<OsString>,
     /// Read brokers and TLS settings from a client's properties
     ///
-    /// The file is that of a Java or librdkafka client. Without it, the proxy connects without TLS. SASL passes
-    /// through: the client still logs in itself.
+    /// The file is that of a Java or librdkafka client, of Spring Boot or of Quarkus. SASL passes through: the client
+    /// still logs in itself.
     #[arg(long, value_name = "FILE")]
     pub(crate) client_config: Option<PathBuf>,
+    /// Set a property for the proxy: security.protocol=SSL
+    ///
+    /// Takes precedence over the client's settings, and isn't passed on to the client. Can be repeated.
+    #[arg(short = 'X', value_name = "KEY=VALUE")]
+    pub(crate) properties: Vec<String>,
     /// Listen on [IP:]PORT [default: 127.0.0.1:9900]
     ///
-    /// Each broker gets one of the following ports. With port 0, any free ports are used. An address other than
-    /// loopback needs --advertise.
+    /// Each broker gets one of the following ports. With port 0, the default with a command, any free ports are used.
+    /// An address other than loopback needs --advertise.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9900", hide_default_value = true,
+          default_value_if("command", ArgPredicate::IsPresent, "0"),
           value_parser = listen_address, allow_negative_numbers = true)]
     pub(crate) listen: SocketAddr,
     /// Tell clients to reach the proxy at HOST
@@ -35,14 +60,27 @@ pub(crate) struct ProxyArgs {
     /// clients and the proxy isn't encrypted.
     #[arg(long, value_name = "HOST", value_parser = host)]
     pub(crate) advertise: Option<String>,
+    /// Exit with code 1 if a finding has this severity: note, warning or error
+    ///
+    /// A higher severity counts as well. The exit code is 2 if there is nothing to judge: no client has connected, or
+    /// traffic was dropped.
+    #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity(), requires = "command",
+          help_heading = COMMAND)]
+    pub(crate) fail_on: Option<Severity>,
+    /// Wait at most TIME for a broker before starting the command
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration, allow_negative_numbers = true,
+          requires = "command", help_heading = COMMAND)]
+    pub(crate) wait: Duration,
     #[command(flatten)]
     pub(crate) session: SessionArgs,
 }
 
-const PROXY_EXAMPLES: &str = "The proxy prints the two settings to change in your client.
+const PROXY_EXAMPLES: &str = "Without a command, the proxy prints the two settings to change in your client.
 Saved files are readable only by you, and have secrets masked unless --show-secrets is given.
 
 Examples:
+  kafkascope proxy -- kcat -F kcat.conf -C -t orders    run a client, then describe and check it
+  kafkascope proxy localhost:9092 --fail-on warning -- ./integration-test
   kafkascope proxy localhost:9092                       browse the traffic to a plain cluster
   kafkascope proxy --client-config client.properties    connect with the client's TLS settings
   kafkascope proxy localhost:9092 --check -w shop.pcapng

@@ -7,12 +7,14 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
 use base64::Engine;
+use kafkascope::decode_request;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
+use serde_json::json;
 
-use super::PATIENCE;
+use super::{PATIENCE, read_frame, response};
 
 pub(super) trait Stream: Read + Write + Send {}
 
@@ -26,18 +28,30 @@ pub(super) struct Broker {
 
 impl Broker {
     pub(super) fn start(tls: Option<Arc<ServerConfig>>) -> Self {
+        Self::listen(tls, false)
+    }
+
+    /// One that answers the proxy's check by itself.
+    pub(super) fn bootstrap(tls: Option<Arc<ServerConfig>>) -> Self {
+        Self::listen(tls, true)
+    }
+
+    fn listen(tls: Option<Arc<ServerConfig>>, mut expects_probe: bool) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (port, (sender, connections)) = (listener.local_addr().unwrap().port(), channel::<Box<dyn Stream>>());
+        let mut hand_over = move |mut stream: Box<dyn Stream>| {
+            if std::mem::take(&mut expects_probe) { answer_probe(&mut stream) } else { drop(sender.send(stream)) }
+        };
         thread::spawn(move || {
             for mut socket in listener.incoming().map(Result::unwrap) {
                 socket.set_read_timeout(Some(PATIENCE)).unwrap();
                 let Some(config) = &tls else {
-                    drop(sender.send(Box::new(socket)));
+                    hand_over(Box::new(socket));
                     continue;
                 };
                 let mut connection = ServerConnection::new(Arc::clone(config)).unwrap();
                 if connection.complete_io(&mut socket).is_ok() {
-                    drop(sender.send(Box::new(StreamOwned::new(connection, socket))));
+                    hand_over(Box::new(StreamOwned::new(connection, socket)));
                 } else {
                     // Closing with unread data would replace the alert with a reset.
                     drop(io::copy(&mut socket, &mut io::sink()));
@@ -54,6 +68,12 @@ impl Broker {
     pub(super) fn has_no_connection(&self) -> bool {
         self.connections.try_recv().is_err()
     }
+}
+
+pub(super) fn answer_probe(stream: &mut (impl Read + Write)) {
+    let probe = decode_request(&read_frame(stream)).unwrap();
+    assert!(probe.faults().is_empty() && probe.to_json()["api"] == "ApiVersions", "{}", probe.to_json());
+    stream.write_all(&response("ApiVersions", 0, 1, &json!({}))).and_then(|()| stream.flush()).unwrap();
 }
 
 /// A certificate authority.

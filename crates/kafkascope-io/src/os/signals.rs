@@ -67,6 +67,9 @@ pub fn listen(stop: Option<Arc<AtomicBool>>, clean_up: fn()) -> anyhow::Result<(
 }
 
 #[cfg(unix)]
+pub use self::imp::ignores_hangup;
+
+#[cfg(unix)]
 mod imp {
     use std::io;
     use std::sync::Arc;
@@ -101,7 +104,7 @@ mod imp {
     }
 
     /// Whether the process runs under `nohup`, which a handler would undo. Only Linux can say without unsafe code.
-    fn ignores_hangup() -> Option<bool> {
+    pub fn ignores_hangup() -> Option<bool> {
         let status = std::fs::read_to_string("/proc/self/status").ok()?;
         let mask = status.split_once("SigIgn:")?.1.split_whitespace().next()?;
         Some(u128::from_str_radix(mask, 16).ok()? & 1 << (SIGHUP - 1) != 0)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kafkascope_base::saved_text::{self, Encoding};
 
 /// Starts of keys that only Java clients have.
-const JAVA_KEYS: [&str; 7] = [
+pub(super) const JAVA_KEYS: [&str; 7] = [
     "config.providers",
     "sasl.jaas.",
     "ssl.enabled.protocols",
@@ -30,7 +30,7 @@ const QUOTES: [char; 13] = ['"', '\'', '`', '‘', '’', '‚', '“', '”', '
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// Keys and values. It doesn't implement `Debug`, because it has passwords.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Properties {
     values: BTreeMap<String, String>,
     /// Keys whose values lost a backslash that wasn't doubled.
@@ -68,6 +68,21 @@ impl Properties {
         self.values.keys().map(String::as_str)
     }
 
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.values.iter().map(|(key, value)| (key.as_str(), value.as_str()))
+    }
+
+    /// Replaces a value, and any doubt about it.
+    pub(super) fn set(&mut self, key: &str, value: String) {
+        self.doubts.remove(key);
+        self.values.insert(key.to_owned(), value);
+    }
+
+    /// Makes it an error to use a key.
+    pub(super) fn doubt(&mut self, key: &str, why: String) {
+        self.doubts.insert(key.to_owned(), why);
+    }
+
     /// The value, even if it is empty. Clients ignore space around it.
     pub(super) fn raw(&self, key: &str) -> Option<&str> {
         self.values.get(key).map(|value| value.trim_matches(|c| c <= ' '))
@@ -86,7 +101,7 @@ impl Properties {
         };
         if is_placeholder {
             return Err(format!(
-                "{key}: config providers and variables (${{...}}) aren't supported; use a copy of the file with the value"
+                "{key}: config providers and variables (${{...}}) aren't supported; give the value with -X"
             ));
         }
         Ok(Some(value))
@@ -177,6 +192,9 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
     if text.contains('\0') || text.starts_with("-----BEGIN") || text.starts_with("{\\rtf") {
         return Err("not a properties file; expected lines like security.protocol=SSL".into());
     }
+    if is_nested_yaml(&text) {
+        return Err("YAML isn't supported; give the Kafka settings as properties, or with -X KEY=VALUE".into());
+    }
     // Lines that were appended in another encoding become one line of East Asian characters.
     let is_garbled = |line: &str| line.chars().count() > 3 && !line.contains(|c: char| c.is_ascii());
     if Encoding::detect(bytes) != Encoding::Utf8 && text.lines().last().is_some_and(is_garbled) {
@@ -185,7 +203,16 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
     Ok(text)
 }
 
-fn is_continued(line: &str) -> bool {
+/// Whether a line like `kafka:` is followed by one that is indented further.
+fn is_nested_yaml(text: &str) -> bool {
+    let lines = || text.lines().map(str::trim_end).filter(|line| !is_ignored(line.trim_start()));
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    lines()
+        .zip(lines().skip(1))
+        .any(|(line, next)| line.ends_with(':') && !line.contains('=') && indent(next) > indent(line))
+}
+
+pub(super) fn is_continued(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
@@ -197,7 +224,7 @@ fn is_ignored(line: &str) -> bool {
     line.is_empty() || line.starts_with(['#', '!'])
 }
 
-fn split(line: &str) -> (&str, &str) {
+pub(super) fn split(line: &str) -> (&str, &str) {
     let mut is_escaped = false;
     let end = line.find(|c| {
         let ends = !is_escaped && (c == '=' || c == ':' || BLANKS.contains(&c));

@@ -214,15 +214,26 @@ fn errors_name_their_cause() {
 fn reads_files() {
     let folder = tempfile::tempdir().unwrap();
     let (path, store) = (folder.path().join("client.properties"), folder.path().join("beside.jks"));
-    assert_has(&ClientConfig::read(&path).unwrap_err(), "cannot read ");
-    let read = |text: &[u8]| fs::write(&path, text).map(|()| ClientConfig::read(&path)).unwrap();
+    assert_has(&SettingsFile::read(&path).err().unwrap(), "cannot read ");
+    let read = |text: &[u8]| {
+        fs::write(&path, text).unwrap();
+        ClientConfig::read(&Sources { file: Some(&SettingsFile::read(&path)?), ..Sources::default() })
+    };
     fs::write(&store, stored("trust.jks")).unwrap();
     let text =
         b"metadata.broker.list=a,b:1\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.ca.location=beside.jks";
     let config = read(text).unwrap();
     assert!(config.has_sasl && config.connector.has_tls());
     assert_eq!((config.bootstrap.len(), config.files), (2, vec![store]));
-    let config = read(b"producer.security.protocol=SSL").unwrap();
+    let spring = "spring.kafka.security.protocol=SSL\nspring.kafka.ssl.trust-store-location=classpath:beside.jks";
+    assert!(read(spring.as_bytes()).unwrap().connector.has_tls());
+    assert_has(
+        &read(format!("{spring}\nspring.kafka.ssl.bundle=a").as_bytes()).unwrap_err(),
+        "ssl.bundle isn't supported",
+    );
+    assert_has(&read(b"spring:\n  kafka:\n    security:\n      protocol: SSL").unwrap_err(), "YAML isn't supported");
+    assert_has(&read(b"producer.security.protocol=SSL").unwrap_err(), "add -X security.protocol=");
+    let config = read(b"ssl.ca.location=beside.jks").unwrap();
     assert!(!config.connector.has_tls());
     assert_has(&config.warnings[0], "security.protocol isn't set");
     assert_has(&read(b"").unwrap().warnings[0], "has no properties");

@@ -27,7 +27,8 @@ const CA_LOCATION: &str = "ssl.ca.location";
 const KEYS: [&str; 4] = ["ssl.keystore.key", "ssl.keystore.location", "ssl.key.pem", "ssl.key.location"];
 const CHAINS: [&str; 3] = ["ssl.keystore.certificate.chain", "ssl.certificate.pem", "ssl.certificate.location"];
 /// Ignoring these could accept a broker that the client rejects.
-const UNSUPPORTED: [&str; 3] = ["ssl.crl.location", "ssl.engine.factory.class", "ssl.engine.location"];
+const UNSUPPORTED: [&str; 5] =
+    ["ssl.crl.location", "ssl.engine.factory.class", "ssl.engine.location", "ssl.bundle", "tls-configuration-name"];
 const TRUST_MANAGER: &str = "ssl.trustmanager.algorithm";
 /// The names of Java's own. Others, such as SPIFFE, have their own source of trust.
 const TRUST_MANAGERS: [&str; 7] = ["PKIX", "SunPKIX", "X509", "X.509", "SunX509", "IbmPKIX", "IbmX509"];
@@ -47,13 +48,13 @@ pub(super) fn configure(
     folder: &Path,
     budget: Budget,
 ) -> Result<(), String> {
-    const REMEDY: &str = "to verify brokers with CA certificates alone, use a copy of the file without it";
+    const REMEDY: &str = "to verify brokers with CA certificates alone, unset it with -X";
     if let Some((key, _)) = properties.first_of(&UNSUPPORTED)? {
-        return Err(format!("{key} isn't supported; {REMEDY}"));
+        return Err(format!("{key} isn't supported; {REMEDY} {key}="));
     }
     let manager = properties.get(TRUST_MANAGER)?;
     if manager.is_some_and(|name| !TRUST_MANAGERS.iter().any(|known| name.eq_ignore_ascii_case(known))) {
-        return Err(format!("{TRUST_MANAGER} isn't supported unless it is PKIX or SunX509; {REMEDY}"));
+        return Err(format!("{TRUST_MANAGER} isn't supported unless it is PKIX or SunX509; {REMEDY} {TRUST_MANAGER}="));
     }
     for key in PROVIDERS.into_iter().filter(|key| properties.raw(key).is_some_and(|value| !value.is_empty())) {
         let source = properties.first_of(&TRUST)?.map_or("the system", |(key, _)| key);

@@ -16,8 +16,8 @@ use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, SupportedProtocolVersion};
 
-use super::failure;
 use super::identity::{Chooser, Identity};
+use super::{ConnectError, failure};
 
 /// Bytes for each system call.
 const CHUNK: usize = 64 << 10;
@@ -74,7 +74,7 @@ impl Session {
         host: &str,
         socket: &TcpStream,
         timeout: Duration,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, ConnectError> {
         // With an address, no SNI is sent. The verifier still checks `host`.
         let name = ServerName::try_from(host.to_owned()).or_else(|_| socket.peer_addr().map(|peer| peer.ip().into()));
         let name = name.map_err(|error| error.to_string())?;
@@ -82,11 +82,16 @@ impl Session {
         let mut connection =
             settings.connection(host, name, Arc::clone(&chooser)).map_err(|error| error.to_string())?;
         let mut has_answered = false;
-        match handshake(&mut connection, socket, timeout, &mut has_answered) {
-            Ok(Ok(())) => Ok(Self { connection: Mutex::new(connection), chooser }),
-            Ok(Err(error)) => Err(failure::of_handshake(&error, chooser.choice.get())),
-            Err(error) => Err(failure::of_socket(&error, has_answered, chooser.choice.get(), timeout)),
-        }
+        let (cause, is_permanent) = match handshake(&mut connection, socket, timeout, &mut has_answered) {
+            Ok(Ok(())) => return Ok(Self { connection: Mutex::new(connection), chooser }),
+            Ok(Err(error)) => (failure::of_handshake(&error, chooser.choice.get()), true),
+            Err(error) => {
+                let (choice, is_late) =
+                    (chooser.choice.get(), matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock));
+                (failure::of_socket(&error, has_answered, choice, timeout), choice.is_some() && !is_late)
+            }
+        };
+        Err(ConnectError { cause, unreachable: None, is_permanent })
     }
 
     pub(super) fn send(&self, mut socket: &TcpStream, bytes: &[u8]) -> io::Result<()> {

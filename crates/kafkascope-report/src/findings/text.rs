@@ -63,8 +63,11 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
         lines.push(format!("{}: {}", units::counted(notes.len() as u64, "note", "notes"), kinds(&notes)));
     }
     if !results.findings.is_empty() {
-        let all = if left_out.is_empty() && notes.is_empty() { "" } else { "--all shows everything; " };
-        lines.push(format!("{all}--explain NAME says more about a finding"));
+        // A report with the description comes from another command, which has neither option.
+        let command = if check.is_described { "check " } else { "" };
+        let all =
+            if left_out.is_empty() && notes.is_empty() || check.is_described { "" } else { "--all shows everything; " };
+        lines.push(format!("{all}{command}--explain NAME says more about a finding"));
     }
     lines.extend(closing(results));
     lines.join("\n") + "\n"

@@ -1,0 +1,142 @@
+//! A client's properties file, and the copy of it that leads to the proxy.
+
+use std::path::{Path, PathBuf};
+
+use kafkascope_base::saved_text::Encoding;
+use kafkascope_base::small_file;
+use kafkascope_base::text::sanitize;
+use kafkascope_io::os::files::find_same;
+
+use super::MAX_FILE;
+use super::key::{BOOTSTRAP, Key, PROTOCOL};
+use super::properties::{self, JAVA_KEYS};
+
+/// It is read only once, because it may be a pipe. It doesn't implement `Debug`, because it has passwords.
+#[derive(Default)]
+pub struct SettingsFile {
+    pub path: PathBuf,
+    pub(super) bytes: Vec<u8>,
+}
+
+/// What a client has to change to use the proxy.
+#[derive(Debug)]
+pub struct Redirect {
+    pub bootstrap: String,
+    /// None if the proxy doesn't add TLS, so that the client keeps its protocol.
+    pub protocol: Option<&'static str>,
+}
+
+impl Redirect {
+    /// The new value of a setting.
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
+        match name {
+            BOOTSTRAP => Some(&self.bootstrap),
+            PROTOCOL => self.protocol,
+            _ => None,
+        }
+    }
+}
+
+impl SettingsFile {
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let failed = |error| format!("cannot read {}: {error}", sanitize(&path.display().to_string()));
+        Ok(Self { path: path.to_owned(), bytes: small_file::read(path, MAX_FILE).map_err(failed)? })
+    }
+
+    /// Whether a path leads to this file.
+    pub(crate) fn is_at(&self, path: &Path) -> bool {
+        path == self.path || find_same(Some(path), [&self.path]).is_some()
+    }
+
+    /// The keys of frameworks that it has, without profiles, and the settings that they stand for.
+    pub(crate) fn prefixed_keys(&self) -> Vec<(String, &'static str)> {
+        let text = self.text();
+        let keys = text.lines().filter_map(|line| Key::parse(split(line).0));
+        keys.filter_map(|key| Some((key.prefixed?.to_owned(), key.name))).collect()
+    }
+
+    /// Whether it has keys that kcat would refuse.
+    pub(crate) fn is_for_java(&self) -> bool {
+        let is_java = |line: &str| JAVA_KEYS.iter().any(|start| split(line).0.starts_with(start));
+        self.text().lines().any(is_java) || !self.prefixed_keys().is_empty()
+    }
+
+    /// The content with the new values. All other lines keep their bytes.
+    pub(crate) fn edited(&self, redirect: &Redirect) -> Vec<u8> {
+        let (text, mut copy) = (self.text(), String::new());
+        let (mut lines, mut missing) = (text.lines(), vec![BOOTSTRAP, PROTOCOL]);
+        while let Some(mut line) = lines.next() {
+            let (key, old) = split(line);
+            let Some((key, new)) = Key::parse(key).and_then(|key| Some((key, redirect.value(key.name)?))) else {
+                copy.extend([line, "\n"]);
+                continue;
+            };
+            let start = line.strip_suffix(old).unwrap_or(line);
+            copy.extend([start, if start.ends_with(['=', ':', ' ', '\t']) { "" } else { "=" }, new, "\n"]);
+            // Frameworks get what is missing from the environment.
+            missing.retain(|name| *name != key.name && key.prefixed.is_none());
+            while properties::is_continued(line) {
+                line = lines.next().unwrap_or_default();
+            }
+        }
+        for (name, value) in missing.into_iter().filter_map(|name| Some((name, redirect.value(name)?))) {
+            // The empty line ends one that is continued.
+            copy.extend(["\n", name, "=", value, "\n"]);
+        }
+        copy.chars().map(|byte| byte as u8).collect()
+    }
+
+    /// One character for each byte, since clients differ in whether they read UTF-8 or ISO-8859-1.
+    fn text(&self) -> String {
+        let encoding = Encoding::detect(&self.bytes);
+        let decoded = (encoding != Encoding::Utf8).then(|| encoding.decode_lossy(&self.bytes));
+        let bytes = decoded.as_ref().map_or(self.bytes.as_slice(), |text| text.as_bytes());
+        let text: String =
+            bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).iter().copied().map(char::from).collect();
+        text.replace("\r\n", "\n").replace('\r', "\n")
+    }
+}
+
+fn split(line: &str) -> (&str, &str) {
+    properties::split(line.trim_start_matches([' ', '\t', '\u{c}']))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client_config::properties::Properties;
+
+    fn edited(bytes: &[u8], protocol: Option<&'static str>) -> Vec<u8> {
+        SettingsFile { path: PathBuf::new(), bytes: bytes.to_vec() }
+            .edited(&Redirect { bootstrap: "p:1".into(), protocol })
+    }
+
+    #[test]
+    fn changes_only_servers_and_protocol() {
+        for (original, protocol, expected) in [
+            (
+                &b"# security.protocol=a\r\n bootstrap.servers = a,\\\r\n  b\r\nx=\xfc\xc3\xbc\r\nsecurity.protocol:SSL"[..],
+                Some("PLAINTEXT"),
+                &b"# security.protocol=a\n bootstrap.servers = p:1\nx=\xfc\xc3\xbc\nsecurity.protocol:PLAINTEXT\n"[..],
+            ),
+            (b"metadata.broker.list\nsecurity.protocol=a", None, b"metadata.broker.list=p:1\nsecurity.protocol=a\n"),
+            (b"x=y\\", None, b"x=y\\\n\nbootstrap.servers=p:1\n"),
+            (b"%prod.kafka.bootstrap.servers=${A}", Some("PLAINTEXT"), b"%prod.kafka.bootstrap.servers=p:1\n"),
+        ] {
+            assert_eq!(edited(original, protocol).escape_ascii().to_string(), expected.escape_ascii().to_string());
+        }
+    }
+
+    #[test]
+    fn random_files_lead_to_the_proxy() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let lines = ["bootstrap.servers=a", " security.protocol : SSL", "bootstrap.servers a,\\\n b", "x=ü", "#\\", ""];
+        for _ in 0..500 {
+            let chosen: Vec<_> = (0..random.usize(..6)).map(|_| random.choice(lines).unwrap()).collect();
+            let text = chosen.join("\n").replace('\n', random.choice(["\n", "\r\n", "\r"]).unwrap());
+            let (copy, _) = Properties::parse(&edited(text.as_bytes(), Some("PLAINTEXT"))).unwrap();
+            assert_eq!((copy.raw(BOOTSTRAP), copy.raw(PROTOCOL)), (Some("p:1"), Some("PLAINTEXT")), "{text:?}");
+            assert_eq!(copy.raw("x"), chosen.contains(&"x=ü").then_some("ü"));
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! `kafkascope proxy -- COMMAND`: runs a client through the proxy, and reports on it when it has ended.
+
+use std::cell::Cell;
+use std::io::{self, IsTerminal, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+use std::{panic, thread};
+
+use anyhow::{Context, bail};
+use kafkascope_base::units;
+use kafkascope_findings::{Severity, Thresholds};
+use kafkascope_io::os::process;
+use kafkascope_protocol::values::Patience;
+use kafkascope_proxy::client_config::{ClientConfig, Redirect};
+use kafkascope_proxy::command::{ClientCommand, Redirected};
+use kafkascope_proxy::tap::Feed;
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Verdict};
+use kafkascope_report::format::FormatOptions;
+use kafkascope_report::html::Contents;
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::stream::KeyLog;
+
+use super::child::{self, Signals};
+use super::readiness::{self, Readiness};
+use super::{Started, printing_notes};
+use crate::cli::args::{Common, ProxyArgs};
+use crate::cli::common::{self, End};
+use crate::cli::filter::{self, FormatTraits};
+use crate::cli::recording::Recording;
+use crate::cli::{check, input, topics, values};
+
+/// Time in which the last bytes of a command are forwarded. Only a process that it has left behind needs all of it.
+const LAST_BYTES: Duration = Duration::from_secs(2);
+const REMEDY: &str = "the command has to take its brokers from its arguments, a file that they name, or \
+                      KAFKA_BOOTSTRAP_SERVERS";
+
+pub(super) fn run(
+    arguments: &ProxyArgs,
+    client: &ClientCommand,
+    config: ClientConfig,
+    common: &Common,
+) -> anyhow::Result<End> {
+    if common.capture.count.is_some() {
+        bail!("--count can't be used with a command: the proxy runs for as long as the command does");
+    }
+    let report = Report::prepare(arguments, common)?;
+    let recording = Recording::prepare(&arguments.session, common)?;
+    let protocol = config.connector.has_tls().then(|| config.local_protocol());
+    let Started { proxy, tap, mut feed, warnings, mut readiness } = super::start(arguments, config, common)?;
+    for warning in &warnings {
+        common::log(warning);
+    }
+    wait_for_broker(&mut readiness, arguments.wait, common)?;
+    drop(readiness);
+    super::record(&mut feed, recording.as_ref(), common)?;
+
+    // Before the copies exist, so that no signal leaves them behind.
+    let mut signals = Signals::catch().context("cannot handle signals")?;
+    let redirected = client.redirect(&Redirect { bootstrap: proxy.address.to_string(), protocol }, proxy.brokers());
+    let Redirected { mut command, folder } = redirected.context("cannot write a temporary copy of the settings")?;
+    let mut child = command.spawn().with_context(|| format!("cannot run {}", command.get_program().display()))?;
+    // Only now, because the command would inherit it.
+    process::raise_file_limit();
+    let notes = tap.notes();
+    readiness::expect_client(&proxy, tap.notes(), REMEDY.to_owned());
+
+    let (status, outcome) = thread::scope(|scope| {
+        let reporting = scope.spawn(|| {
+            process::lower_priority();
+            report.write(feed, common)
+        });
+        let status = printing_notes(&notes, || {
+            let status = signals.wait(&mut child);
+            drop(folder);
+            let handled = common::handle_signals(None);
+            proxy.wait_until_idle(LAST_BYTES);
+            handled.and(status.context("cannot wait for the command"))
+        });
+        tap.end();
+        (status, reporting.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
+    });
+    for note in notes.take() {
+        common::log(&note);
+    }
+    if !proxy.has_had_client() {
+        common::log(&format!("no client has connected to the proxy; {REMEDY}"));
+    }
+    let own = outcome.and_then(|outcome| arguments.fail_on.map_or(Ok(End::Done), |level| outcome.judge(level)));
+    let own = own.and_then(|end| common::check_recording(&notes).map(|()| end));
+    let status = status?;
+    if status.success() {
+        return own;
+    }
+    if let Err(error) = own {
+        common::log(&format!("{error:#}"));
+    }
+    Ok(child::end(status))
+}
+
+/// After the limit, the command is started anyway: it may be what starts the brokers.
+fn wait_for_broker(readiness: &mut Readiness, limit: Duration, common: &Common) -> anyhow::Result<()> {
+    if let Some(text) = readiness.waiting() {
+        common::log(&text);
+    }
+    readiness.wait(limit)?;
+    match &readiness.broker {
+        Ok(broker) => common::note(&format!("the proxy is ready: {broker} answers"), common),
+        Err(_) => common::log("no broker has answered within the time of --wait; the command is started anyway"),
+    }
+    Ok(())
+}
+
+/// The description and the findings, with options that are valid.
+struct Report {
+    thresholds: Thresholds,
+    baseline: Baseline,
+    keys: KeyLog,
+}
+
+/// What `--fail-on` needs to know.
+struct Outcome {
+    verdict: Option<Verdict>,
+    drops: u64,
+}
+
+impl Report {
+    fn prepare(arguments: &ProxyArgs, common: &Common) -> anyhow::Result<Self> {
+        values::decoders(common)?;
+        filter::for_format(common, FormatTraits::default())?;
+        // So that a wrong path doesn't show only after the command. The reader of a pipe would take this for its end.
+        if common::file(common).is_some_and(|path| !path.exists() || path.is_file() || path.is_dir()) {
+            common::output(common, false)?;
+        }
+        let keys = input::keys(common)?;
+        topics::given(common, &keys)?;
+        let baseline = check::baseline(arguments.session.baseline.as_deref())?;
+        Ok(Self { thresholds: check::thresholds(common)?, baseline, keys })
+    }
+
+    /// Reads the traffic until its end, and then writes to standard error or `-o`.
+    fn write(self, feed: Feed, common: &Common) -> anyhow::Result<Outcome> {
+        let check = CheckOptions {
+            format: CheckFormat::Text,
+            thresholds: self.thresholds,
+            baseline: self.baseline,
+            all: false,
+            is_described: true,
+            height: check::HEIGHT,
+            source: PathBuf::new(),
+            subject: filter::subject(common),
+            contents: Contents::Hidden,
+            verdict: Cell::new(None),
+        };
+        let drops = Cell::new(0);
+        let format: input::Write<'_> = &|input, options, out| {
+            let is_terminal = io::stderr().is_terminal() && common.output.is_none();
+            let options = FormatOptions {
+                width: options.width.filter(|_| is_terminal),
+                color: options.color && (is_terminal || !io::stdout().is_terminal()),
+                ..options.clone()
+            };
+            let mut text = Vec::new();
+            let summary = findings::write(input, &check, &options, &mut text)?;
+            drops.set(summary.drops);
+            let written = if common.output.is_some() { out.write_all(&text) } else { io::stderr().write_all(&text) };
+            // The exit code must not depend on whether the report is read.
+            written.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })?;
+            Ok(summary)
+        };
+        let mut captures = Captures::new();
+        captures.add_live("proxy", feed, Reread::No)?;
+        // Packets are dropped while nothing reads them.
+        let traits = FormatTraits { is_whole: true, patience: Patience::Brief, ..FormatTraits::default() };
+        match input::write(captures, self.keys, (true, traits), &[], format, common) {
+            Err(error) if !common::is_broken_pipe(&error) => Err(error),
+            _ => Ok(Outcome { verdict: check.verdict.get(), drops: drops.get() }),
+        }
+    }
+}
+
+impl Outcome {
+    fn judge(&self, level: Severity) -> anyhow::Result<End> {
+        let end = check::judge(self.verdict, level)?;
+        if end != End::Found && self.drops > 0 {
+            let packets = units::counted(self.drops, "packet was", "packets were");
+            bail!("--fail-on cannot judge this capture: {packets} forwarded, but not examined");
+        }
+        Ok(end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dropped_traffic_never_passes() {
+        let judge = |worst, drops| {
+            let verdict = Some(Verdict { worst, inconclusive: None, is_damaged: false });
+            Outcome { verdict, drops }.judge(Severity::Warning).ok()
+        };
+        assert_eq!(judge(Some(Severity::Note), 0), Some(End::Done));
+        assert_eq!(judge(Some(Severity::Note), 1), None);
+        assert_eq!(judge(Some(Severity::Error), 1), Some(End::Found));
+    }
+}

@@ -1,0 +1,253 @@
+//! `proxy -- COMMAND`, with shell scripts as commands. The tests connect in their place.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::broker::{Authority, Broker, answer_probe};
+use super::{connect, metadata, pass, request, response};
+
+/// Prints the proxy's address, and ends with the code that it reads.
+const CLIENT: [&str; 4] = ["--", "sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS; read code; exit $code"];
+
+struct Run {
+    child: Child,
+    stdout: BufReader<ChildStdout>,
+    temporary: TempDir,
+}
+
+impl Run {
+    fn start(folder: &Path, arguments: &[&[&str]]) -> Self {
+        let (mut command, temporary) = (Command::new(env!("CARGO_BIN_EXE_kafkascope")), tempfile::tempdir().unwrap());
+        command.arg("proxy").args(arguments.concat()).current_dir(folder).env_clear();
+        command.env("PATH", std::env::var_os("PATH").unwrap()).env("TMPDIR", temporary.path());
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        Self { stdout: BufReader::new(child.stdout.take().unwrap()), child, temporary }
+    }
+
+    fn line(&mut self) -> String {
+        let mut line = String::new();
+        assert!(self.stdout.read_line(&mut line).unwrap() > 0, "{}", self.stderr());
+        line.trim_end().to_owned()
+    }
+
+    /// Connects to the address in the next line.
+    fn connect(&mut self) -> TcpStream {
+        connect(self.line().strip_prefix("127.0.0.1:").unwrap().parse().unwrap())
+    }
+
+    fn stderr(&mut self) -> String {
+        let mut text = String::new();
+        self.child.stderr.take().unwrap().read_to_string(&mut text).unwrap();
+        text
+    }
+
+    fn signal(&self, signal: Signal) {
+        kill(Pid::from_raw(self.child.id().cast_signed()), signal).unwrap();
+    }
+
+    fn send(mut self, line: &str) -> Self {
+        writeln!(self.child.stdin.as_mut().unwrap(), "{line}").unwrap();
+        self
+    }
+
+    /// Checks that nothing else was printed or is left behind. Returns standard error.
+    fn end(mut self, code: i32) -> String {
+        let (stderr, mut rest) = (self.stderr(), String::new());
+        self.stdout.read_to_string(&mut rest).unwrap();
+        assert_eq!((self.child.wait().unwrap().code(), rest.as_str()), (Some(code), ""), "{stderr}");
+        assert_eq!(fs::read_dir(self.temporary.path()).unwrap().count(), 0);
+        stderr
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        drop(self.child.kill());
+        drop(self.child.wait());
+    }
+}
+
+fn plain_broker() -> String {
+    crate::proxy_recording::broker().to_string()
+}
+
+fn mode(path: &Path) -> u32 {
+    fs::metadata(path).unwrap().permissions().mode() & 0o777
+}
+
+/// A broker with TLS, and a folder with its `ca.pem`.
+fn secure_broker() -> (Broker, TempDir) {
+    let (authority, folder) = (Authority::new("Test CA"), tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("ca.pem"), authority.pem()).unwrap();
+    (Broker::bootstrap(Some(authority.server("localhost", 4000, false))), folder)
+}
+
+#[test]
+fn gives_the_command_a_private_copy_and_reports_on_it() {
+    let (broker, folder) = secure_broker();
+    let settings = "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.ca.location=ca.pem\nsasl.password=sesame\n";
+    fs::write(folder.path().join("a.conf"), settings).unwrap();
+    let script = ["--", "sh", "-c", "echo $4; echo $2; read code; exit $code", "sh"];
+    let options = ["--command-config", "a.conf", "--bootstrap-server", &format!("localhost:{}", broker.port)];
+    let mut run = Run::start(folder.path(), &[&script, &options]);
+    let mut client = run.connect();
+    let copy = run.line();
+    let copy = Path::new(&copy);
+    let address = client.peer_addr().unwrap();
+    let expected = format!("{}\nbootstrap.servers={address}\n", settings.replace("SASL_SSL", "SASL_PLAINTEXT"));
+    assert_eq!(fs::read_to_string(copy).unwrap(), expected);
+    assert!(copy.ends_with("a.conf") && copy.starts_with(run.temporary.path()));
+    assert_eq!((mode(copy), mode(copy.ancestors().nth(2).unwrap())), (0o600, 0o700));
+    metadata(&mut client, &mut broker.accept(), &[(1, broker.port)]);
+    drop(client);
+
+    let report = run.send("7").end(7);
+    assert!(report.contains("Examined 2 messages of 1 client") && !report.contains("sesame"), "{report}");
+    assert_eq!(fs::read_to_string(folder.path().join("a.conf")).unwrap(), settings);
+}
+
+#[test]
+fn redirects_frameworks_with_variables() {
+    let (broker, folder) = secure_broker();
+    let settings = format!(
+        "spring.kafka.producer.bootstrap-servers=localhost:{}\nspring.kafka.security.protocol=SSL\n\
+         spring.kafka.ssl.trust-store-location=file:ca.pem\n",
+        broker.port
+    );
+    fs::write(folder.path().join("application.properties"), settings).unwrap();
+    let script = "echo $SPRING_KAFKA_PRODUCER_BOOTSTRAP_SERVERS; echo $SPRING_KAFKA_SECURITY_PROTOCOL; read code";
+    let mut run =
+        Run::start(folder.path(), &[&["--client-config", "application.properties", "--", "sh", "-c", script]]);
+    metadata(&mut run.connect(), &mut broker.accept(), &[]);
+    assert_eq!(run.line(), "PLAINTEXT");
+    run.send("").end(0);
+}
+
+#[test]
+fn replaces_only_the_address_of_a_plain_broker() {
+    let broker = plain_broker();
+    let script = "echo $0 $1 ${KAFKA_SECURITY_PROTOCOL-unset} $(cat $KCAT_CONFIG)";
+    let mut run =
+        Run::start(Path::new("."), &[&[&broker, "--", "sh", "-c", script, &format!("--kafka={broker}"), "a:1"]]);
+    let line = run.line();
+    let address = line.rsplit('=').next().unwrap();
+    assert!(address != broker && line == format!("--kafka={address} a:1 unset bootstrap.servers={address}"), "{line}");
+    assert!(run.end(0).contains("no client has connected"));
+}
+
+#[test]
+fn passes_signals_on_and_removes_the_copy() {
+    let broker = plain_broker();
+    for (signal, trap, code) in [(Signal::SIGTERM, "", 143), (Signal::SIGUSR1, "trap 'exit 5' USR1;", 5)] {
+        let script = format!("{trap} echo $KCAT_CONFIG; while :; do sleep 0.1; done");
+        let mut run = Run::start(Path::new("."), &[&[&broker, "--", "sh", "-c", &script]]);
+        assert!(Path::new(&run.line()).is_file());
+        run.signal(signal);
+        assert!(run.end(code).contains("No Kafka messages"));
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn leaves_ctrl_c_to_the_terminal() {
+    // In a session of its own, the command gets only what the proxy passes on.
+    let script = "trap 'exit 3' INT; trap 'exit 4' TERM; echo started; while :; do sleep 0.1; done";
+    let terminal = nix::pty::openpty(None, None).unwrap();
+    let mut command = Command::new("setsid");
+    command.args([
+        "--ctty",
+        env!("CARGO_BIN_EXE_kafkascope"),
+        "proxy",
+        &plain_broker(),
+        "--",
+        "setsid",
+        "sh",
+        "-c",
+        script,
+    ]);
+    let mut child = command.stdin(terminal.slave).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    assert_eq!(BufReader::new(child.stdout.take().unwrap()).lines().next().unwrap().unwrap(), "started");
+    let mut keyboard = fs::File::from(terminal.master);
+    keyboard.write_all(b"\x03").unwrap();
+    // The echo follows the signal.
+    keyboard.read_exact(&mut [0; 2]).unwrap();
+    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(4));
+}
+
+#[test]
+fn is_a_gate() {
+    let folder = tempfile::tempdir().unwrap();
+    // The client is refused, unless the error code is 0.
+    let run = |error: i16, options: &[&str], own_code: &str| {
+        let server = Broker::bootstrap(None);
+        let address = format!("127.0.0.1:{}", server.port);
+        let mut run = Run::start(folder.path(), &[&[&address, "--fail-on", "warning"], options, &CLIENT]);
+        let (mut client, mut broker) = (run.connect(), server.accept());
+        pass(&mut client, &mut broker, &request("SaslAuthenticate", 2, 1, &json!({})));
+        pass(&mut broker, &mut client, &response("SaslAuthenticate", 2, 1, &json!({ "errorCode": error })));
+        run.send(own_code)
+    };
+    assert!(run(0, &[], "0").end(0).contains("no problems found"));
+    assert!(run(58, &["-w", "a.pcapng"], "0").end(1).contains("\ncheck --explain NAME says more"));
+    run(58, &[], "9").end(9);
+    let known = crate::stdout(&["check", "--format", "json", folder.path().join("a.pcapng").to_str().unwrap()]);
+    fs::write(folder.path().join("known.json"), known).unwrap();
+    assert!(!run(58, &["--baseline", "known.json", "-o", "report.txt"], "0").end(0).contains("Examined"));
+    assert!(fs::read_to_string(folder.path().join("report.txt")).unwrap().contains("of the baseline not shown"));
+
+    let log = Run::start(folder.path(), &[&[&plain_broker(), "--fail-on", "error", "--", "true"]]).end(2);
+    assert!(log.contains("no client has connected") && log.contains("cannot judge"), "{log}");
+}
+
+#[test]
+fn waits_for_a_broker_but_not_forever() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let run = Run::start(Path::new("."), &[&[&address, "--wait", "5m", "--", "true"]]);
+    drop(listener.accept());
+    answer_probe(&mut listener.accept().unwrap().0);
+    let log = run.end(0);
+    assert!(log.contains("no broker is up yet") && log.contains("the proxy is ready"), "{log}");
+
+    // A port that is in use, but not for listening.
+    let holder = TcpStream::connect(address).unwrap();
+    let closed = holder.local_addr().unwrap().to_string();
+    let log = Run::start(Path::new("."), &[&[&closed, "--wait", "1ms", "--", "false"]]).end(1);
+    assert!(log.contains("started anyway") && !log.contains("is ready"), "{log}");
+}
+
+#[test]
+fn refuses_what_it_cannot_do_before_it_starts_the_command() {
+    let (folder, broker) = (tempfile::tempdir().unwrap(), plain_broker());
+    for (name, text) in [("a.conf", "client.id=a"), ("known.json", "[]"), ("a.yml", "spring:\n  kafka:\n")] {
+        fs::write(folder.path().join(name), text).unwrap();
+    }
+    let echo = ["--", "echo", "--command-config", "a.conf"];
+    for (options, command, expected) in [
+        (&["-c", "1"][..], &echo[..], "--count can't be used"),
+        (&["--duration", "1s"], &echo, "cannot be used with"),
+        (&["--list"], &echo, "cannot be used with"),
+        (&["--fail-on", "note"], &[], "<COMMAND>"),
+        (&["-X", "sesame"], &echo, "-X needs KEY=VALUE"),
+        (&["--client-config", "a.yml"], &echo, "YAML isn't supported"),
+        (&["-o", "a.conf"], &echo, "it is the input"),
+        (&["-o", "known.json", "--baseline", "known.json"], &echo, "it is the input"),
+        (&["-o", "missing/report.txt"], &echo, "no such folder"),
+        (&[], &["--", "echo", "--producer.config=a.conf", "--consumer.config=a.yml"], "two settings files"),
+        (&["-X", "securty.protocol=SSL"], &["--", "./missing"], "did you mean"),
+        (&[], &["--", "./missing"], "cannot run ./missing"),
+    ] {
+        let error = Run::start(folder.path(), &[&[&broker], options, command]).end(2);
+        assert!(error.contains(expected) && !error.contains("sesame"), "{error}");
+    }
+}
