@@ -72,7 +72,7 @@ impl Broker {
 
 pub(super) fn answer_probe(stream: &mut (impl Read + Write)) {
     let probe = decode_request(&read_frame(stream)).unwrap();
-    assert!(probe.faults().is_empty() && probe.to_json()["api"] == "ApiVersions", "{}", probe.to_json());
+    assert!(probe.faults().is_empty() && probe.to_json()["header"]["requestApiKey"] == 18, "{}", probe.to_json());
     stream.write_all(&response("ApiVersions", 0, 1, &json!({}))).and_then(|()| stream.flush()).unwrap();
 }
 
