@@ -187,11 +187,13 @@ fn leaves_ctrl_c_to_the_terminal() {
 #[test]
 fn is_a_gate() {
     let folder = tempfile::tempdir().unwrap();
+    // One for all runs, because a baseline may name it.
+    let server = Broker::start(None);
+    let address = format!("127.0.0.1:{}", server.port);
     // The client is refused, unless the error code is 0.
     let run = |error: i16, options: &[&str], own_code: &str| {
-        let server = Broker::bootstrap(None);
-        let address = format!("127.0.0.1:{}", server.port);
         let mut run = Run::start(folder.path(), &[&[&address, "--fail-on", "warning"], options, &CLIENT]);
+        answer_probe(&mut server.accept());
         let (mut client, mut broker) = (run.connect(), server.accept());
         pass(&mut client, &mut broker, &request("SaslAuthenticate", 2, 1, &json!({})));
         pass(&mut broker, &mut client, &response("SaslAuthenticate", 2, 1, &json!({ "errorCode": error })));
