@@ -168,6 +168,7 @@ fn keeps_each_return_of_a_fault() {
         let files = captures(folder);
         let checked =
             stdout(&[&["check"][..], &files.iter().map(|it| it.to_str().unwrap()).collect::<Vec<_>>()].concat());
+        let checked = checked.replace("--all shows everything; ", "").replace("--explain NAME", "check --explain NAME");
         let report = fs::read_to_string(folder.join("report.txt")).unwrap();
         let (live, later) = report.split_once("--- In the kept files").unwrap();
         assert!(live.contains("[broker-outage]") && !live.contains("packets "), "{report}");

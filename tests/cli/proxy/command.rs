@@ -13,7 +13,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::broker::{Authority, Broker, answer_probe};
-use super::{connect, metadata, pass, request, response};
+use super::{assert_closed, connect, metadata, pass, request, response};
 
 /// Prints the proxy's address, and ends with the code that it reads.
 const CLIENT: [&str; 4] = ["--", "sh", "-c", "echo $KAFKA_BOOTSTRAP_SERVERS; read code; exit $code"];
@@ -197,6 +197,9 @@ fn is_a_gate() {
         let (mut client, mut broker) = (run.connect(), server.accept());
         pass(&mut client, &mut broker, &request("SaslAuthenticate", 2, 1, &json!({})));
         pass(&mut broker, &mut client, &response("SaslAuthenticate", 2, 1, &json!({ "errorCode": error })));
+        // If the broker closed first, that would be another finding.
+        drop(client);
+        assert_closed(&mut broker);
         run.send(own_code)
     };
     assert!(run(0, &[], "0").end(0).contains("no problems found"));
