@@ -199,7 +199,7 @@ fn steadily_growing_lag_is_reported_once() {
     let slowly = example("growing-lag").into_iter().map(|(time, ip)| {
         let [seconds, fraction] = [0, 4].map(|at| u64::from(u32::from_le_bytes(time[at..at + 4].try_into().unwrap())));
         let later = (seconds % 100_000 * 1_000_000 + fraction) * 10;
-        (((later % 1_000_000) << 32 | later / 1_000_000).to_le_bytes(), ip)
+        ((((later % 1_000_000) << 32) | (later / 1_000_000)).to_le_bytes(), ip)
     });
     session.send(&slowly.collect(), 0);
     let (_, output, _) = session.end();

@@ -57,12 +57,12 @@ impl ClientCommand {
         paths.dedup();
         match paths.as_slice() {
             [path] if !command.files.iter().any(|file| file.is_at(path)) => {
-                command.files.push(SettingsFile::read(path)?)
+                command.files.push(SettingsFile::read(path)?);
             }
             [one, other, ..] => {
-                let names = sanitize(&format!("{} and {}", one.display(), other.display()));
+                let both = sanitize(&format!("{} and {}", one.display(), other.display()));
                 return Err(format!(
-                    "the command has two settings files, {names}; the proxy serves one client's settings"
+                    "the command has two settings files, {both}; the proxy serves one client's settings"
                 ));
             }
             _ => {}

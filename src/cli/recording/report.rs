@@ -67,7 +67,7 @@ impl<'r> Reporter<'r> {
         }
         let extension = kept.files.first().and_then(|path| path.extension());
         let pattern = sanitize(&extension.map_or("*_[0-9]*".to_owned(), |it| format!("*.{}", it.display())));
-        let examined = self.examine(incident, kept, names);
+        let examined = self.examine(incident, kept, &names);
         let examined =
             examined.unwrap_or_else(|error| format!("They can't be read: {}\n", sanitize(&error.to_string())));
         let text = format!("{}\n--- In the kept files ({command} {pattern}) ---\n{examined}", self.findings(incident));
@@ -85,7 +85,7 @@ impl<'r> Reporter<'r> {
     }
 
     /// What the files lack, their description and their findings. Unlike the live ones, these cite the right numbers.
-    fn examine(&self, incident: &Incident, kept: &Kept, topics: TopicNames) -> anyhow::Result<String> {
+    fn examine(&self, incident: &Incident, kept: &Kept, topics: &TopicNames) -> anyhow::Result<String> {
         let mut captures = Captures::open(&kept.files, Reread::No)?;
         let mut text = Vec::new();
         if let Some(first) = captures.peek_time()? {
@@ -101,7 +101,7 @@ impl<'r> Reporter<'r> {
         writeln!(text)?;
         let catalog = self.options.decoding.catalog;
         let input = CaptureInput {
-            topics: topic_sources::looking_ahead(&topics, &captures, catalog, &self.conversation, &self.keys),
+            topics: topic_sources::looking_ahead(topics, &captures, catalog, &self.conversation, &self.keys),
             captures,
             catalog,
             options: self.conversation.clone(),

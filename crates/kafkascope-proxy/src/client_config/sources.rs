@@ -38,13 +38,13 @@ impl Sources<'_> {
     /// Returns the properties of the file, plus all other settings under Kafka's own keys. What is ambiguous becomes
     /// an error when it is used.
     pub(super) fn merge(&self, file: &Properties) -> Properties {
-        let mut entries = Vec::from_iter(known(file.entries()));
+        let mut entries: Vec<_> = known(file.entries()).collect();
         // Clients that read Kafka's own keys don't read variables, which may then be about another cluster.
         if entries.iter().all(|entry| entry.key.prefixed.is_some()) {
             let variables = known(pairs(self.environment.unwrap_or_default()));
             entries.extend(variables.filter(|entry| entry.key.prefixed.is_some()));
         }
-        let options = Vec::from_iter(known(pairs(&self.options)));
+        let options: Vec<_> = known(pairs(&self.options)).collect();
         let profile = entries.iter().chain(&options).rfind(|it| it.key.name == PROFILE && it.key.profiles.is_none());
         let mut merged = file.clone();
         self.add_prefixed(&mut merged, file, &entries, profile.map(|entry| entry.value));

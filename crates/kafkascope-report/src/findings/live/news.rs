@@ -41,7 +41,7 @@ pub(super) struct Reported {
     rounds: u64,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 struct Known {
     /// As last reported.
     severity: Severity,
