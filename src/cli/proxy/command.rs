@@ -29,7 +29,7 @@ use crate::cli::filter::{self, FormatTraits};
 use crate::cli::recording::Recording;
 use crate::cli::{check, input, topics, values};
 
-/// Time in which the last bytes of a command are forwarded. Only a process that it has left behind needs all of it.
+/// Timeout for forwarding data after the command exits. Only reached if a child process keeps a connection open.
 const LAST_BYTES: Duration = Duration::from_secs(2);
 const REMEDY: &str = "the command has to take its brokers from its arguments, a file that they name, or \
                       KAFKA_BOOTSTRAP_SERVERS";
@@ -54,7 +54,7 @@ pub(super) fn run(
     drop(readiness);
     super::record(&mut feed, recording.as_ref(), common)?;
 
-    // Before the copies exist, so that no signal leaves them behind.
+    // Catch signals first, so that the copies are always removed.
     let mut signals = Signals::catch().context("cannot handle signals")?;
     let redirected = client.redirect(&Redirect { bootstrap: proxy.address.to_string(), protocol }, proxy.brokers());
     let Redirected { mut command, folder } = redirected.context("cannot write a temporary copy of the settings")?;

@@ -59,7 +59,7 @@ impl Run {
         self
     }
 
-    /// Checks that nothing else was printed or is left behind. Returns standard error.
+    /// Checks that there is no further output and that no files remain. Returns standard error.
     fn end(mut self, code: i32) -> String {
         let (stderr, mut rest) = (self.stderr(), String::new());
         self.stdout.read_to_string(&mut rest).unwrap();
