@@ -99,6 +99,23 @@ fn baselines_suppress_known_findings() {
     kafkascope(&["check", "--baseline", known, &file]).assert().code(2);
 }
 
+/// One capture shows a lag in the fetches, and the next one in the commits.
+#[test]
+fn baselines_match_other_signs_of_the_same_problem() {
+    for (name, signs) in [
+        ("growing-lag", ["api=Fetch", "api in {Fetch, OffsetCommit}"]),
+        ("poll-timeout", ["api=LeaveGroup", "api in {LeaveGroup, ConsumerGroupHeartbeat}"]),
+    ] {
+        let (file, known) = (capture(&format!("{name}.pcap")), tempfile::NamedTempFile::new().unwrap());
+        let saved = stdout(&["check", "-q", "--format", "json", &file]);
+        for (sign, is_known) in [(signs[0], true), (signs[1], true), ("api=Produce", false)] {
+            fs::write(&known, saved.replace(signs[0], sign).replace(signs[1], sign)).unwrap();
+            let text = stdout(&["check", "-q", "--all", "--baseline", known.path().to_str().unwrap(), &file]);
+            assert_eq!(!text.contains(&format!("[{name}]")), is_known, "{sign}: {text}");
+        }
+    }
+}
+
 /// Four of the clients `worker-N` lose their sessions.
 #[test]
 fn baselines_match_findings_about_more_or_fewer_instances() {

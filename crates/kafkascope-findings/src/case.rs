@@ -28,6 +28,8 @@ pub(crate) struct Case {
     pub figures: Vec<(&'static str, Figure)>,
     pub variant: Cow<'static, str>,
     pub conditions: String,
+    /// All conditions that the same problem can have, depending on which of its signs were captured.
+    pub signs: &'static [&'static str],
     pub listed: Listed,
     pub also: Subject,
     pub extent: i64,
@@ -59,6 +61,7 @@ impl Cases {
             figures: Vec::new(),
             variant: Cow::Borrowed(""),
             conditions: String::new(),
+            signs: &[],
             listed: Listed::default(),
             also: Subject::ALL,
             extent: 0,
@@ -91,6 +94,12 @@ impl Case {
     ) -> &mut Self {
         self.listed = Listed { items: items.collect(), separator, end };
         self.filter(start)
+    }
+
+    /// Makes it one problem for baselines and `live`, whichever of these conditions its filter has.
+    pub(crate) fn signs(&mut self, conditions: &'static [&'static str]) -> &mut Self {
+        self.signs = conditions;
+        self
     }
 
     /// Says how bad it is, if the count doesn't. A finding about several instances describes the worst.

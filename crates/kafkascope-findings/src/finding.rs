@@ -31,6 +31,8 @@ pub struct Finding {
     pub client: Option<String>,
     /// Selects the messages that it is about.
     pub filter: String,
+    /// Like the filter, but the same whichever signs of the problem were seen so far.
+    pub key: String,
     /// Tells apart findings with the same name and filter.
     pub kind: Option<&'static str>,
     pub evidence: Vec<Citation>,
@@ -52,8 +54,8 @@ pub struct Finding {
 /// How a case is recognized in the findings of another capture, which may be about more or fewer instances.
 #[derive(Debug, Clone)]
 pub struct Identity {
-    /// The filter of a finding about it alone, and of one about its whole family.
-    pub filters: [String; 2],
+    /// The filter of a finding about it alone, and of one about its whole family, for each of its signs.
+    pub filters: Vec<String>,
     /// They go on with a list of what occurred, which may differ.
     pub have_list: bool,
     pub severity: Severity,
@@ -92,8 +94,11 @@ impl Finding {
         let has_one_name = others
             .iter()
             .all(|other| other.subject.client_id().is_some() && other.subject.client == case.subject.client);
-        let family_filter =
-            family.map_or_else(|| filter(case.subject, case, names), |family| family.filter(case, names));
+        let filter_of = |family: Option<Family<'_>>, conditions: &str| {
+            family.map_or_else(|| filter(case.subject, conditions, names), |it| it.filter(case, conditions, names))
+        };
+        let named_family = family.filter(|_| !has_one_name);
+        let signs = if case.signs.is_empty() { &[&*case.conditions] } else { case.signs };
         let mut summary = fill(info.summary(&case.variant));
         if let Some((family, host)) = family.zip(case.subject.host).filter(|_| !others.is_empty()) {
             let count = others.len() + 1;
@@ -120,7 +125,10 @@ impl Finding {
         let advice = info.advice(&case.variant);
         let first_step = (!info.first_step.is_empty()).then(|| fill(&info.first_step));
         let identity = |case: &Case| Identity {
-            filters: [filter(case.subject, case, names), family_filter.clone()],
+            filters: signs
+                .iter()
+                .flat_map(|sign| [filter(case.subject, sign, names), filter_of(family, sign)])
+                .collect(),
             have_list: !case.listed.items.is_empty(),
             severity: case.severity,
         };
@@ -137,7 +145,8 @@ impl Finding {
             caused_by,
             client: case.subject.client.filter(|_| has_one_name).map(|client| names.client(client)),
             cases: all().map(identity).collect(),
-            filter: if has_one_name { filter(case.subject, case, names) } else { family_filter } + &list,
+            filter: filter_of(named_family, &case.conditions) + &list,
+            key: filter_of(named_family, signs.first().copied().unwrap_or_default()),
             kind: case.kind,
             subject: Subject {
                 group: case.subject.group.or(case.also.group),

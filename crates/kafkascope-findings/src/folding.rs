@@ -31,10 +31,10 @@ impl<'n> Family<'n> {
     }
 
     /// The filter of a case for the whole family.
-    pub(crate) fn filter(self, case: &Case, names: &Symbols) -> String {
-        let rest = filter(case.subject.without_client(), case, names);
+    pub(crate) fn filter(self, case: &Case, conditions: &str, names: &Symbols) -> String {
+        let rest = filter(case.subject.without_client(), conditions, names);
         match self {
-            Self::Id(_) => filter(case.subject, case, names),
+            Self::Id(_) => filter(case.subject, conditions, names),
             Self::Numbered(stem) => format!("client_id={} {rest}", literal(&pattern(stem))).trim_end().to_owned(),
             Self::Hosts if rest.is_empty() => case.also.filter(names),
             // Without the broker, a baseline would accept the same problem with any other one.
@@ -49,8 +49,8 @@ pub(crate) fn pattern(stem: &[u8]) -> String {
     format!("{}*", pattern_of(stem).trim_end_matches('*'))
 }
 
-pub(crate) fn filter(subject: Subject, case: &Case, names: &Symbols) -> String {
-    format!("{} {}", subject.filter(names), case.conditions).trim().to_owned()
+pub(crate) fn filter(subject: Subject, conditions: &str, names: &Symbols) -> String {
+    format!("{} {conditions}", subject.filter(names)).trim().to_owned()
 }
 
 /// Groups cases, each given with its position and the name of its cause. Groups and their cases stay in order.

@@ -4,17 +4,18 @@ use kafkascope_analysis::model::Growth;
 
 use crate::prelude::*;
 
+const FETCHES: &str = "api=Fetch";
+const COMMITS: &str = "api in {Fetch, OffsetCommit}";
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let mut fetched: Vec<_> = cx.ledger.sessions.lags().map(|lag| (lag, "api=Fetch")).collect();
+    let mut fetched: Vec<_> = cx.ledger.sessions.lags().map(|lag| (lag, FETCHES)).collect();
     // The partition that was answered first is cited.
     fetched.sort_by_key(|((.., trend), _)| {
         trend.messages.citations.first().map(|it| (it.message, it.field.as_ref().map(|it| it.offset)))
     });
     let committed = cx.ledger.commit_lags.rows().map(|((_, instance, place), trend)| (*instance, *place, trend));
     let (mut topics, min) = (Ordered::default(), cx.seconds());
-    for ((instance, place, trend), filter) in
-        fetched.into_iter().chain(committed.map(|lag| (lag, "api in {Fetch, OffsetCommit}")))
-    {
+    for ((instance, place, trend), filter) in fetched.into_iter().chain(committed.map(|lag| (lag, COMMITS))) {
         let Some(growth) = trend.growth().filter(|growth| growth.duration >= min) else { continue };
         let topic = topics.entry((Subject::of(instance).topic(place.0), filter));
         let (tally, partitions, sum) = topic.or_insert_with(|| (trend.messages.clone(), 0_u64, Growth::default()));
@@ -24,7 +25,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     }
     for ((subject, filter), (tally, partitions, Growth { from, to, duration })) in topics {
         if to.abs_diff(from) >= cx.threshold("records") {
-            let case = cases.add(subject, &tally).filter(filter).rank(0).with("partitions", partitions);
+            let case = cases.add(subject, &tally).filter(filter).signs(&[FETCHES, COMMITS]);
+            case.rank(0).with("partitions", partitions);
             case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
         }
     }

@@ -4,6 +4,8 @@ use crate::prelude::*;
 
 /// What the Java client says when it leaves (KIP-800).
 const REASON: &[u8] = b"poll timeout has expired";
+const STATED: &str = "api=LeaveGroup";
+const INFERRED: &str = "api in {LeaveGroup, ConsumerGroupHeartbeat}";
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance, reason), departures) in cx.members.departures.rows() {
@@ -11,13 +13,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         // librdkafka fetches in the background, so only the time when it leaves speaks for it.
         let is_silent = departures.without_fetches == tally.count;
         let case = if cx.bytes(*reason).windows(REASON.len()).any(|part| part == REASON) {
-            cases.add(subject, tally).filter("api=LeaveGroup")
+            cases.add(subject, tally).filter(STATED)
         } else if departures.returns > u64::from(!is_silent) && cx.may_have(tally, Some(*group), "max.poll.interval.ms")
         {
-            cases.add(subject, tally).filter("api in {LeaveGroup, ConsumerGroupHeartbeat}").variant("inferred")
+            cases.add(subject, tally).filter(INFERRED).variant("inferred")
         } else {
             continue;
         };
+        case.signs(&[STATED, INFERRED]);
         case.with("interval", departures.poll_interval.map(Duration)).with("is_silent", is_silent);
     }
 }

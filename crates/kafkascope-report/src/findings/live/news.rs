@@ -9,7 +9,7 @@ pub const QUIET: i64 = 60 * Time::SECOND;
 /// Findings are reported again when they concern this many times more messages.
 const GROWTH: u64 = 10;
 
-/// What stays the same while a finding grows: its name, kind and filter.
+/// What stays the same while a finding grows: its name, kind and [`Finding::key`].
 pub type Key = (&'static str, Option<&'static str>, String);
 
 /// A finding that applies now.
@@ -64,7 +64,7 @@ impl Reported {
         let has_turned = std::mem::replace(&mut self.turns, turns) != turns;
         self.rounds += 1;
         let alert = |finding: Finding| {
-            let key = (finding.info.name, finding.kind, finding.filter.clone());
+            let key = (finding.info.name, finding.kind, finding.key.clone());
             let (times, severity, count) = (finding.times.unwrap_or((now, now)), finding.severity, finding.count);
             let fresh = Known { severity, count, times, latest: (times.0, count), seen: now, round: self.rounds };
             let (news, times) = if let Some(known) = self.known.get_mut(&key) {
