@@ -100,21 +100,22 @@ fn host_with(program: &std::path::Path) -> Host {
 }
 
 #[test]
-fn captures_all_but_its_own_connection() {
+fn captures_all_but_the_port_of_sshd() {
     let (expected, turns) = reference();
     let run = |program: PathBuf| {
         let host = host_with(&program);
-        // Both connections have the same hosts, the same port on the server, and Kafka messages.
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let server = listener.local_addr().unwrap();
-        let [own, other] = [(); 2].map(|()| (TcpStream::connect(server).unwrap(), listener.accept().unwrap().0));
-        let [own_port, other_port] = [&own, &other].map(|(client, _)| client.local_addr().unwrap().port());
+        // Both have Kafka messages. The first stands for the connection of another capture.
+        let [ssh, other] = [(); 2].map(|()| {
+            let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+            (TcpStream::connect(listener.local_addr().unwrap()).unwrap(), listener.accept().unwrap().0)
+        });
+        let [ssh_port, other_port] = [&ssh, &other].map(|(client, _)| client.peer_addr().unwrap().port());
         let mut command = host.kafkascope();
-        command.env("SSH_CONNECTION", format!("::ffff:127.0.0.1 {own_port} ::ffff:127.0.0.1 {}", server.port()));
-        let filter = format!("tcp src port {0} or tcp dst port {0} or (vlan and port {0})", server.port());
+        command.env("SSH_CONNECTION", format!("::ffff:127.0.0.1 1 ::ffff:127.0.0.1 {ssh_port}"));
+        let filter = format!("tcp port {other_port} or tcp port {ssh_port} or (vlan and port {ssh_port})");
         let arguments = ["--ssh", "broker7", LOOPBACK, &filter, "--export"];
         let running = Running::start_at(&mut command, &arguments, &host.path("recorded"));
-        replay_over(&turns, own);
+        replay_over(&turns, ssh);
         replay_over(&turns, other);
         let (output, lines) = running.end();
         let error = String::from_utf8(output.stderr).unwrap();
@@ -151,10 +152,19 @@ fn arguments_stay_data_and_drops_are_reported() {
     assert!(output.status.success() && error.contains("7 packets dropped by kernel"), "{error}");
     let arguments = host.read("arguments");
     assert!(arguments.contains(&format!("\0-i\0{interface}\0")), "{arguments}");
-    assert!(arguments.contains("\0--\0not (src ::1 ") && arguments.ends_with(&format!(" and ({filter})\0")));
+    assert!(arguments.contains("\0--\0not tcp port 22 and ") && arguments.ends_with(&format!(" and ({filter})\0")));
     assert!(!host.path("made").exists() && host.path("ended").exists());
     let arguments = host.read("ssh.arguments");
     assert!(arguments.starts_with("-T\n") && arguments.ends_with("\n--\nbroker7\nsh\n"), "{arguments}");
+}
+
+#[test]
+fn overrides_settings_that_prevent_a_command() {
+    let host = Host::idle();
+    host.start(&[]).end();
+    let arguments = host.read("ssh.arguments");
+    let expected = "-oIgnoreUnknown=*\n-oSessionType=default\n-oStdinNull=no\n-oForkAfterAuthentication=no\n";
+    assert!(arguments.contains(expected), "{arguments}");
 }
 
 #[test]

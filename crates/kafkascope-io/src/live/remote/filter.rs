@@ -1,22 +1,13 @@
-//! Keeps the SSH connection out of a capture. Otherwise, each packet that it carries would be captured again.
+//! Keeps SSH out of a capture. Otherwise, each packet that it carries would be captured again.
 
-use std::net::IpAddr;
-
-/// A filter for all packets but those of a connection, which is given like `SSH_CONNECTION`: address and port of the
-/// client, and of the server.
+/// A filter for all packets but those of sshd's port, which is the last of the four words of `SSH_CONNECTION`. If only
+/// one connection were excluded, two captures of a host would feed each other.
 pub(super) fn exclusion(connection: &str) -> Option<String> {
     let words: Vec<&str> = connection.split_whitespace().collect();
-    let [client, client_port, server, server_port] = words[..] else { return None };
-    let end = |address: &str, port: &str| {
-        // Packets have no zone, and an IPv4-mapped address stands for IPv4 packets.
-        let address = address.split('%').next()?.parse::<IpAddr>().ok()?.to_canonical();
-        Some((address, port.parse::<u16>().ok()?))
-    };
-    let (client, server) = (end(client, client_port)?, end(server, server_port)?);
-    let direction = |(source, source_port), (destination, destination_port)| {
-        format!("src {source} and tcp src port {source_port} and dst {destination} and tcp dst port {destination_port}")
-    };
-    Some(format!("not ({}) and not ({})", direction(client, server), direction(server, client)))
+    let [_, _, server, port] = words[..] else { return None };
+    // That is what sshd says without a socket.
+    let port = port.parse::<u16>().ok().filter(|_| server != "UNKNOWN")?;
+    Some(format!("not tcp port {port}"))
 }
 
 /// Refuses a filter that would close the parentheses that [`both`] puts around it.

@@ -16,7 +16,7 @@ use crate::live::LiveError;
 use crate::live::program::{Program, wait_for};
 
 /// Overrides what a user's settings may have for interactive logins. A terminal would damage the capture.
-const OPTIONS: [&str; 5] = [
+const OPTIONS: [&str; 9] = [
     "-T",
     "-oRemoteCommand=none",
     "-oClearAllForwardings=yes",
@@ -24,6 +24,11 @@ const OPTIONS: [&str; 5] = [
     "-oControlMaster=no",
     // A lost connection must not look like an idle interface.
     "-oServerAliveInterval=15",
+    // The next three are new in OpenSSH 8.7. This replaces the user's own list, so it has to cover that too.
+    "-oIgnoreUnknown=*",
+    "-oSessionType=default",
+    "-oStdinNull=no",
+    "-oForkAfterAuthentication=no",
 ];
 
 /// Starts the line after the output of a command, which has its exit code.

@@ -1,20 +1,9 @@
 use super::{check_host, filter};
 
 #[test]
-fn excludes_both_directions_of_one_connection() {
-    let expected = |client: &str, server: &str| {
-        Some(format!(
-            "not (src {client} and tcp src port 50000 and dst {server} and tcp dst port 22) and \
-             not (src {server} and tcp src port 22 and dst {client} and tcp dst port 50000)"
-        ))
-    };
-    for (connection, client, server) in [
-        ("10.0.0.1 50000 10.0.0.2 22", "10.0.0.1", "10.0.0.2"),
-        ("2001:db8::1 50000 2001:db8::2 22", "2001:db8::1", "2001:db8::2"),
-        ("fe80::1%eth0 50000 fe80::2%3 22", "fe80::1", "fe80::2"),
-        ("::ffff:10.0.0.1 50000 ::ffff:10.0.0.2 22", "10.0.0.1", "10.0.0.2"),
-    ] {
-        assert_eq!(filter::exclusion(connection), expected(client, server));
+fn excludes_the_port_of_sshd() {
+    for connection in ["10.0.0.1 50000 10.0.0.2 2222", "fe80::1%eth0 50000 fe80::2%3 2222"] {
+        assert_eq!(filter::exclusion(connection).unwrap(), "not tcp port 2222");
     }
     for connection in ["", "UNKNOWN 65535 UNKNOWN 65535", "::1 1 ::1", "::1 1 ::1 22)", "::1 1 ::1 22 or tcp"] {
         assert_eq!(filter::exclusion(connection), None, "{connection}");
