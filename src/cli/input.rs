@@ -11,6 +11,7 @@ use anyhow::{Context, bail};
 use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_base::time::Time;
+use kafkascope_io::live::RecordingError;
 use kafkascope_io::os::{progress, signals};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_report::format::{Format, FormatOptions};
@@ -159,7 +160,10 @@ fn process(
         selection: Selection::new(numbers.to_vec(), options.count),
         filter: filter.map(|filter| Matcher::new(Arc::new(filter), format_options.decoding)),
         jobs: options.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
-        on_damage: Box::new(|damage| common::log(&damage.to_string())),
+        on_damage: Box::new(|damage| match RecordingError::behind(&damage.error) {
+            Some(error) => common::log(&error.to_string()),
+            None => common::log(&damage.to_string()),
+        }),
     };
     let input = Input::Captures(Box::new(input));
     let summary = match &mut output {

@@ -92,8 +92,8 @@ impl Control for Stop {
         self.stop();
     }
 
-    fn drops(&self) -> Option<String> {
-        self.drops()
+    fn notes(&self) -> Vec<String> {
+        self.cause().into_iter().chain(self.drops()).collect()
     }
 }
 

@@ -51,9 +51,9 @@ pub(super) trait Control: Clone + Send + 'static {
         self.drain();
     }
 
-    /// Describes losses that the packets themselves don't show.
-    fn drops(&self) -> Option<String> {
-        None
+    /// What the packets themselves don't show: why it has ended, and losses.
+    fn notes(&self) -> Vec<String> {
+        Vec::new()
     }
 }
 
@@ -115,8 +115,8 @@ impl<'a> Session<'a> {
         if let Some(printing) = printing {
             let (captures, control) = open(Reread::No, Some(Arc::clone(&printing.is_interrupted)))?;
             let end = print(captures, printing, recording.as_ref(), arguments, common)?;
-            if let Some(drops) = control.drops() {
-                common::note(&drops, common);
+            for note in control.notes() {
+                common::note(&note, common);
             }
             return Ok(end);
         }

@@ -104,8 +104,8 @@ fn captures_only_the_namespace_until_its_process_ends() {
     container.0.kill().unwrap();
     let (output, lines) = running.wait();
     let error = String::from_utf8(output.stderr).unwrap();
-    assert_eq!((output.status.code(), lines.len()), (Some(3), expected.len()), "{error}");
-    assert!(error.contains(&format!("process {} has ended", container.pid())), "{error}");
+    assert_eq!((output.status.code(), lines.len()), (Some(0), expected.len()), "{error}");
+    assert!(error.contains(&format!("kafkascope: process {} has ended\n", container.pid())), "{error}");
 }
 
 #[test]

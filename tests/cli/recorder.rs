@@ -250,7 +250,7 @@ fn full_disk_ends_it_and_leaves_whole_files() {
     }
     let (code, _, errors) = session.end();
     assert_eq!(code, Some(3), "{errors}");
-    assert!(errors.contains("cannot write shop_00001.pcap: File too large"), "{errors}");
+    assert!(errors.contains("kafkascope: cannot write shop_00001.pcap: File too large"), "{errors}");
     let [folder] = session.incidents().try_into().unwrap();
     let kept = records(&folder);
     assert!(kept.len() > first && kept.len() < session.sent.len() && session.sent.starts_with(&kept));

@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-pub use error::{LiveError, is_other_source};
+pub use error::{LiveError, RecordingError, is_other_source};
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
@@ -167,7 +167,7 @@ impl Live {
         Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options)
     }
 
-    /// Starts a capture in the network namespace of a process. When the process ends, the feed ends with an error.
+    /// Starts a capture in the network namespace of a process. When the process ends, so does the feed.
     ///
     /// # Errors
     /// Like [`Live::start`], and when the user isn't allowed to enter the namespace.
@@ -287,6 +287,11 @@ impl Stop {
         capturing.stop();
     }
 
+    /// Why the capture has ended, if it didn't fail and wasn't asked to.
+    pub fn cause(&self) -> Option<String> {
+        lock(&self.0.cause).clone()
+    }
+
     /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
     pub fn drops(&self) -> Option<String> {
         if self.0.tool.reports_drops() {
@@ -313,7 +318,7 @@ impl Read for Feed {
             return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
         }
         if let Some(recorder) = &mut self.recorder {
-            recorder.take(buffer.get(..count).unwrap_or_default())?;
+            recorder.take(buffer.get(..count).unwrap_or_default()).map_err(RecordingError::wrap)?;
         }
         self.bytes = self.bytes.saturating_add(count as u64);
         if self.capturing.is_stopped() {
@@ -354,7 +359,7 @@ impl Feed {
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.recorder.as_mut().map_or(Ok(()), Recorder::finish)
+        self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)
     }
 }
 
@@ -405,8 +410,7 @@ impl Capturing {
             let cause = error::unusual(&self.program.notes()).map(|cause| format!(": {cause}")).unwrap_or_default();
             return Some(format!("the connection ended before the last packets arrived{cause}"));
         }
-        let has_failed = code != Some(0) && !self.is_stopped();
-        lock(&self.cause).take().or_else(|| has_failed.then(|| error::last_words(&self.program.notes())))
+        (code != Some(0) && !self.is_stopped()).then(|| error::last_words(&self.program.notes()))
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::io;
 
+use kafkascope_traffic::capture::CaptureError;
+
 use super::tool::Tool;
 use super::{EXIT_NAMESPACE, EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE};
 
@@ -84,6 +86,23 @@ impl LiveError {
             );
         }
         Self::CannotRun { program: tool.path().display().to_string(), message }
+    }
+}
+
+/// Packets can't be saved. Whoever reads the feed gets this as a read error.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct RecordingError(io::Error);
+
+impl RecordingError {
+    /// Finds it in an error of a live capture.
+    pub fn behind(error: &CaptureError) -> Option<&Self> {
+        let CaptureError::Io { source, .. } = error else { return None };
+        source.get_ref()?.downcast_ref()
+    }
+
+    pub(super) fn wrap(error: io::Error) -> io::Error {
+        io::Error::new(error.kind(), Self(error))
     }
 }
 
