@@ -123,7 +123,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "proxy" => &["read", "follow", "keylog", "check_checksums"],
         "list" => &["max_inflate", "verbose"],
         "records" => &["color", "names"],
-        "stats" | "check" => &["time", "verbose"],
+        "stats" | "check" | "describe" => &["time", "verbose"],
         "diff" => &["follow", "time", "verbose"],
         "slice" => &["color", "follow", "names", "show_secrets", "time", "verbose"],
         "show" | "explain" => &["color", "time"],

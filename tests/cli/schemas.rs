@@ -463,7 +463,7 @@ fn compares_folders() {
 
 #[test]
 fn reports_invalid_diff_arguments() {
-    let cases: [(&[&str], &str); 4] = [
+    let cases: [(&[&str], &str); 5] = [
         (&["Metadata"], "kafkascope: Metadata needs a second version, name or file to be compared with\n"),
         (
             &["MetadataRequest:99", "MetadataRequest:1"],
@@ -473,6 +473,7 @@ fn reports_invalid_diff_arguments() {
             &["Metadata", "one", "two"],
             "kafkascope: expected a name and two versions, as in: kafkascope schema diff Metadata 11 12\n",
         ),
+        (&["no/folder"], "kafkascope: cannot read no/folder: No such file or directory (os error 2)\n"),
         (
             &["nowhere.json", "Metadata"],
             "kafkascope: cannot read nowhere.json: No such file or directory (os error 2)\n",

@@ -80,7 +80,7 @@ pub(crate) struct FetchArgs {
     /// URL of the registry [default: that in the settings file]
     #[arg(value_name = "URL", value_parser = location())]
     pub(crate) url: Option<Location>,
-    /// Trust the CAs in this PEM file instead of the system's
+    /// Trust the CAs in this PEM or DER file instead of the system's
     #[arg(long, value_name = "FILE")]
     pub(crate) registry_ca: Option<PathBuf>,
     /// Settings file

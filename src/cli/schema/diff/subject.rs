@@ -1,6 +1,6 @@
 //! Resolves the arguments of `schema diff`.
 
-use std::path::Path;
+use std::path::{Path, is_separator};
 
 use anyhow::{Context, bail};
 use kafkascope_base::small_file::read_text;
@@ -100,7 +100,8 @@ fn subject(catalog: &Catalog, word: &str) -> anyhow::Result<Subject> {
     };
     let path = Path::new(name);
     let is_set = path.is_dir();
-    if !is_set && !path.is_file() && path.extension().is_none_or(|extension| extension != "json") {
+    let is_path = name.contains(is_separator) || path.extension().is_some_and(|extension| extension == "json");
+    if !is_set && !path.is_file() && !is_path {
         return named(catalog, name, version, word);
     }
     let files = if is_set { schema_files(path)? } else { vec![path.to_owned()] };
