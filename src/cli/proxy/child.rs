@@ -1,7 +1,9 @@
 //! Runs a command with the same terminal, and passes signals on to it.
 
-use std::io;
+use std::ffi::OsStr;
+use std::path::Path;
 use std::process::{Child, ExitStatus};
+use std::{env, io};
 
 pub(super) use self::imp::Signals;
 use crate::cli::common::End;
@@ -16,13 +18,21 @@ pub(super) fn end(status: ExitStatus) -> End {
     End::Command(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX))
 }
 
+/// Whether it is certain that there is no such program. Windows has more rules for finding one.
+pub(super) fn is_missing(program: &OsStr) -> bool {
+    if program.as_encoded_bytes().contains(&b'/') {
+        return cfg!(unix) && !Path::new(program).is_file();
+    }
+    cfg!(unix) && env::var_os("PATH").is_some_and(|path| !env::split_paths(&path).any(|it| it.join(program).is_file()))
+}
+
 #[cfg(unix)]
 mod imp {
     use kafkascope_io::os::signals::ignores_hangup;
     use nix::libc::siginfo_t;
     use nix::sys::signal::{Signal, kill};
     use nix::unistd::Pid;
-    use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
+    use signal_hook::consts::{SIGALRM, SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
     use signal_hook::iterator::SignalsInfo;
     use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
@@ -34,7 +44,7 @@ mod imp {
     impl Signals {
         pub(in crate::cli::proxy) fn catch() -> io::Result<Self> {
             let hangup = (ignores_hangup() == Some(false)).then_some(SIGHUP);
-            let signals = [SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
+            let signals = [SIGALRM, SIGCHLD, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ];
             SignalsInfo::new(signals.into_iter().chain(hangup)).map(Self)
         }
 

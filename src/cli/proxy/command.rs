@@ -50,6 +50,10 @@ pub(super) fn run(
     for warning in &warnings {
         common::log(warning);
     }
+    // Before -w creates or replaces a file.
+    if let Some(program) = arguments.command.first().filter(|program| child::is_missing(program)) {
+        bail!("cannot run {}: no such program", program.display());
+    }
     wait_for_broker(&mut readiness, arguments.wait, common)?;
     drop(readiness);
     super::record(&mut feed, recording.as_ref(), common)?;

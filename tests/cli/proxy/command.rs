@@ -147,7 +147,9 @@ fn replaces_only_the_address_of_a_plain_broker() {
 #[test]
 fn passes_signals_on_and_removes_the_copy() {
     let broker = plain_broker();
-    for (signal, trap, code) in [(Signal::SIGTERM, "", 143), (Signal::SIGUSR1, "trap 'exit 5' USR1;", 5)] {
+    for (signal, trap, code) in
+        [(Signal::SIGTERM, "", 143), (Signal::SIGALRM, "", 142), (Signal::SIGUSR1, "trap 'exit 5' USR1;", 5)]
+    {
         let script = format!("{trap} echo $KCAT_CONFIG; while :; do sleep 0.1; done");
         let mut run = Run::start(Path::new("."), &[&[&broker, "--", "sh", "-c", &script]]);
         assert!(Path::new(&run.line()).is_file());
