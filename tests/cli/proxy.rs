@@ -3,6 +3,7 @@
 mod broker;
 mod command;
 mod readiness;
+mod settings;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};

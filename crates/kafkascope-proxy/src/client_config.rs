@@ -8,6 +8,7 @@ mod jks;
 pub(super) mod key;
 mod pem;
 mod pkcs12;
+mod profiles;
 mod properties;
 mod sources;
 mod store;
@@ -49,7 +50,7 @@ pub struct ClientConfig {
 impl ClientConfig {
     /// Reads the settings and the files that they name. Errors are one line with the cause, and have no secrets.
     pub fn read(sources: &Sources<'_>) -> Result<Self, String> {
-        let Some(SettingsFile { path, bytes }) = sources.file else {
+        let Some(SettingsFile { path, bytes, .. }) = sources.file else {
             return Self::from_properties(&sources.merge(&Properties::default()), Path::new(""), Budget::FULL);
         };
         let name = sanitize(&path.display().to_string());
@@ -73,7 +74,7 @@ impl ClientConfig {
     }
 
     fn from_properties(properties: &Properties, folder: &Path, budget: Budget) -> Result<Self, String> {
-        let mut config = Self::default();
+        let mut config = Self { warnings: properties.warnings.clone(), ..Self::default() };
         if let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])? {
             config.bootstrap = Address::parse_list(list).map_err(|cause| format!("{key}: {cause}"))?;
         }

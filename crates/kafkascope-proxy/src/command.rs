@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use self::arguments::{Meaning, Place};
 use super::address::Address;
-use super::client_config::key::{self, BOOTSTRAP, Key, PROTOCOL};
+use super::client_config::key::{self, BOOTSTRAP, IMPORT, Key, PROTOCOL};
 use super::client_config::{Redirect, Setting, SettingsFile, Sources};
 
 const KCAT_CONFIG: &str = "KCAT_CONFIG";
@@ -33,6 +33,8 @@ pub struct ClientCommand {
     environment: Vec<Setting>,
     /// The one that the proxy reads is first.
     files: Vec<SettingsFile>,
+    /// Whether the command is known to read the last of them by itself.
+    has_file: bool,
 }
 
 /// A command that uses the proxy.
@@ -44,9 +46,17 @@ pub struct Redirected {
 
 impl ClientCommand {
     /// Reads the file that the command names, unless it is the one that the proxy was `given`.
-    pub fn new(words: Vec<OsString>, environment: Vec<Setting>, given: Option<SettingsFile>) -> Result<Self, String> {
+    pub fn new(
+        words: Vec<OsString>,
+        mut environment: Vec<Setting>,
+        given: Option<SettingsFile>,
+    ) -> Result<Self, String> {
+        for (name, value) in arguments::variables(&words).filter_map(|at| words.get(at)?.to_str()?.split_once('=')) {
+            environment.retain(|(other, _)| other != name);
+            environment.push((name.to_owned(), value.to_owned()));
+        }
         let places = arguments::places(&words);
-        let mut command = Self { words, places, environment, files: Vec::from_iter(given) };
+        let mut command = Self { words, places, environment, files: Vec::from_iter(given), has_file: false };
         let named = command.places.iter().filter(|place| place.meaning == Meaning::File);
         let mut paths: Vec<PathBuf> = named.map(|place| place.value(&command.words).into()).collect();
         if paths.is_empty() && command.is_kcat() {
@@ -55,6 +65,7 @@ impl ClientCommand {
         // For kcat, these mean that there is no file.
         paths.retain(|path| path != Path::new("-") && path != Path::new("none"));
         paths.dedup();
+        command.has_file = !paths.is_empty();
         match paths.as_slice() {
             [path] if !command.files.iter().any(|file| file.is_at(path)) => {
                 command.files.push(SettingsFile::read(path)?);
@@ -78,13 +89,33 @@ impl ClientCommand {
     /// The settings that the client would use without the proxy.
     pub fn sources(&self) -> Sources<'_> {
         let mut places = self.places.clone();
+        let variables = arguments::variables(&self.words);
+        places.retain(|place| !variables.contains(&place.word) && !self.is_overridden(*place));
         // An option for the servers takes precedence over a property, wherever it stands.
         places.sort_by_key(|place| place.meaning == Meaning::Bootstrap);
         let setting = |place: &Place| {
             Some((place.key(&self.words)?.to_owned(), place.value(&self.words).to_string_lossy().into_owned()))
         };
-        let options = places.iter().filter_map(setting).collect();
-        Sources { file: self.files.first(), environment: Some(&self.environment), options }
+        // kcat and Kafka's tools don't read the variables of frameworks.
+        let environment = if self.is_kcat() || self.has_file { &[] } else { self.environment.as_slice() };
+        Sources {
+            file: self.files.first(),
+            command_file: self.files.get(1),
+            environment: Some(environment),
+            arguments: places.iter().filter_map(setting).collect(),
+            options: Vec::new(),
+        }
+    }
+
+    /// kcat applies `-X` and `-F` in their order, and its default file after them.
+    fn is_overridden(&self, place: Place) -> bool {
+        let Some(key) = place.key(&self.words).and_then(Key::parse) else { return false };
+        let option = self.places.iter().rfind(|other| other.meaning == Meaning::File);
+        let is_before_file = self.has_file && option.is_none_or(|option| place.word < option.word);
+        self.is_kcat()
+            && is_before_file
+            && place.meaning != Meaning::Bootstrap
+            && self.files.last().is_some_and(|file| file.has(|other| other == key))
     }
 
     /// Writes the copies, and returns the command that uses them. `brokers` are those that the proxy stands for.
@@ -100,9 +131,13 @@ impl ClientCommand {
 
         let copy_of = |path: &Path| self.files.iter().zip(&copies).find(|(file, _)| file.is_at(path)).map(|it| it.1);
         let new_value = |key: Option<Key<'_>>, old: &OsStr| match key {
-            Some(key) => redirect.value(key.name).map(OsString::from),
-            None if are_brokers(old, brokers) => Some(redirect.bootstrap.clone().into()),
-            None => copy_of(Path::new(old)).map(OsString::from),
+            Some(key) if key.name != IMPORT => redirect.value(key.name).map(OsString::from),
+            _ if are_brokers(old, brokers) => Some(redirect.bootstrap.clone().into()),
+            // Spring names files by URL.
+            _ => match old.to_str().and_then(|text| text.strip_prefix("file:")) {
+                Some(path) => copy_of(Path::new(path)).map(|copy| format!("file:{}", copy.display()).into()),
+                None => copy_of(Path::new(old)).map(OsString::from),
+            },
         };
         let mut words = self.words.clone();
         for place in &self.places {

@@ -7,15 +7,17 @@ use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
 use kafkascope_io::os::files::find_same;
 
-use super::MAX_FILE;
 use super::key::{BOOTSTRAP, Key, PROTOCOL};
 use super::properties::{self, JAVA_KEYS};
+use super::{MAX_FILE, Setting, profiles};
 
 /// It is read only once, because it may be a pipe. It doesn't implement `Debug`, because it has passwords.
 #[derive(Default)]
 pub struct SettingsFile {
     pub path: PathBuf,
     pub(super) bytes: Vec<u8>,
+    /// Files that a framework may prefer to this one.
+    pub(super) variants: Vec<Self>,
 }
 
 /// What a client has to change to use the proxy.
@@ -38,9 +40,23 @@ impl Redirect {
 }
 
 impl SettingsFile {
+    /// For a file that may be a framework's, this also reads the files of its profiles.
     pub fn read(path: &Path) -> Result<Self, String> {
+        let mut file = Self::read_one(path)?;
+        if !file.has(|key| key.prefixed.is_none()) {
+            // The client can't use an unreadable one either.
+            file.variants = profiles::variants(&file).iter().filter_map(|path| Self::read_one(path).ok()).collect();
+        }
+        Ok(file)
+    }
+
+    fn read_one(path: &Path) -> Result<Self, String> {
         let failed = |error| format!("cannot read {}: {error}", sanitize(&path.display().to_string()));
-        Ok(Self { path: path.to_owned(), bytes: small_file::read(path, MAX_FILE).map_err(failed)? })
+        Ok(Self {
+            path: path.to_owned(),
+            bytes: small_file::read(path, MAX_FILE).map_err(failed)?,
+            variants: Vec::new(),
+        })
     }
 
     /// Whether a path leads to this file.
@@ -48,10 +64,29 @@ impl SettingsFile {
         path == self.path || find_same(Some(path), [&self.path]).is_some()
     }
 
-    /// The keys of frameworks that it has, without profiles, and the settings that they stand for.
-    pub(crate) fn prefixed_keys(&self) -> Vec<(String, &'static str)> {
+    /// Whether it has such a key.
+    pub(crate) fn has(&self, is_wanted: impl Fn(Key<'_>) -> bool) -> bool {
+        self.settings().iter().filter_map(|(key, _)| Key::parse(key)).any(is_wanted)
+    }
+
+    /// The lines with keys that the proxy uses. Values are as written, and only good for comparing.
+    pub(super) fn settings(&self) -> Vec<Setting> {
         let text = self.text();
-        let keys = text.lines().filter_map(|line| Key::parse(split(line).0));
+        // The first item stands for a list.
+        let setting = |(key, value): (&str, &str)| (key.trim_end_matches("[0]").to_owned(), value.to_owned());
+        let mut settings = if profiles::is_yaml(&self.path) {
+            profiles::flatten_yaml(&text)
+        } else {
+            text.lines().map(split).map(setting).collect()
+        };
+        settings.retain(|(key, _)| Key::parse(key).is_some());
+        settings
+    }
+
+    /// The keys of frameworks that it and its variants have, without profiles, and the settings that they stand for.
+    pub(crate) fn prefixed_keys(&self) -> Vec<(String, &'static str)> {
+        let settings: Vec<_> = self.variants.iter().chain([self]).flat_map(Self::settings).collect();
+        let keys = settings.iter().filter_map(|(key, _)| Key::parse(key));
         keys.filter_map(|key| Some((key.prefixed?.to_owned(), key.name))).collect()
     }
 
@@ -107,7 +142,7 @@ mod tests {
     use crate::client_config::properties::Properties;
 
     fn edited(bytes: &[u8], protocol: Option<&'static str>) -> Vec<u8> {
-        SettingsFile { path: PathBuf::new(), bytes: bytes.to_vec() }
+        SettingsFile { bytes: bytes.to_vec(), ..SettingsFile::default() }
             .edited(&Redirect { bootstrap: "p:1".into(), protocol })
     }
 

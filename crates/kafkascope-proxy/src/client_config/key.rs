@@ -4,6 +4,10 @@ pub(crate) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(crate) const PROTOCOL: &str = "security.protocol";
 /// Chooses among keys that start with `%PROFILE.`.
 pub(super) const PROFILE: &str = "quarkus.profile";
+/// Profiles that apply where the chosen ones have no value.
+pub(super) const PARENT: &str = "quarkus.config.profile.parent";
+/// Stands for all keys that make a framework read further settings.
+pub(crate) const IMPORT: &str = "spring.config.import";
 
 pub(super) const NAMES: [&str; 31] = [
     BOOTSTRAP,
@@ -66,8 +70,21 @@ impl<'k> Key<'k> {
         }
         let letters = letters(text);
         let has_name = |name: &&str| letters.strip_suffix(&self::letters(name)).is_some_and(is_prefix);
-        let name = if letters == "quarkusprofile" { PROFILE } else { NAMES.into_iter().find(has_name)? };
+        let name = match letters.as_str() {
+            "quarkusprofile" => PROFILE,
+            "quarkusconfigprofileparent" => PARENT,
+            "springconfigimport"
+            | "springconfiglocation"
+            | "springconfigadditionallocation"
+            | "quarkusconfiglocations" => IMPORT,
+            _ => NAMES.into_iter().find(has_name)?,
+        };
         Some(Self { name: without_alias(name), prefixed: Some(text), profiles })
+    }
+
+    /// The same for all spellings of a key. Of those, a client uses the one with the highest precedence.
+    pub(super) fn identity(&self) -> String {
+        letters(self.prefixed.unwrap_or(self.name))
     }
 }
 
@@ -80,6 +97,11 @@ pub(crate) fn variable(key: &str) -> String {
 /// What all spellings have in common: `trust-store`, `trustStore`, `TRUST_STORE`.
 pub(super) fn letters(text: &str) -> String {
     text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
+}
+
+/// A name, and then its alias if it has one.
+pub(super) fn spellings(name: &str) -> impl Iterator<Item = &'static str> {
+    NAMES.into_iter().filter(move |other| without_alias(other) == name)
 }
 
 fn without_alias(name: &'static str) -> &'static str {

@@ -37,6 +37,8 @@ pub(super) struct Properties {
     unescaped: Vec<String>,
     /// Keys that weren't read as their author meant them, and why. That only matters for those that are used.
     doubts: BTreeMap<String, String>,
+    /// What the user should know about how they were merged.
+    pub(super) warnings: Vec<String>,
 }
 
 impl Properties {
@@ -225,6 +227,8 @@ fn is_ignored(line: &str) -> bool {
 }
 
 pub(super) fn split(line: &str) -> (&str, &str) {
+    // As in a file of variables.
+    let line = line.strip_prefix("export ").map_or(line, str::trim_start);
     let mut is_escaped = false;
     let end = line.find(|c| {
         let ends = !is_escaped && (c == '=' || c == ':' || BLANKS.contains(&c));

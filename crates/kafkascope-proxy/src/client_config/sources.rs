@@ -1,13 +1,16 @@
 //! Merges a file, environment variables and options into the properties of one Kafka client.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::sanitize;
 
 use super::SettingsFile;
-use super::key::{self, Key, NAMES, PROFILE, PROTOCOL};
+use super::key::{self, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL};
 use super::properties::Properties;
+use crate::address::Address;
 
 /// A key or the name of a variable, and its value.
 pub type Setting = (String, String);
@@ -16,9 +19,13 @@ pub type Setting = (String, String);
 #[derive(Default)]
 pub struct Sources<'s> {
     pub file: Option<&'s SettingsFile>,
+    /// The file that the command names, if that is another one.
+    pub command_file: Option<&'s SettingsFile>,
     /// That of the client, which is only known if the proxy starts it.
     pub environment: Option<&'s [Setting]>,
-    /// These take precedence, and the last one most.
+    /// Those of the client, by rising precedence.
+    pub arguments: Vec<Setting>,
+    /// What the user has chosen for the proxy. These take precedence, and the last one most.
     pub options: Vec<Setting>,
 }
 
@@ -28,28 +35,72 @@ pub fn unused_key(key: &str) -> Option<String> {
     Key::parse(key).is_none().then(text)
 }
 
+#[derive(Clone, Copy)]
 struct Entry<'e> {
     written: &'e str,
     key: Key<'e>,
     value: &'e str,
+    rank: Rank,
+}
+
+/// Precedence among entries for the same key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    File,
+    /// The position of the profile, and for how many profiles the key is.
+    Profile(usize, Reverse<usize>),
+    Variable,
+    Argument(usize),
+}
+
+/// A value that the client may use. The proxy needs all claims on a setting to agree, or the user to choose.
+struct Claim {
+    name: &'static str,
+    /// The key, and its file if that is another one.
+    origin: String,
+    /// None if it isn't known.
+    value: Option<String>,
+    /// The error if it disagrees. Without one, the client probably doesn't use it.
+    doubt: Option<String>,
 }
 
 impl Sources<'_> {
     /// Returns the properties of the file, plus all other settings under Kafka's own keys. What is ambiguous becomes
     /// an error when it is used.
     pub(super) fn merge(&self, file: &Properties) -> Properties {
-        let mut entries: Vec<_> = known(file.entries()).collect();
+        let mut entries: Vec<_> = known(file.entries(), |_| Rank::File).collect();
+        entries.extend(known(pairs(&self.arguments), Rank::Argument));
+        let variables = known(pairs(self.environment.unwrap_or_default()), |_| Rank::Variable);
+        let variables = variables.filter(|entry| entry.key.prefixed.is_some());
+        let mut claims = Vec::new();
         // Clients that read Kafka's own keys don't read variables, which may then be about another cluster.
         if entries.iter().all(|entry| entry.key.prefixed.is_some()) {
-            let variables = known(pairs(self.environment.unwrap_or_default()));
-            entries.extend(variables.filter(|entry| entry.key.prefixed.is_some()));
+            entries.extend(variables);
+        } else {
+            claims.extend(variables.map(|entry| self.claim(&entry, None)));
         }
-        let options: Vec<_> = known(pairs(&self.options)).collect();
-        let profile = entries.iter().chain(&options).rfind(|it| it.key.name == PROFILE && it.key.profiles.is_none());
+        let options: Vec<_> = known(pairs(&self.options), |_| Rank::Argument(usize::MAX)).collect();
+        let undecided = self.apply_profiles(&mut entries, &options);
+        entries.sort_by_key(|entry| (entry.rank, entry.key.prefixed.is_some()));
+        let highest: BTreeMap<_, _> = entries.iter().map(|entry| (entry.key.identity(), entry.rank)).collect();
+        entries.retain(|entry| highest.get(&entry.key.identity()) == Some(&entry.rank));
+
         let mut merged = file.clone();
-        self.add_prefixed(&mut merged, file, &entries, profile.map(|entry| entry.value));
+        claims.extend(self.add_entries(&mut merged, &entries));
+        let may_apply = |entry: &Entry<'_>| highest.get(&entry.key.identity()) < Some(&Rank::Variable);
+        claims.extend(self.claims_of_other_files(may_apply));
+        for entry in undecided.into_iter().filter(may_apply) {
+            let written = sanitize(entry.written);
+            let doubt =
+                format!("{written} depends on the profile; add -X {PROFILE}=NAME, or PARENT,NAME if it has one");
+            claims.push(self.claim(&entry, Some(doubt)));
+        }
         for entry in &options {
             merged.set(entry.key.name, self.value(entry));
+        }
+        for claim in claims {
+            let is_chosen = options.iter().any(|entry| entry.key.name == claim.name);
+            self.settle(&mut merged, claim, is_chosen);
         }
         if merged.get(PROTOCOL) == Ok(None)
             && let Some((key, _)) = file.entries().find(|(key, value)| may_ask_for_tls(key, value))
@@ -60,36 +111,95 @@ impl Sources<'_> {
         merged
     }
 
-    fn add_prefixed(&self, merged: &mut Properties, file: &Properties, entries: &[Entry<'_>], profile: Option<&str>) {
-        let is_active = |profiles: &str| profiles.split(',').any(|one| Some(one) == profile);
-        let has_documents = file.raw("spring.config.activate.on-profile").is_some();
-        // Those with a profile replace the same key without one.
-        let mut active: BTreeMap<&str, &Entry<'_>> = BTreeMap::new();
-        let general = entries.iter().filter(|entry| entry.key.profiles.is_none());
-        for entry in general.chain(entries.iter().filter(|entry| entry.key.profiles.is_some_and(is_active))) {
-            active.insert(entry.key.prefixed.unwrap_or(entry.written), entry);
+    /// Ranks the entries of Quarkus's active profiles, and removes those of others. If it isn't known which are active,
+    /// they are all returned: a guess could lead a test to the brokers of production.
+    fn apply_profiles<'e>(&self, entries: &mut Vec<Entry<'e>>, options: &[Entry<'e>]) -> Vec<Entry<'e>> {
+        let profiled: Vec<_> = entries.iter().filter(|entry| entry.key.profiles.is_some()).copied().collect();
+        entries.retain(|entry| entry.key.profiles.is_none());
+        let value = |name: &str| {
+            let named = entries.iter().chain(options).filter(|entry| entry.key.name == name);
+            named.max_by_key(|entry| entry.rank).map(|entry| self.value(entry)).filter(|value| !value.is_empty())
+        };
+        let Some(chosen) = value(PROFILE) else { return profiled };
+        let list = format!("{},{chosen}", value(PARENT).unwrap_or_default());
+        let positions: BTreeMap<&str, usize> = list.split(',').map(str::trim).zip(0..).collect();
+        let ranked = |entry: &Entry<'e>| {
+            let profiles = entry.key.profiles?.split(',');
+            let position = profiles.clone().filter_map(|profile| positions.get(profile)).max()?;
+            Some(Entry { rank: entry.rank.max(Rank::Profile(*position, Reverse(profiles.count()))), ..*entry })
+        };
+        let active: Vec<_> = profiled.iter().filter_map(ranked).collect();
+        let mut parents = active.iter().filter(|entry| entry.key.name == PARENT).flat_map(|it| it.value.split(','));
+        if list.contains("${") || parents.any(|parent| !positions.contains_key(parent.trim())) {
+            return profiled;
         }
-        let (mut first, mut doubts) = (BTreeMap::new(), Vec::new());
-        let (prefixed, own): (Vec<_>, Vec<_>) = active.into_values().partition(|entry| entry.key.prefixed.is_some());
-        first.extend(own.iter().map(|entry| (entry.key.name, *entry)));
-        for entry in prefixed {
-            let (name, value, written) = (entry.key.name, self.value(entry), sanitize(entry.written));
-            let other = *first.entry(name).or_insert(entry);
-            if has_documents {
-                doubts.push((name, format!("{written} may depend on a Spring profile; add -X {name}=VALUE")));
-            } else if self.value(other) != value {
-                let other = sanitize(other.written);
-                doubts.push((name, format!("{other} and {written} differ; choose with -X {name}=VALUE")));
+        entries.extend(active);
+        Vec::new()
+    }
+
+    /// Gives each setting the value of its first entry.
+    fn add_entries(&self, merged: &mut Properties, entries: &[Entry<'_>]) -> Vec<Claim> {
+        let has_documents = merged.raw("spring.config.activate.on-profile").is_some();
+        let (mut firsts, mut claims) = (BTreeMap::new(), Vec::new());
+        for entry in entries {
+            let (name, written) = (entry.key.name, sanitize(entry.written));
+            let first = firsts.entry(name).or_insert_with(|| {
+                // Kafka's own keys in the file keep their values and doubts.
+                if entry.rank != Rank::File || entry.key.prefixed.is_some() {
+                    merged.set(name, self.value(entry));
+                }
+                written.clone()
+            });
+            if has_documents && entry.rank == Rank::File && entry.key.prefixed.is_some() && name != IMPORT {
+                let doubt = format!("{written} may depend on a Spring profile; add -X {name}=VALUE");
+                claims.push(Claim { value: None, ..self.claim(entry, Some(doubt)) });
+            } else if entry.key.prefixed.is_some() || self.environment.is_some() {
+                let doubt = format!("{first} and {written} differ; choose with -X {name}=VALUE");
+                claims.push(self.claim(entry, Some(doubt)));
             }
-            merged.set(name, value);
         }
-        // A guess could lead a test to the brokers of production.
-        for entry in entries.iter().filter(|entry| entry.key.profiles.is_some() && profile.is_none()) {
-            let written = sanitize(entry.written);
-            doubts.push((entry.key.name, format!("{written} depends on the profile; add -X {PROFILE}=NAME")));
+        claims
+    }
+
+    fn claims_of_other_files(&self, may_apply: impl Fn(&Entry<'_>) -> bool) -> Vec<Claim> {
+        let variants = self.file.iter().flat_map(|file| &file.variants).map(|file| (file, true));
+        let mut claims = Vec::new();
+        for (file, is_variant) in variants.chain(self.command_file.map(|file| (file, false))) {
+            let counts = |it: &Entry<'_>| if is_variant { it.key.prefixed.is_some() } else { it.key.name == BOOTSTRAP };
+            for entry in known(pairs(&file.settings()), |_| Rank::File).filter(counts).filter(&may_apply) {
+                let (name, origin) =
+                    (entry.key.name, sanitize(&format!("{} in {}", entry.written, file.path.display())));
+                let doubt = format!("{origin} differs; choose with -X {name}=VALUE");
+                claims.push(self.claim(&Entry { written: &origin, ..entry }, Some(doubt)));
+            }
         }
-        for (name, doubt) in doubts {
+        claims
+    }
+
+    fn claim(&self, entry: &Entry<'_>, doubt: Option<String>) -> Claim {
+        let (name, origin, value) = (entry.key.name, sanitize(entry.written), self.value(entry));
+        if name == IMPORT && !self.file.is_some_and(|file| file.is_at(Path::new(value.trim_start_matches("file:")))) {
+            let doubt = doubt.map(|_| format!("{origin} may lead to other brokers; choose with -X {BOOTSTRAP}=VALUE"));
+            return Claim { name: BOOTSTRAP, origin, value: None, doubt };
+        }
+        Claim { name, origin, value: Some(value), doubt }
+    }
+
+    /// Turns a claim that disagrees into a doubt, or into a warning that a command's key now leads elsewhere.
+    fn settle(&self, merged: &mut Properties, Claim { name, origin, value, doubt }: Claim, is_chosen: bool) {
+        let used = key::spellings(name).find_map(|key| merged.raw(key));
+        let used = used.unwrap_or(if name == PROTOCOL { "PLAINTEXT" } else { "" });
+        if value.as_ref().is_some_and(|value| agree(name, value, used)) {
+            return;
+        }
+        if let Some(doubt) = doubt.filter(|_| !is_chosen) {
             merged.doubt(name, doubt);
+        } else if name == BOOTSTRAP && self.environment.is_some() {
+            // Anything else may have a password.
+            let brokers = value.filter(|value| Address::parse_list(value).is_ok());
+            let old = brokers.map_or_else(|| "may name other brokers".to_owned(), |list| format!("names {list}"));
+            let warning = format!("{origin} {old}, but now leads to {used}");
+            merged.warnings.push(warning);
         }
     }
 
@@ -111,8 +221,20 @@ fn pairs(settings: &[Setting]) -> impl Iterator<Item = (&str, &str)> {
     settings.iter().map(|(key, value)| (key.as_str(), value.as_str()))
 }
 
-fn known<'e>(pairs: impl Iterator<Item = (&'e str, &'e str)>) -> impl Iterator<Item = Entry<'e>> {
-    pairs.filter_map(|(written, value)| Some(Entry { written, key: Key::parse(written)?, value }))
+/// `rank` gets the position of a pair.
+fn known<'e>(
+    pairs: impl Iterator<Item = (&'e str, &'e str)>,
+    rank: fn(usize) -> Rank,
+) -> impl Iterator<Item = Entry<'e>> {
+    pairs.enumerate().filter_map(move |(at, (written, value))| {
+        Some(Entry { written, key: Key::parse(written)?, value, rank: rank(at) })
+    })
+}
+
+/// Lists with a broker in common are for the same cluster.
+fn agree(name: &str, one: &str, other: &str) -> bool {
+    let is_shared = |broker: &str| !broker.is_empty() && other.split(',').any(|it| it.trim() == broker);
+    one == other.trim() || (name == BOOTSTRAP && one.split(',').map(str::trim).any(is_shared))
 }
 
 /// Whether it is `security.protocol` with a prefix or spelling that isn't known.
@@ -138,7 +260,6 @@ fn expand(mut rest: &str, variables: &[Setting]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client_config::key::BOOTSTRAP;
 
     /// Settings are separated by `|`.
     fn get(name: &str, file: &str, environment: Option<&str>, options: &str) -> String {
@@ -146,7 +267,7 @@ mod tests {
             text.split('|').filter_map(|it| it.split_once('=')).map(|(key, value)| (key.into(), value.into())).collect()
         };
         let environment = environment.map(settings);
-        let sources = Sources { file: None, environment: environment.as_deref(), options: settings(options) };
+        let sources = Sources { environment: environment.as_deref(), options: settings(options), ..Sources::default() };
         let merged = sources.merge(&Properties::parse(file.replace('|', "\n").as_bytes()).unwrap().0);
         merged.get(name).map_or_else(|error| error, |value| value.unwrap_or("unset").to_owned())
     }

@@ -1,6 +1,7 @@
 //! Finds the settings in the arguments of a client.
 
 use std::ffi::{OsStr, OsString};
+use std::ops::Range;
 use std::path::Path;
 
 use crate::client_config::key::{BOOTSTRAP, Key};
@@ -69,6 +70,13 @@ pub(crate) fn kcat_position(words: &[OsString]) -> Option<usize> {
         .then_some(position + 1)
 }
 
+/// The words that are a `NAME=VALUE` for `env`.
+pub(crate) fn variables(words: &[OsString]) -> Range<usize> {
+    let start = words.iter().position(|word| Path::new(word).ends_with("env")).map_or(words.len(), |at| at + 1);
+    let is_variable = |word: &&OsString| word.to_str().is_some_and(|text| text.contains('=') && !text.starts_with('-'));
+    start..start + words.iter().skip(start).take_while(is_variable).count()
+}
+
 /// Returns at most one place for each word after the program.
 pub(crate) fn places(words: &[OsString]) -> Vec<Place> {
     let kcat = kcat_position(words).unwrap_or(usize::MAX);
@@ -132,9 +140,9 @@ fn assignment(text: &str, from: usize) -> (usize, Meaning) {
     let mut start = from + if rest.starts_with("-D") || rest.starts_with("--") { 2 } else { 0 };
     let mut first = None;
     for _ in 0..2 {
-        let Some((key, _)) = text.get(start..).and_then(|rest| rest.split_once('=')) else { break };
+        let Some((key, tail)) = text.get(start..).and_then(|rest| rest.split_once('=')) else { break };
         let value = start + key.len() + 1;
-        if Key::parse(key).is_some() {
+        if Key::parse(key).is_some_and(|key| !is_script(key, tail)) {
             return (value, Meaning::Property(start));
         }
         first = first.or(Some(value));
@@ -143,10 +151,13 @@ fn assignment(text: &str, from: usize) -> (usize, Meaning) {
         }
         start = value;
     }
-    let start = first.unwrap_or(from);
-    // Spring names files by URL.
-    let scheme = if text.get(start..).is_some_and(|value| value.starts_with("file:")) { "file:".len() } else { 0 };
-    (start + scheme, Meaning::Unknown)
+    (first.unwrap_or(from), Meaning::Unknown)
+}
+
+/// Whether more than a value follows a key, as in `sh -c 'KEY=VALUE program'`. Paths and passwords can look like that.
+fn is_script(key: Key<'_>, tail: &str) -> bool {
+    let has_words = |item: &str| item.trim().contains(|c: char| c.is_whitespace() || ";&|".contains(c));
+    key.prefixed.is_some() && !key.name.starts_with("ssl.") && tail.split(',').any(has_words)
 }
 
 #[cfg(test)]
