@@ -4,9 +4,11 @@
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
+pub mod json_syntax;
 pub mod quantity;
 pub mod saved_text;
 pub mod small_file;
+pub mod sort;
 pub mod suggest;
 pub mod table;
 pub mod text;

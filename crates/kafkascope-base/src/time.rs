@@ -57,27 +57,34 @@ impl Time {
     /// Formats the time as in RFC 3339, in UTC and with nanoseconds: `2026-11-29T10:00:00.123456789Z`.
     #[doc(hidden)]
     pub fn write_rfc3339(self, buffer: &mut [u8; Self::TEXT_LENGTH]) -> &str {
+        *buffer = self.rfc3339_bytes();
+        str::from_utf8(buffer).unwrap_or_default()
+    }
+
+    /// The text of [`Time::write_rfc3339`].
+    pub fn rfc3339_bytes(self) -> [u8; Self::TEXT_LENGTH] {
         let seconds = self.0.div_euclid(Self::SECOND);
         let second_of_day = seconds.rem_euclid(86_400);
         let (year, month, day) = civil_date(seconds.div_euclid(86_400));
-        *buffer = *b"0000-00-00T00:00:00.000000000Z";
-        let fields = [
-            (0, 4, year),
-            (5, 2, month),
-            (8, 2, day),
-            (11, 2, second_of_day / 3600),
-            (14, 2, second_of_day / 60 % 60),
-            (17, 2, second_of_day % 60),
-            (20, 9, self.0.rem_euclid(Self::SECOND)),
-        ];
-        for (start, width, value) in fields {
-            let mut rest = value.cast_unsigned() as u32;
-            for digit in buffer.iter_mut().skip(start).take(width).rev() {
-                *digit = b'0' + (rest % 10) as u8;
-                rest /= 10;
-            }
-        }
-        str::from_utf8(buffer).unwrap_or_default()
+        let mut text = *b"0000-00-00T00:00:00.000000000Z";
+        write_digits::<4>(&mut text[..4], year);
+        write_digits::<2>(&mut text[5..], month);
+        write_digits::<2>(&mut text[8..], day);
+        write_digits::<2>(&mut text[11..], second_of_day / 3600);
+        write_digits::<2>(&mut text[14..], second_of_day / 60 % 60);
+        write_digits::<2>(&mut text[17..], second_of_day % 60);
+        write_digits::<9>(&mut text[20..], self.0.rem_euclid(Self::SECOND));
+        text
+    }
+}
+
+#[inline]
+fn write_digits<const COUNT: usize>(out: &mut [u8], value: i64) {
+    let Some(digits) = out.first_chunk_mut::<COUNT>() else { return };
+    let mut rest = value.cast_unsigned() as u32;
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' + (rest % 10) as u8;
+        rest /= 10;
     }
 }
 

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_io::registry::{Credentials, Location, Secret, Url};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -66,14 +67,14 @@ impl ValueSettings {
             _ => Ok(()),
         })?;
         // Tables are sorted by key, but the last rule that matches applies.
-        settings.rules.sort_by_key(|rule| rule.place.line);
+        settings.rules.cold_sort_by_key(|rule| rule.place.line);
         Ok(settings)
     }
 
     /// Unless a topic with dots is quoted, TOML makes a table of its start.
     fn decode(&mut self, reader: Reader<'_>, prefix: &str, table: &DeTable<'_>) -> Result<(), ConfigError> {
         let mut entries: Vec<_> = table.iter().collect();
-        entries.sort_by_key(|(key, _)| key.span().start);
+        entries.cold_sort_by_key(|(key, _)| key.span().start);
         for (key, value) in entries {
             let name = format!("{prefix}{}", key.get_ref());
             if let Some(inner) = value.get_ref().as_table() {

@@ -10,6 +10,7 @@ use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::description::{Description, story};
 use kafkascope_analysis::model::{Connection, Peers};
 use kafkascope_analysis::survey::{Survey, is_generated};
+use kafkascope_base::sort::ColdSort;
 
 use crate::case::{Case, Cases};
 use crate::causes::{self, Cause};
@@ -59,7 +60,7 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
     let changes = LazyCell::new(|| onset::changes(&events));
     for mut family in folding::fold(reported.map(|(position, case)| (position, case, cause_name(position))), &cx.names)
     {
-        family.sort_by_key(|(_, case)| Reverse((case.severity, case.extent)));
+        family.cold_sort_by_key(|(_, case)| Reverse((case.severity, case.extent)));
         let Some(((first, worst), others)) = family.split_first() else { continue };
         let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
         let mut finding = Finding::new(cx, worst, &others, cause_name(*first));
@@ -98,7 +99,7 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
         }
     }
     let mut cases: Vec<Case> = kept.into_values().collect();
-    cases.sort_by_key(|case| Reverse((case.severity, case.count)));
+    cases.cold_sort_by_key(|case| Reverse((case.severity, case.count)));
     cases
 }
 

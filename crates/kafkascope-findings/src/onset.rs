@@ -2,6 +2,7 @@
 
 use kafkascope_analysis::description::{Evidence, Folded, StoryEvent, fold};
 use kafkascope_analysis::observation::Symbols;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use crate::case::Case;
@@ -31,11 +32,11 @@ pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, names: &Symbols) -
     let earlier = changes.iter().take(changes.partition_point(|it| it.first.time < onset)).rev().take(MAX_CANDIDATES);
     let recent = earlier.take_while(|it| onset.since(it.first.time) <= WINDOW);
     let mut related: Vec<(u8, &Folded<'_>)> = recent.filter_map(|it| Some((distance(it, case, names)?, it))).collect();
-    related.sort_by_key(|(distance, it)| (*distance, it.first.kind));
+    related.cold_sort_by_key(|(distance, it)| (*distance, it.first.kind));
     related.dedup_by_key(|(_, it)| it.first.kind);
-    related.sort_by_key(|(distance, it)| (*distance, std::cmp::Reverse(it.first.time)));
+    related.cold_sort_by_key(|(distance, it)| (*distance, std::cmp::Reverse(it.first.time)));
     related.truncate(MAX_SHOWN);
-    related.sort_by_key(|(_, it)| it.first.time);
+    related.cold_sort_by_key(|(_, it)| it.first.time);
     let precursor = |(_, it): &(u8, &Folded<'_>)| Precursor {
         time: it.first.time,
         kind: it.first.kind,

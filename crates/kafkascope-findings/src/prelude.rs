@@ -5,6 +5,7 @@ pub(crate) use kafkascope_analysis::codes::*;
 pub(crate) use kafkascope_analysis::model::{Connection, Progress, Subject, Tally};
 pub(crate) use kafkascope_analysis::observation::{Client, Instance};
 pub(crate) use kafkascope_analysis::survey::{is_generated, progress, transports};
+pub(crate) use kafkascope_base::sort::ColdSort;
 pub(crate) use kafkascope_base::time::Time;
 pub(crate) use kafkascope_protocol::protocol::ApiKey;
 

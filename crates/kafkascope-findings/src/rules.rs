@@ -10,6 +10,8 @@ mod producing;
 
 use std::sync::LazyLock;
 
+use kafkascope_base::sort::ColdSort;
+
 pub use self::producing::undecodable_record::Unexamined;
 pub(crate) use self::producing::undecodable_record::unexamined;
 use crate::case::Cases;
@@ -77,7 +79,7 @@ pub(crate) static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
 pub fn infos() -> &'static [&'static Info] {
     static INFOS: LazyLock<Vec<&Info>> = LazyLock::new(|| {
         let mut infos: Vec<_> = RULES.iter().map(|rule| &rule.info).collect();
-        infos.sort_by_key(|info| info.area);
+        infos.cold_sort_by_key(|info| info.area);
         infos
     });
     &INFOS

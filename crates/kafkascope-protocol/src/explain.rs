@@ -11,6 +11,8 @@ mod score;
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use kafkascope_base::sort::ColdSort;
+
 use self::payload_hint::hinted_plan;
 use self::readings::{
     Form, Framing, Reading, framings, older_payloads, payloads, payloads_as, requests, responses, responses_of,
@@ -224,7 +226,7 @@ const MIN_CODES: u32 = 6;
 fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item = Reading<'p>>) -> Vec<Ranked<'p>> {
     let scored = readings.into_iter().map(|reading| (reading, score(catalog, &reading, bytes)));
     let mut ranked: Vec<_> = scored.collect();
-    ranked.sort_by_key(|(_, score)| Reverse(score.bits));
+    ranked.cold_sort_by_key(|(_, score)| Reverse(score.bits));
     let mut seen = HashSet::new();
     ranked.retain(|(_, score)| seen.insert(score.fields));
     ranked
@@ -270,7 +272,7 @@ fn search<'p>(
         let cut = ranked.iter().filter(|(_, score)| !score.is_exact && score.names > 0);
         let mistakes = rank(catalog, bytes, headers.chain(cut.flat_map(|(cut, _)| older_payloads(catalog, cut))));
         ranked.extend(mistakes.into_iter().filter(|(_, score)| score.is_exact && !score.is_odd));
-        ranked.sort_by_key(|(_, score)| Reverse(score.bits));
+        ranked.cold_sort_by_key(|(_, score)| Reverse(score.bits));
     }
     ranked.retain(|best| has_evidence(bytes, best));
     if ranked.iter().any(is_whole) {

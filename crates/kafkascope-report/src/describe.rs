@@ -22,6 +22,7 @@ use kafkascope_analysis::model::{Subject, without_number};
 use kafkascope_analysis::observation::{Client, Needs, Symbol, Symbols};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_analysis::survey::Survey;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
 use kafkascope_protocol::protocol::Catalog;
@@ -160,7 +161,7 @@ pub(crate) fn highlights(analysis: &Analysis<'_>, summary: &Summary) -> Vec<Stri
         let others = [cluster::section(facts)].into_iter().chain(facts.notable_others());
         let sections: Vec<Section> = clients.chain(others).collect();
         let mut lines: Vec<_> = sections.iter().flat_map(|it| it.lines.iter().map(move |line| (it, line))).collect();
-        lines.sort_by_key(|(_, line)| Reverse(line.weight));
+        lines.cold_sort_by_key(|(_, line)| Reverse(line.weight));
         lines
             .iter()
             .take(MAX_HIGHLIGHTS)
@@ -260,9 +261,9 @@ impl Facts<'_> {
     /// By how much they stand out, and then by their traffic. Replicas of a client come after all other clients.
     fn ranked_clients(&self) -> Vec<(&Profile<'_>, Section)> {
         let mut clients: Vec<_> = self.clients().map(|client| (client, client::section(self, client))).collect();
-        clients.sort_by_cached_key(|(client, section)| Reverse((section.weight(), client.activity.bytes())));
+        clients.cold_sort_by_key(|(client, section)| Reverse((section.weight(), client.activity.bytes())));
         let mut seen = foldhash::HashSet::default();
-        clients.sort_by_cached_key(|(client, _)| {
+        clients.cold_sort_by_key(|(client, _)| {
             (client.is_broker, !seen.insert(client.instance.id.map(|id| without_number(self.names.bytes(id)))))
         });
         clients
@@ -272,7 +273,7 @@ impl Facts<'_> {
         let mut sections = ledger::topics(self);
         sections.extend(ledger::groups(self));
         sections.retain(|section| section.weight() >= Weight::Unusual);
-        sections.sort_by_key(|section| Reverse(section.weight()));
+        sections.cold_sort_by_key(|section| Reverse(section.weight()));
         sections.into_iter().take(MAX_OTHERS)
     }
 

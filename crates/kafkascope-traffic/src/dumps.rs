@@ -5,6 +5,7 @@ mod streams;
 
 use std::collections::HashMap;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::plural;
 use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, TopicNames, fit_request, fit_response};
 use kafkascope_protocol::explain::Hint;
@@ -48,7 +49,7 @@ pub fn conversations<'p>(catalog: &'p Catalog, traffic: &Traffic, hint: &Hint) -
         Traffic::Streams(streams) => streams::read(catalog, streams),
     };
     // Without times, the start of a connection and responses without a request are held back for many packets.
-    found.messages.sort_by_key(|message| message.position);
+    found.messages.cold_sort_by_key(|message| message.position);
     identify_rest(catalog, &mut found.messages, hint);
     if found.messages.iter().any(|message| message.envelope.layout.side == Side::Request) {
         found.pieces.clear();

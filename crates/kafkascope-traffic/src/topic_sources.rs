@@ -11,6 +11,7 @@ use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
@@ -89,7 +90,7 @@ pub fn read(path: &Path, catalog: &'static Catalog, options: &Options, keys: &Ke
 /// All known names. Of topics with the same name, the one that had it at `time` comes first.
 pub fn pairs(names: &TopicNames, time: Time) -> Pairs {
     let mut topics: Vec<_> = names.changed_since(0).into_iter().filter_map(|id| Some((id, names.known(id)?))).collect();
-    topics.sort_by_cached_key(|(id, topic)| {
+    topics.cold_sort_by_key(|(id, topic)| {
         (topic.generation != names.generation(topic.name.as_bytes(), time), topic.name.clone(), *id)
     });
     topics.dedup();

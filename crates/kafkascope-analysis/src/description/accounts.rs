@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::readers::{self, Reader, Sources};
@@ -77,7 +78,7 @@ pub(super) fn all<'m>(models: &'m Models, clients: &mut Ordered<Instance, Profil
             account.deleted = 0;
         }
         account.readers = readers::of(models, place, sources, clients);
-        account.writers.sort_by_key(|written| written.instance);
+        account.writers.cold_sort_by_key(|written| written.instance);
         account.by_client =
             account.readers.iter().zip(0..).flat_map(|(it, at)| it.shares.keys().map(move |it| (*it, at))).collect();
         account.by_client.sort_unstable();

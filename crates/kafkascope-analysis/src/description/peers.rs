@@ -1,6 +1,7 @@
 //! Compares the clients that do the same work: the members of a group, and the replicas of a producer.
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::brief;
 
@@ -106,7 +107,7 @@ fn by_time(family: &[(&Profile<'_>, &Role<'_>)]) -> Vec<(Instance, Difference)> 
     }
     let mut found = Vec::new();
     for (what, mut times) in properties.into_iter().filter(|(_, times)| times.len() >= MIN_PEERS) {
-        times.sort_by_key(|(time, _)| *time);
+        times.cold_sort_by_key(|(time, _)| *time);
         let Some((usual, _)) = times.get(times.len() / 2) else { continue };
         let peers = times.partition_point(|(time, _)| *time < MIN_TIME.max(usual.saturating_mul(FACTOR)));
         found.extend(

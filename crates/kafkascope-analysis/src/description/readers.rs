@@ -1,6 +1,7 @@
 //! Who has read a partition. Fetches don't name a group, so commits and assignments decide whose they are.
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Ordered, Profile};
@@ -110,7 +111,7 @@ pub(super) fn of<'m>(
             client.retreats += committer.retreats;
         }
     }
-    sessions.sort_by_key(|session| session.reading.responses.map_or(u64::MAX, |(first, _)| first.message));
+    sessions.cold_sort_by_key(|session| session.reading.responses.map_or(u64::MAX, |(first, _)| first.message));
     for session in sessions {
         let instance = session.peers.instance;
         let Some(Profile { consumer: Some(consumer), groups: own, .. }) = clients.get_mut(&instance) else { continue };

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::Profile;
@@ -29,7 +30,7 @@ impl Setting {
 pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>) -> Vec<Setting> {
     let mut stated: Vec<&Stated> =
         client.activity.settings.stated.iter().filter(|it| is_faithful(client, it)).collect();
-    stated.sort_by_key(|stated| (stated.name, Reverse(stated.requests)));
+    stated.cold_sort_by_key(|stated| (stated.name, Reverse(stated.requests)));
     let stated = stated.chunk_by(|one, other| one.name == other.name).filter_map(|values| {
         let (first, others) = values.split_first()?;
         let others = others.iter().map(|it| it.value.clone()).collect();

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
 use kafkascope_protocol::protocol::{ApiKey, Side};
@@ -134,7 +135,7 @@ pub fn story(description: &Description<'_>, survey: &Survey<'_>, analysis: &Anal
         added.is_selected = by_place.unwrap_or(event.is_selected(&models.groups));
         added.is_notable = matches!(added.kind, "fenced" | "unlisted");
     }
-    story.events.sort_by_key(|event| event.time);
+    story.events.cold_sort_by_key(|event| event.time);
     story.events
 }
 

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount, brief};
 use kafkascope_traffic::stream::{Direction, Obstacle, Transport};
@@ -68,10 +69,10 @@ impl TimeUse {
         let states = State::ALL.into_iter().filter(|state| self.get(*state) > 0);
         let mut shares: Vec<(State, i64)> = states.map(|state| (state, (exact(state) / total) as i64)).collect();
         let rest = scale - shares.iter().map(|(_, share)| share).sum::<i64>();
-        shares.sort_by_key(|(state, _)| Reverse(exact(*state) % total));
+        shares.cold_sort_by_key(|(state, _)| Reverse(exact(*state) % total));
         shares.iter_mut().zip(0..rest).for_each(|((_, share), _)| *share += 1);
         shares.retain(|(_, share)| *share > 0);
-        shares.sort_by_key(|(state, _)| Reverse(self.get(*state)));
+        shares.cold_sort_by_key(|(state, _)| Reverse(self.get(*state)));
         shares
     }
 

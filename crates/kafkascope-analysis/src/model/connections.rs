@@ -7,6 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
@@ -296,7 +297,7 @@ impl Connections {
             known.is_selected || brokers.serves(known) && selected.is_none_or(|selected| is_related(known, selected))
         };
         let mut all: Vec<_> = self.all.iter().filter(is_wanted).collect();
-        all.sort_by_key(|known| (known.opened(), known.number, known.client));
+        all.cold_sort_by_key(|known| (known.opened(), known.number, known.client));
         all
     }
 

@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::net::IpAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{Topic, TopicId, TopicNames, uuid_of, uuid_text};
 use kafkascope_traffic::conversation::Message;
@@ -161,7 +162,7 @@ impl Symbols {
     /// The first of some partitions, escaped: `orders[0,1], payments[4] and 12 more`.
     pub fn places(&self, mut places: Vec<super::Place>) -> String {
         const SHOWN: usize = 8;
-        places.sort_by_key(|(topic, number)| (self.bytes(*topic), *number));
+        places.cold_sort_by_key(|(topic, number)| (self.bytes(*topic), *number));
         places.dedup();
         let more = places.split_off(places.len().min(SHOWN)).len();
         let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use foldhash::HashSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::Survey;
@@ -49,7 +50,7 @@ pub(super) fn all<'m>(survey: &Survey<'m>) -> Vec<Lookup<'m>> {
     }
     let mut found = Vec::new();
     for ((host, _), mut family) in families {
-        family.sort_by_key(|(name, _)| name.len());
+        family.cold_sort_by_key(|(name, _)| name.len());
         let successes: Vec<&Run> = family.iter().flat_map(|(_, runs)| *runs).filter(|run| run.answer.is_ok()).collect();
         let mut failures: Vec<&Run> = Vec::new();
         let is_within = |run: &Run, other: &Run| {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 
 use super::format::{FORMATS, Format};
@@ -334,7 +335,7 @@ impl Problem {
 
     fn text(mut self, what: &str, why: &str) -> String {
         const MAX_NAMES: usize = 5;
-        self.schemas.sort_by(|first, second| (first.len(), first).cmp(&(second.len(), second)));
+        self.schemas.cold_sort_by(|first, second| (first.len(), first).cmp(&(second.len(), second)));
         self.schemas.dedup();
         let (named, others) = self.schemas.split_at(self.schemas.len().min(MAX_NAMES));
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };

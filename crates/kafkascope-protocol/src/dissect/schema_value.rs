@@ -207,7 +207,7 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         let Reading { framing, selected, shape, .. } = self.reading;
         if let Shape::Wrapped(_) = shape {
             let mut first = FirstRemark(None);
-            self.walk(&mut first);
+            self.walk::<dyn Visitor>(&mut first);
             return first.0;
         }
         let selection = self.reading.select(schema, self.data());

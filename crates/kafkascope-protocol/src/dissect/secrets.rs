@@ -51,7 +51,7 @@ impl SecretPolicy {
     }
 
     /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
-    fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut Probe<'p>)) -> Self {
+    fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
         let Some(options) = options.filter(|options| !options.show_secrets) else { return Self::ShowAll };
         let mut probe = Probe { options: DecodeOptions { show_secrets: true, ..options }, is_mismatch: false };
         decode(&mut probe);

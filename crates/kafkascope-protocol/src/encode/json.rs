@@ -5,6 +5,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use kafkascope_base::sort::ColdSort;
 use serde_json::{Map, Value};
 
 use super::write::{EncodeError, mismatch};
@@ -58,7 +59,7 @@ impl Converter<'_> {
             };
             instance.tagged.push(Tagged::Unknown(tag, value));
         }
-        instance.tagged.sort_by_key(Tagged::tag);
+        instance.tagged.cold_sort_by_key(Tagged::tag);
         Ok(instance)
     }
 

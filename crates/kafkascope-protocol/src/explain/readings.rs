@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use kafkascope_base::sort::ColdSort;
+
 use super::Finding;
 use super::payload_hint::{PAYLOAD_KINDS, hinted_plan};
 use crate::dissect::{
@@ -278,7 +280,7 @@ pub(super) fn responses<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framing
         ))
     });
     let mut readings: Vec<_> = readings.collect();
-    readings.sort_by_key(|(key, version, _)| (*key, *version));
+    readings.cold_sort_by_key(|(key, version, _)| (*key, *version));
     readings.into_iter().map(|(.., reading)| reading).collect()
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::suggest::did_you_mean;
 
 use super::connect::Outline;
@@ -241,7 +242,7 @@ fn own_messages(definitions: &Definitions) -> Vec<usize> {
         own.extend(inner.filter(|index| seen.insert(*index)));
         next += 1;
     }
-    own.sort_by_key(|index| definitions.messages.get(*index).map(|message| &message.name));
+    own.cold_sort_by_key(|index| definitions.messages.get(*index).map(|message| &message.name));
     own
 }
 

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_analysis::description::{Follower, Node, followers, nodes, percent, replicated};
 use kafkascope_analysis::model::{Leadership, Models, Subject};
 use kafkascope_analysis::observation::{NodeState, Place};
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::{amount, duration};
 use serde_json::{Value, json};
 
@@ -59,7 +60,7 @@ pub(super) fn section(facts: &Facts<'_>) -> Section {
             .zip(leads().max().filter(|most| *most > 0))
             .map(|(least, most)| format!("leading {least} to {most} partitions each"));
         section.add("nodes", Weight::Detail, joined([Some(format!("{} (choose with --broker)", nodes.len())), spread]));
-        nodes.sort_by_key(|node| (state(node).is_none(), Reverse(node.leads)));
+        nodes.cold_sort_by_key(|node| (state(node).is_none(), Reverse(node.leads)));
     }
     for node in nodes.iter().take(limit) {
         let label = if node.is_controller && !node.is_broker { "controller" } else { "broker" };
@@ -68,7 +69,7 @@ pub(super) fn section(facts: &Facts<'_>) -> Section {
     quorum(facts, &mut section);
     partitions(facts, &mut section);
     let mut followers = chosen_followers(facts);
-    followers.sort_by_key(|it| Reverse((it.stands_out(), it.lag)));
+    followers.cold_sort_by_key(|it| Reverse((it.stands_out(), it.lag)));
     for follower in followers.iter().take(limit) {
         section.add("follower", Weight::Limit.only_if(follower.stands_out()), follower_text(follower));
     }

@@ -4,6 +4,7 @@ use foldhash::HashMap;
 use kafkascope_analysis::description::StoryEvent;
 use kafkascope_analysis::model::Subject;
 use kafkascope_analysis::observation::Client;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::{Facts, Ordered, Section, Weight};
@@ -49,9 +50,9 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
         folded.entry((event.kind, event.is_notable, is_single.then_some(position))).or_insert((event, 0)).1 += 1;
     }
     let mut shown: Vec<_> = folded.into_values().collect();
-    shown.sort_by_key(|(event, _)| (!event.is_notable, event.subject.broker.is_some()));
+    shown.cold_sort_by_key(|(event, _)| (!event.is_notable, event.subject.broker.is_some()));
     let more: usize = shown.split_off(shown.len().min(limit)).iter().map(|(_, count)| count).sum();
-    shown.sort_by_key(|(event, _)| event.time);
+    shown.cold_sort_by_key(|(event, _)| event.time);
     let texts = shown.iter().map(|(event, count)| {
         let who = event
             .subject

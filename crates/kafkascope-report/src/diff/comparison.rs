@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::amount;
 
 use super::client::Client;
@@ -58,13 +59,13 @@ impl<'s> Comparison<'s> {
             let outcome = fact::compare([facts, after.parts.get(key)?], [Period::default(); 2]);
             Some((Subject::Part(key.0, &key.1), outcome))
         }));
-        subjects.sort_by_cached_key(|(subject, outcome)| {
+        subjects.cold_sort_by_key(|(subject, outcome)| {
             let (is_broker, bytes) =
                 if let Subject::Client(_, [_, now]) = subject { order(now) } else { (false, Reverse(u64::MAX)) };
             (outcome.changes.is_empty(), is_broker, outcome.changes.first().map(Change::rank), bytes)
         });
         for clients in &mut unmatched {
-            clients.sort_by_cached_key(|instances| order(instances));
+            clients.cold_sort_by_key(|instances| order(instances));
         }
         Self { snapshots, subjects, unmatched, findings }
     }

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use kafkascope_base::sort::ColdSort;
+
 use super::value::{Period, Reading, Unit, Value, distance};
 
 /// In the order of the report: what someone changed comes before what follows from it.
@@ -120,7 +122,7 @@ pub(super) fn compare(facts: [&Facts; 2], periods: [Period; 2]) -> Outcome {
             outcome.changes.push(Change { kind: *kind, name, label, unit: *unit, readings, size });
         }
     }
-    outcome.changes.sort_by_key(Change::rank);
+    outcome.changes.cold_sort_by_key(Change::rank);
     outcome
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_analysis::observation::Symbols;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_findings::{Finding, Severity};
 
 use super::matching::stem;
@@ -62,7 +63,7 @@ pub(super) fn compare<'s>(
         (before != after).then_some(FindingChange { name, sides, is_certain })
     });
     let mut changes: Vec<_> = changes.collect();
-    changes.sort_by_key(|it| {
+    changes.cold_sort_by_key(|it| {
         let [before, after] = it.sides.map(|side| side.map(|it| (it.severity, it.caused_by.is_none())));
         Reverse((before.max(after), after))
     });

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kafkascope_analysis::model::Sample;
+use kafkascope_base::sort::ColdSort;
 
 /// What a capture shows of a fact. Those of several instances can be added up.
 #[derive(Debug, Clone)]
@@ -196,7 +197,7 @@ impl Value {
 }
 
 fn quantiles(mut values: Vec<(f64, f64)>, shares: [f64; 3]) -> [f64; 3] {
-    values.sort_by(|one, other| one.0.total_cmp(&other.0));
+    values.cold_sort_by(|one, other| one.0.total_cmp(&other.0));
     let mut total = 0.0;
     for (_, weight) in &mut values {
         total += *weight;

@@ -10,6 +10,7 @@ use askama::Template;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
 use kafkascope_analysis::summary::Summarizer;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 use kafkascope_findings::{Area, Finding, Severity};
 use kafkascope_protocol::dissect::FaultSummary;
@@ -263,7 +264,7 @@ fn add_messages<'p>(
     let mut report = CitedReport { citations: &citations, options, found: Cited::default() };
     pipeline::run(replay.messages(citations.keys().copied())?, &mut report)?;
     let mut found = report.found.0;
-    found.sort_by_key(|(citation, _)| (citation.position, citation.finding));
+    found.cold_sort_by_key(|(citation, _)| (citation.position, citation.finding));
     let mut room = MAX_DISSECTIONS;
     for (citation, section) in found {
         if let (Some(rest), Some(entry)) = (room.checked_sub(section.size()), entries.get_mut(citation.finding)) {

@@ -3,6 +3,7 @@
 use askama::Template;
 use kafkascope_analysis::stats::{Interval, Intervals, Table, round_lengths};
 use kafkascope_analysis::zone::Zone;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 
@@ -174,7 +175,7 @@ fn plot(scale: Scale, intervals: &Table<i64, Interval>, &(name, class, value, te
 fn marks<'a>(scale: Scale, periods: impl Iterator<Item = &'a Period>, zone: &Zone) -> Vec<Mark> {
     const MIN_WIDTH: i128 = 40;
     let mut periods: Vec<&Period> = periods.collect();
-    periods.sort_by_key(|period| period.times);
+    periods.cold_sort_by_key(|period| period.times);
     let mark = |(start, end): (Time, Time), period: &Period, text: &str| {
         let x = scale.position(start).min(WHOLE - MIN_WIDTH);
         Mark {

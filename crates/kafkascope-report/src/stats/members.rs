@@ -4,6 +4,7 @@ use foldhash::HashMap;
 use kafkascope_analysis::model::Membership;
 use kafkascope_analysis::observation::{Place, Symbol};
 use kafkascope_analysis::sheet::{Cell, Column, Sheet};
+use kafkascope_base::sort::ColdSort;
 
 use super::tables::{Tables, column};
 
@@ -54,7 +55,7 @@ impl Tables<'_, '_> {
             ]
         };
         let mut members: Vec<&Membership> = models.memberships.all().filter(|member| member.is_selected).collect();
-        members.sort_by_key(|member| models.names.bytes(member.group));
+        members.cold_sort_by_key(|member| models.names.bytes(member.group));
         Sheet { columns: COLUMNS.into(), rows: members.into_iter().map(row).collect(), others: None }
     }
 }

@@ -8,6 +8,7 @@ use kafkascope_analysis::model::{Group, Partition, Rebalance, Topic, Volume};
 use kafkascope_analysis::observation::{Client, Place, Symbol};
 use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_analysis::stats::Links;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::dissect::{Codec, uuid_text};
 
 use super::tables::{DETAIL, Tables, column, duration, lossy, others, sheet};
@@ -158,7 +159,9 @@ impl Tables<'_, '_> {
             ]
         };
         let mut used: Vec<(&Place, &Partition)> = model.partitions.rows().filter(|(_, known)| known.is_used).collect();
-        used.sort_by_key(|((topic, number), _)| (models.names.bytes(*topic), models.names.generation(*topic), *number));
+        used.cold_sort_by_key(|((topic, number), _)| {
+            (models.names.bytes(*topic), models.names.generation(*topic), *number)
+        });
         Sheet {
             columns: PARTITIONS.into(),
             rows: used.into_iter().map(|(place, partition)| row(Some(*place), partition)).collect(),
@@ -184,7 +187,7 @@ impl Tables<'_, '_> {
         };
         let all = &models.groups.groups;
         let mut groups: Vec<_> = all.rows().filter(|(_, group)| group.is_selected).collect();
-        groups.sort_by_key(|(_, group)| Reverse(group.rebalances));
+        groups.cold_sort_by_key(|(_, group)| Reverse(group.rebalances));
         Sheet {
             columns: GROUPS.into(),
             rows: groups.into_iter().map(|(name, group)| row(Some(name), group)).collect(),
@@ -209,7 +212,7 @@ impl Tables<'_, '_> {
             ]
         };
         let mut rebalances: Vec<&Rebalance> = groups.rebalances.iter().filter(|it| it.is_selected).collect();
-        rebalances.sort_by_key(|rebalance| rebalance.start);
+        rebalances.cold_sort_by_key(|rebalance| rebalance.start);
         Sheet { columns: REBALANCES.into(), rows: rebalances.into_iter().map(row).collect(), others: None }
     }
 

@@ -11,6 +11,7 @@ use kafkascope_analysis::stats::{
     ApiStats, Client, ConnectionStats, ErrorStats, Interval, Links, Name, Statistics, Table, Traffic,
 };
 use kafkascope_analysis::zone::Zone;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClientId;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
@@ -177,7 +178,7 @@ impl Tables<'_, '_> {
     pub(super) fn intervals(self, length: i64) -> Sheet {
         let table = &self.statistics.intervals.rows;
         let mut rows: Vec<(i64, Interval)> = table.rows().map(|(number, interval)| (*number, *interval)).collect();
-        rows.sort_by_key(|(number, _)| *number);
+        rows.cold_sort_by_key(|(number, _)| *number);
         if let (Some((first, _)), Some((last, _))) = (rows.first(), rows.last())
             && last.saturating_sub(*first) < MAX_INTERVALS
         {
@@ -211,7 +212,7 @@ impl Tables<'_, '_> {
         let Statistics { clients, apis, total, .. } = self.statistics;
         let share = |name: &str, traffic: Traffic| format!("{name} {} %", percent(traffic.bytes, total.bytes));
         let mut largest: Vec<_> = clients.rows().collect();
-        largest.sort_by_key(|(_, client)| Reverse(client.traffic.bytes));
+        largest.cold_sort_by_key(|(_, client)| Reverse(client.traffic.bytes));
         let [first, second] = largest.first_chunk()?.map(|(id, it)| share(&shown(&self.client_id(id), 24), it.traffic));
         let (api, stats) = apis.rows().min_by_key(|(_, api)| Reverse(api.traffic.bytes))?;
         Some(format!("Most bytes: {first}, {second}; {}", share(api, stats.traffic)))
@@ -301,7 +302,7 @@ pub(super) fn sheet<K, V, W: Ord, const LIMIT: usize>(
     row: impl Fn(Option<&K>, &V) -> Vec<Cell>,
 ) -> Sheet {
     let mut rows: Vec<(&K, &V)> = table.rows().collect();
-    rows.sort_by_key(|(_, value)| Reverse(weight(value)));
+    rows.cold_sort_by_key(|(_, value)| Reverse(weight(value)));
     Sheet {
         columns: columns.into(),
         rows: rows.into_iter().map(|(key, value)| row(Some(key), value)).collect(),

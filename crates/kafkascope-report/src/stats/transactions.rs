@@ -2,6 +2,7 @@
 
 use kafkascope_analysis::model::{Ender, JournalEntry, TransactionOutcome};
 use kafkascope_analysis::sheet::{Cell, Column, Sheet};
+use kafkascope_base::sort::ColdSort;
 
 use super::tables::{Tables, column, duration};
 
@@ -59,7 +60,7 @@ impl Tables<'_, '_> {
         };
         let mut entries: Vec<_> =
             all.journal.entries(&self.models.names).enumerate().filter(|(_, entry)| entry.is_selected).collect();
-        entries.sort_by_key(|(_, entry)| entry.first.time);
+        entries.cold_sort_by_key(|(_, entry)| entry.first.time);
         Sheet { columns: COLUMNS.into(), rows: entries.into_iter().map(row).collect(), others: None }
     }
 }

@@ -26,7 +26,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             continue;
         }
         slow.retain(|(slow, _)| slow.delay >= min.min(worst.delay / 2));
-        slow.sort_by_key(|(slow, _)| slow.response.message);
+        slow.cold_sort_by_key(|(slow, _)| slow.response.message);
         let mut tally = Tally { is_selected: delays.worst_selected >= min / 5, ..Tally::default() };
         for (slow, connection) in &slow {
             tally.add_reference(slow.response, connection.peers());

@@ -19,7 +19,7 @@ const REASONS: [&str; 4] = [
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut clients = Ordered::<_, (Requests, [u64; REASONS.len()], i64)>::default();
     let mut connections: Vec<_> = cx.survey.troubles().filter(|(known, _)| known.other_server.is_none()).collect();
-    connections.sort_by_key(|(known, _)| known.closed.map(|(time, _)| time).ok_or(()));
+    connections.cold_sort_by_key(|(known, _)| known.closed.map(|(time, _)| time).ok_or(()));
     for (connection, trouble) in connections {
         let (requests, [by_client, by_broker, skipped, open], longest) =
             clients.entry(connection.instance()).or_default();

@@ -5,7 +5,7 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut idle: Vec<_> =
         cx.members.assignments.rows().filter(|(_, it)| it.longest_idle >= cx.seconds().max(1)).collect();
-    idle.sort_by_key(|(_, assignments)| assignments.empty.first());
+    idle.cold_sort_by_key(|(_, assignments)| assignments.empty.first());
     let mut groups = Ordered::<_, (Tally, u64, i64)>::default();
     for (number, assignments) in idle {
         let Some(participant) = cx.groups.participants().get(*number) else { continue };

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::fmt::Write;
 
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::text::{escaped, is_unsafe, one_line};
 
 use super::{Element, ElementId, Field, Plan, Skip, Struct, StructId, Type};
@@ -371,7 +372,7 @@ impl ValuePlanBuilder {
         for (index, field) in (0..).zip(&mut fields) {
             field.declared_index = index;
         }
-        fields.sort_by_key(|field| field.tag);
+        fields.cold_sort_by_key(|field| field.tag);
         let Some(structure) = self.plan.structs.get_mut(id.0 as usize) else { return };
         structure.first = self.plan.fields.len() as u32;
         *(if structure.unordered { &mut structure.tagged } else { &mut structure.untagged }) = fields.len() as u32;
@@ -480,7 +481,7 @@ impl ValuePlanBuilder {
     ) -> Result<Type, String> {
         let symbols = symbols.map(|(number, name)| Ok((number, Self::name(name)?)));
         let mut symbols: Box<[_]> = symbols.collect::<Result<_, String>>()?;
-        symbols.sort_by_key(|(number, _)| *number);
+        symbols.cold_sort_by_key(|(number, _)| *number);
         self.types.symbols.push(Symbols { name: Self::name(name)?, symbols });
         Ok(Type::Value(encoding, Logical::None, self.types.symbols.len() as u32 - 1))
     }
