@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_analysis::model::{Subject, Tally};
 use kafkascope_analysis::observation::{Client, Symbol};
+use kafkascope_base::time::Time;
 
 use crate::info::{Info, Severity};
 
@@ -24,6 +25,8 @@ pub(crate) struct Case {
     pub severity: Severity,
     /// As a note, it is shown in full if nothing is worse. The page has the default.
     pub is_prominent: bool,
+    /// When it began at the latest, if it can be the aftermath of an event.
+    pub onset: Option<Time>,
     pub count: u64,
     pub figures: Vec<(&'static str, Figure)>,
     pub variant: Cow<'static, str>,
@@ -57,6 +60,7 @@ impl Cases {
             tally: tally.clone(),
             severity: self.info.severity,
             is_prominent: self.info.is_prominent,
+            onset: None,
             count: tally.count,
             figures: Vec::new(),
             variant: Cow::Borrowed(""),

@@ -70,7 +70,7 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
     match link {
         Link::Client | Link::Path => hosts.collect(),
         Link::Broker => brokers.collect(),
-        Link::HostOrBroker => brokers.chain(hosts).collect(),
+        Link::HostOrBroker | Link::Aftermath => brokers.chain(hosts).collect(),
         Link::Topic => case.topics.iter().chain(&case.subject.topic).map(|topic| Key::Topic(*topic)).collect(),
         Link::Member => case.members.iter().filter_map(|it| Some(Key::Member(case.subject.group?, *it))).collect(),
     }
@@ -80,6 +80,7 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
 fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize, &'c Case)>) -> Option<usize> {
     let mut candidates = candidates.filter(|(_, cause)| match link {
         Link::Member => cause.severity == Severity::Error,
+        Link::Aftermath if case.onset.is_none() || case.onset < cause.tally.first() => false,
         _ => {
             is_near(cause, case)
                 && may_be(cause.subject.topic, case.subject.topic)
@@ -110,7 +111,7 @@ fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> 
     match link {
         Link::Path => is_client && is_broker,
         Link::Broker => is_broker,
-        Link::HostOrBroker => is_host || is_broker,
+        Link::HostOrBroker | Link::Aftermath => is_host || is_broker,
         Link::Client | Link::Topic | Link::Member => is_client,
     }
 }

@@ -79,6 +79,8 @@ pub(crate) enum Link {
     Broker,
     Path,
     HostOrBroker,
+    /// The same, if the consequence has an onset, and that isn't before its cause.
+    Aftermath,
     Topic,
     /// A client in a group. The cause must be an error, and is reported instead of the consequence.
     Member,
@@ -91,6 +93,7 @@ impl Link {
             "broker" => Self::Broker,
             "client and broker" => Self::Path,
             "host or broker" => Self::HostOrBroker,
+            "host or broker; if it began first" => Self::Aftermath,
             "topic" => Self::Topic,
             "member; replaces this finding" => Self::Member,
             _ => return None,

@@ -161,6 +161,17 @@ impl Scenario {
         self.connections.remove(&link);
     }
 
+    /// A new connection with one request, which is refused unless the broker is up.
+    pub(crate) fn visit(&mut self, link: Link, is_up: bool) {
+        if is_up {
+            self.exchange(link, ApiKey::METADATA, 4, &[], &[]);
+            self.close(link, Side::Response);
+        } else {
+            self.segment(link, Side::Request, 0x02, &[]);
+            self.segment(link, Side::Response, 0x14, &[]);
+        }
+    }
+
     pub(crate) fn findings(self) -> Vec<Finding> {
         check(self.capture)
     }

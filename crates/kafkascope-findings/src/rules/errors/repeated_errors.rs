@@ -9,7 +9,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (key @ (_, code), errors) in cx.clients.errors.counts.rows().filter(|((_, code), _)| is_general(*code)) {
         let burst = errors.bursts.longest();
         if burst.count >= cx.threshold("count") && (is_final(cx, *code, errors) || burst.duration() >= cx.seconds()) {
-            add(cx, cases, *key, errors, burst);
+            // An outage only explains errors that can end with it.
+            add(cx, cases, *key, errors, burst).onset = burst.first().filter(|_| is_retriable(cx, *code));
         }
     }
 }
@@ -30,8 +31,12 @@ pub(super) fn add<'c>(
 
 /// Whether an application can't recover by repeating its request.
 pub(super) fn is_final(cx: &Context<'_>, code: i64, errors: &ErrorCount) -> bool {
+    is_of_application(errors) && !is_retriable(cx, code)
+}
+
+fn is_retriable(cx: &Context<'_>, code: i64) -> bool {
     let codes = cx.catalog.enumerations().by_name("ErrorCode");
-    is_of_application(errors) && codes.and_then(|codes| codes.code(code)?.retriable) != Some(true)
+    codes.and_then(|codes| codes.code(code)?.retriable) == Some(true)
 }
 
 fn is_of_application(errors: &ErrorCount) -> bool {
@@ -85,6 +90,28 @@ mod tests {
     use crate::Finding;
     use crate::tests::{Link, Scenario, int, summaries, text};
     use kafkascope_analysis::codes::COORDINATOR_NOT_AVAILABLE;
+
+    #[test]
+    fn only_retriable_errors_that_begin_in_an_outage_follow_from_it() {
+        const INVALID_GROUP_ID: i64 = 24;
+        for (code, first, cause) in [
+            (COORDINATOR_NOT_AVAILABLE, 5, Some("broker-outage")),
+            (COORDINATOR_NOT_AVAILABLE, 0, None),
+            (INVALID_GROUP_ID, 5, None),
+        ] {
+            let mut scenario = Scenario::new();
+            for second in 0..15 {
+                let (healthy, failing) = (Link("audit-1", 1, 1), Link("audit-1", 100 + second, 2));
+                scenario.visit(failing, second < 4);
+                let error = [("errorCode", int(if second < first { 0 } else { code }))];
+                scenario.exchange(healthy, ApiKey::FIND_COORDINATOR, 3, &[("key", text("audit"))], &error);
+                scenario.wait(999);
+            }
+            let findings = scenario.findings();
+            assert_eq!(summaries(&findings, "broker-outage").len(), 1);
+            assert_eq!(findings.iter().find(|it| it.info.name == "repeated-errors").unwrap().caused_by, cause);
+        }
+    }
 
     /// Looks for a coordinator every second, with a pause of a minute after the first 4 seconds.
     fn look_up(seconds: u32) -> Vec<Finding> {

@@ -10,7 +10,7 @@ const COMMITS: &str = "api in {Fetch, OffsetCommit}";
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut fetched: Vec<_> = cx.ledger.sessions.lags().map(|lag| (lag, FETCHES)).collect();
     // The partition that was answered first is cited.
-    fetched.sort_by_key(|((.., trend), _)| {
+    fetched.cold_sort_by_key(|((.., trend), _)| {
         trend.messages.citations.first().map(|it| (it.message, it.field.as_ref().map(|it| it.offset)))
     });
     let committed = cx.ledger.commit_lags.rows().map(|((_, instance, place), trend)| (*instance, *place, trend));
@@ -26,6 +26,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((subject, filter), (tally, partitions, Growth { from, to, duration })) in topics {
         if to.abs_diff(from) >= cx.threshold("records") {
             let case = cases.add(subject, &tally).filter(filter).signs(&[FETCHES, COMMITS]);
+            // It grew in the first interval of its trend, and that has at least four more.
+            case.onset = tally.first().map(|first| first.after(duration / 4));
             case.rank(0).with("partitions", partitions);
             case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
         }
@@ -36,12 +38,19 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
+    use crate::Finding;
     use crate::tests::{Link, Scenario, int, summaries, text};
 
     /// 100 records are produced each second, and the consumer reads some of them.
     fn consume(per_second: i64, has_open_transaction: bool) -> Vec<String> {
+        summaries(&with_outage(per_second, has_open_transaction, 30), "growing-lag")
+    }
+
+    /// Another broker is gone from this second on.
+    fn with_outage(per_second: i64, has_open_transaction: bool, outage: i64) -> Vec<Finding> {
         let mut scenario = Scenario::new();
-        for second in 0..30 {
+        for (second, port) in (0..30).zip(100..) {
+            scenario.visit(Link("billing-1", port, 2), second < outage);
             let request = [
                 ("topics[0].topic", text("orders")),
                 ("topics[0].partitions[0].fetchOffset", int(second * per_second)),
@@ -56,7 +65,16 @@ mod tests {
             scenario.exchange(Link("billing-1", 1, 1), ApiKey::FETCH, 11, &request, &response);
             scenario.wait(999);
         }
-        summaries(&scenario.findings(), "growing-lag")
+        scenario.findings()
+    }
+
+    #[test]
+    fn a_later_outage_is_not_the_cause() {
+        for (outage, cause) in [(2, Some("broker-outage")), (20, None)] {
+            let findings = with_outage(30, false, outage);
+            assert_eq!(summaries(&findings, "broker-outage").len(), 1);
+            assert_eq!(findings.iter().find(|it| it.info.name == "growing-lag").unwrap().caused_by, cause);
+        }
     }
 
     #[test]
