@@ -6,6 +6,7 @@ use kafkascope_analysis::codes;
 use kafkascope_analysis::description::{Profile, Role, percent};
 use kafkascope_analysis::model::{Lane, Subject, Timestamp};
 use kafkascope_analysis::observation::Place;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, brief, duration};
 
@@ -226,13 +227,14 @@ fn commits(client: &Profile<'_>, role: &Role<'_>, noun: &str) -> Option<String> 
     let (lane, records) = (&role.pace.commits, role.per_commit(client));
     let each = if records > 0 { format!(" of {}", amount(records, "record")) } else { String::new() };
     let is_stuck = noun == "commit" && lane.requests.count > 1 && client.advance == 0;
-    let text = format!("{}{each}, {} each", amount(lane.requests.count, noun), brief(lane.latencies.median()?));
+    let text =
+        format!("{}{each}, {} each (median)", amount(lane.requests.count, noun), brief(lane.latencies.median()?));
     Some(joined([Some(text), is_stuck.then(|| "always of the same offsets".to_owned())]))
 }
 
 fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let mut calls: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
-    calls.sort_by_key(|calls| Reverse((calls.failures > 0, calls.requests)));
+    calls.cold_sort_by_key(|calls| Reverse((calls.failures > 0, calls.requests)));
     let calls = calls.iter().map(|calls| {
         let failed = counted(calls.failures, "failed").map(|it| format!(" ({it})")).unwrap_or_default();
         format!("{} {}{failed}", number(calls.requests), codes::api(facts.catalog, calls.api))

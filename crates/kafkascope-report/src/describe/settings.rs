@@ -29,6 +29,12 @@ pub(crate) fn value_as(name: &str, value: String) -> String {
     }
 }
 
+/// Go's libraries take durations, in which a plain number would be nanoseconds. `name` is Java's.
+pub(crate) fn unit_in(library: Option<Library>, name: &str) -> &'static str {
+    let is_go = matches!(library, Some(Library::Sarama | Library::FranzGo)) && name_in(library, name) != name;
+    if is_go && name.rsplit('.').next() == Some("ms") { "ms" } else { "" }
+}
+
 pub(crate) fn json(value: &SettingValue, names: &Symbols) -> Value {
     let name = |symbol: &Symbol| json!(String::from_utf8_lossy(names.bytes(*symbol)));
     match value {
@@ -73,7 +79,7 @@ pub(super) fn text(facts: &Facts<'_>, client: &Profile<'_>) -> String {
 
 fn assignment(facts: &Facts<'_>, client: &Profile<'_>, setting: &Setting) -> String {
     let name = name(client, setting.name);
-    let text = |value: &SettingValue| value_as(name, value.text(facts.names));
+    let text = |value: &SettingValue| value_as(name, value.text(facts.names)) + unit_in(client.library, setting.name);
     let values: Vec<String> = [&setting.value].into_iter().chain(&setting.others).map(text).collect();
     format!("{name}{}{}", if setting.is_estimate() { '≈' } else { '=' }, values.join("|"))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 use kafkascope_analysis::model::Library;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::{amount, brief, duration};
 
 use super::client::Client;
@@ -189,6 +190,7 @@ fn rows(subject: &Subject<'_>, outcome: &Outcome, options: &DiffOptions) -> (Vec
 fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
     let is_setting = matches!(change.kind, Kind::Setting | Kind::Estimate);
     let label = if is_setting { settings::name_in(library, &change.name) } else { &change.label };
+    let unit = if is_setting { settings::unit_in(library, &change.name) } else { "" };
     let [before, after] = &change.readings;
     let cells = [(before, after), (after, before)].map(|(own, other)| {
         let text = match own {
@@ -197,11 +199,11 @@ fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
                 if let Reading::Set(other) = other
                     && items.len() > limit
                 {
-                    items.sort_by_key(|(key, _)| other.items.contains_key(*key));
+                    items.cold_sort_by_key(|(key, _)| other.items.contains_key(*key));
                 }
-                listed(items.iter().map(|(_, (text, _))| settings::value_as(label, text.clone())), limit)
+                listed(items.iter().map(|(_, (text, _))| settings::value_as(label, text.clone()) + unit), limit)
             }
-            Reading::Number(it) if is_setting => format!("{:.0}", it.value),
+            Reading::Number(it) if is_setting => format!("{:.0}{unit}", it.value),
             Reading::Number(it) => figure(it.value, change.unit),
         };
         if change.kind == Kind::Estimate { format!("≈{text}") } else { text }
