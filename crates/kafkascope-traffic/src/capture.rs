@@ -8,6 +8,7 @@
 //! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
 
 mod arrival;
+mod background;
 mod banner;
 mod bytes;
 mod captures;

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use kafkascope_base::time::Time;
 
 use super::arrival::Arrival;
+use super::background::ReadAhead;
 use super::clocks::{self, Alignment, Overlap};
 use super::container::{Filling, Input as BoxedReader, unpacked};
 use super::preview::Previewable;
@@ -232,7 +233,11 @@ impl Captures {
         let reader = FileReader::new(file.clone(), self.stop_following.clone());
         let (reader, was_compressed) = decompress(name, Box::new(reader))?;
         if was_compressed {
-            let reader = if self.stop_following.is_none() { Box::new(Filling::new(reader)) } else { reader };
+            let reader = if self.stop_following.is_none() {
+                Box::new(ReadAhead::new(Box::new(Filling::new(reader))))
+            } else {
+                reader
+            };
             return self.add_once(name, reader, Some(file), reread);
         }
         self.length =

@@ -3,16 +3,14 @@
 use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, sync_channel};
-use std::thread;
 use std::time::{Duration, Instant};
 
+use super::background::{Chunks, read_in_background};
 use super::container::{Input, unpacked};
 use super::source::FileReader;
 
 /// How long to wait for the preview of a pipe, which may be live.
 const PATIENCE: Duration = Duration::from_secs(2);
-const CHUNK: usize = 64 * 1024;
 
 /// An input of which a [`Preview`] can be taken once.
 pub(super) struct Previewable {
@@ -85,45 +83,5 @@ impl Preview {
             Origin::File(file) => unpacked(Box::new(FileReader::new(file.clone(), None))).ok()?.0,
             Origin::Pipe(bytes) => Box::new(bytes.as_slice()),
         })
-    }
-}
-
-/// Reads up to the end or an error. Unlike a read, receiving can time out.
-fn read_in_background(mut reader: Input) -> Receiver<io::Result<Vec<u8>>> {
-    let (sender, receiver) = sync_channel(4);
-    thread::spawn(move || {
-        let mut buffer = vec![0; CHUNK];
-        loop {
-            let chunk = match reader.read(&mut buffer) {
-                Ok(0) => return,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                read => read.map(|count| buffer.get(..count).unwrap_or_default().to_vec()),
-            };
-            let is_last = chunk.is_err();
-            if sender.send(chunk).is_err() || is_last {
-                return;
-            }
-        }
-    });
-    receiver
-}
-
-/// A pipe after its preview.
-struct Chunks {
-    current: Cursor<Vec<u8>>,
-    /// The error that ended the preview.
-    error: Option<io::Error>,
-    rest: Receiver<io::Result<Vec<u8>>>,
-}
-
-impl Read for Chunks {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.current.read(buffer)?;
-        if count > 0 || buffer.is_empty() {
-            return Ok(count);
-        }
-        let Some(chunk) = self.error.take().map(Err).or_else(|| self.rest.recv().ok()) else { return Ok(0) };
-        self.current = Cursor::new(chunk?);
-        self.current.read(buffer)
     }
 }
