@@ -24,16 +24,17 @@ pub fn run_relayed<'p, R: Report<'p> + Send>(input: Input<'_, 'p>, report: &mut 
     let shared = &Mutex::new(&mut *report);
     let summary = thread::scope(|scope| {
         let ((deliveries, delivered), (returned, spare)) = (sync_channel(BACKLOG), channel());
-        let merging = scope.spawn(move || -> io::Result<()> {
-            for Delivery { transports, mut part } in delivered {
-                let mut report = lock(shared);
-                transports.into_iter().try_for_each(|transport| report.transport(transport))?;
-                report.merge(&mut part)?;
-                // Without a receiver, no more buffers are needed.
-                let _ = returned.send(part);
-            }
-            Ok(())
-        });
+        let merging =
+            thread::Builder::new().name("models".to_owned()).spawn_scoped(scope, move || -> io::Result<()> {
+                for Delivery { transports, mut part } in delivered {
+                    let mut report = lock(shared);
+                    transports.into_iter().try_for_each(|transport| report.transport(transport))?;
+                    report.merge(&mut part)?;
+                    // Without a receiver, no more buffers are needed.
+                    let _ = returned.send(part);
+                }
+                Ok(())
+            })?;
         let summary = run(input, &mut Relay { report: shared, transports: Vec::new(), deliveries, spare });
         // If merging failed, that is the cause.
         merging.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).and(summary)
