@@ -5,7 +5,9 @@ use std::sync::Arc;
 use kafkascope::dissect::{DecodeOptions, Decoders, MessageLayout};
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
+use kafkascope_base::json_syntax::is_json;
 use kafkascope_protocol::values::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
+use serde_json::value::RawValue;
 
 use super::check_text;
 use super::frame::{Way, check_decoded};
@@ -14,6 +16,9 @@ use super::frame::{Way, check_decoded};
 pub fn avro(data: &[u8]) {
     run(SchemaType::Avro, data);
     run(SchemaType::Json, data);
+    for text in String::from_utf8_lossy(data).split('\0') {
+        assert_eq!(is_json(text), serde_json::from_str::<&RawValue>(text).is_ok(), "{text:?}");
+    }
 }
 
 /// The input is a `.proto` file, a zero byte, message indexes and a message.

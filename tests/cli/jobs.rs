@@ -73,5 +73,9 @@ fn large_frames_keep_their_contents() {
         let json = stdout(&["export", "-j", jobs, path]);
         let found = json.lines().filter_map(|line| line.split("\"value\":\"").nth(1)?.split('"').next());
         assert!(found.eq(&values), "{jobs}");
+        let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
+        let table = stdout(&["export", "--table", "exchanges", "--format", "ndjson", "-j", jobs, path]);
+        let bodies = table.lines().map(|row| parse(parse(row)["request_body"].as_str().unwrap()));
+        assert!(bodies.eq(json.lines().map(|line| parse(line)["body"].take())), "{jobs}");
     }
 }

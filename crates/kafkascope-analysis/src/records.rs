@@ -65,6 +65,16 @@ pub struct Record {
     pub is_internal: bool,
 }
 
+impl Record {
+    /// Whether it is an application's record without faults, whose key and value have no format or schema.
+    #[inline]
+    pub fn is_plain(&self) -> bool {
+        let is_empty =
+            |it: &Decoded| matches!(it, Decoded { value: None, readable: None, schema: None, note: None, .. });
+        self.control.is_none() && self.faults == 0 && is_empty(&self.key_decoded) && is_empty(&self.value_decoded)
+    }
+}
+
 /// A key or value in the user's format or schema, or in that of an internal topic.
 #[derive(Debug, Default)]
 pub struct Decoded {

@@ -210,7 +210,9 @@ impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
     ) -> FaultSummary {
         let mut data = Summarized::default();
         let tally = if let Some(reader) = &mut self.cells {
-            reader.read(message, pipeline::Rows::default(), &mut |row| data.cells = row.stored())
+            let (cells, faults) = reader.stored(message);
+            data.cells = cells;
+            faults
         } else {
             data.row = self.rows.row(message);
             FaultSummary { faulty: data.row.is_faulty, limited: false }

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 
 use kafkascope_analysis::names::{interface_name, message_interfaces};
 use kafkascope_analysis::pipeline::Renderer;
-use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
@@ -123,8 +122,7 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
     let catalog = decoding.catalog;
     number(out, b"\"index\":", message.index);
     out.extend_from_slice(b"\"time\":\"");
-    let mut time = [0; Time::TEXT_LENGTH];
-    out.extend_from_slice(message.time.write_rfc3339(&mut time).as_bytes());
+    out.extend_from_slice(&message.time.rfc3339_bytes());
     out.extend_from_slice(b"\",");
     number(out, b"\"connection\":", message.connection.0);
     endpoint(out, b"\"client\":\"", message.client);

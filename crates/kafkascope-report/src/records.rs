@@ -12,6 +12,7 @@ use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, S
 use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_analysis::row::MAX_CLIENT_ID;
 use kafkascope_analysis::sheet::Contents;
+use kafkascope_base::json_syntax::is_json;
 use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -19,7 +20,6 @@ use kafkascope_base::width::{start, width};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
 use kafkascope_protocol::values::Tally;
 use kafkascope_traffic::conversation::Message;
-use serde_json::value::RawValue;
 
 use super::format::FormatOptions;
 use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
@@ -201,6 +201,8 @@ pub struct SharedText {
     batch: Option<u32>,
     partition: String,
     notes: Vec<String>,
+    /// The end of the line of its plain records.
+    plain_notes: String,
     line: String,
 }
 
@@ -241,6 +243,7 @@ impl RecordLines<'_, '_> {
             let partition = batch.partition.map_or_else(|| "?".to_owned(), |number| number.to_string());
             shared.partition = [&escaped(batch.topic.as_deref().unwrap_or("?")), "[", &partition, "]@"].concat();
             shared.notes = self.batch_notes(message, history, batch);
+            shared.plain_notes = notes(&shared.notes, &Record::default());
         }
         let SharedText { line, partition, .. } = shared;
         shared.start.clone_into(line);
@@ -250,7 +253,7 @@ impl RecordLines<'_, '_> {
             None => line.push('?'),
         }
         end_column(line, shared.start.len(), PLACE);
-        let notes = &notes(&shared.notes, record);
+        let notes = if record.is_plain() { &shared.plain_notes } else { &notes(&shared.notes, record) };
         // Writing to a string can't fail.
         if self.options.verbose {
             let _ = write!(line, "{}  ", self.timestamp(record.timestamp));
@@ -307,7 +310,7 @@ impl RecordLines<'_, '_> {
 /// Pads the text from a position on to a number of characters, and adds the gap to the next column.
 fn end_column(line: &mut String, start: usize, width: usize) {
     const SPACES: &str = "                    ";
-    let used = line.get(start..).map_or(0, |text| text.chars().count());
+    let used = line.get(start..).map_or(0, |text| if text.is_ascii() { text.len() } else { text.chars().count() });
     line.push_str(SPACES.get(..width.saturating_sub(used) + 2).unwrap_or(SPACES));
 }
 
@@ -349,7 +352,7 @@ fn shown<'r>(contents: &'r Contents, decoded: Option<&'r DecodedValue>) -> Cow<'
 
 /// A JSON object or array with its own quotes and backslashes. Only what is unsafe on a terminal is escaped.
 fn json_as_written(text: &str) -> Option<Cow<'_, str>> {
-    if !text.trim_ascii_start().starts_with(['{', '[']) || serde_json::from_str::<&RawValue>(text).is_err() {
+    if !text.trim_ascii_start().starts_with(['{', '[']) || !is_json(text) {
         return None;
     }
     if is_printable_ascii(text) {

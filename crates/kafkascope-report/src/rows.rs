@@ -32,7 +32,12 @@ pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) {
     match cell {
         _ if cell.is_empty() => {}
         CellRef::Text(text) => escape::csv(out, text),
-        CellRef::Flag(_) | CellRef::Int(_) | CellRef::Float(_) | CellRef::Size(_) | CellRef::Duration(_) => {
+        CellRef::Flag(_)
+        | CellRef::Int(_)
+        | CellRef::Float(_)
+        | CellRef::Size(_)
+        | CellRef::Duration(_)
+        | CellRef::Headers([]) => {
             write_json(out, cell);
         }
         CellRef::Time(microseconds) => write_time(out, *microseconds),
@@ -42,10 +47,9 @@ pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) {
 }
 
 fn write_time(out: &mut Vec<u8>, microseconds: i64) {
-    let mut buffer = [0; Time::TEXT_LENGTH];
-    let text = Time::from_nanoseconds(microseconds.saturating_mul(1000)).write_rfc3339(&mut buffer);
+    let text = Time::from_nanoseconds(microseconds.saturating_mul(1000)).rfc3339_bytes();
     // Without the nanoseconds.
-    out.extend_from_slice(text.get(..26).unwrap_or(text).as_bytes());
+    out.extend_from_slice(&text[..26]);
     out.push(b'Z');
 }
 

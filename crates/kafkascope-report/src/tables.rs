@@ -208,6 +208,9 @@ pub(crate) struct Rows {
     text: Vec<u8>,
     #[cfg(feature = "parquet")]
     columns: parquet::Columns,
+    /// The columns that can change in rows that continue the last batch.
+    #[cfg(feature = "parquet")]
+    of_record: Vec<usize>,
 }
 
 impl Rows {
@@ -218,8 +221,10 @@ impl Rows {
         }
         #[cfg(feature = "parquet")]
         if row.continues_batch && self.columns.size() > 0 {
-            self.columns.add(row.cells_of_record());
-            return;
+            return self.columns.add(self.of_record.iter().map(|column| (*column, row.cell(*column))));
+        } else if layout.table == Table::Records {
+            self.of_record.clear();
+            self.of_record.extend((0..layout.table.columns().len()).filter(|column| row.is_of_record(*column)));
         }
         self.add(layout, row.cells());
     }

@@ -2,6 +2,7 @@
 
 mod chunk;
 mod columns;
+mod page;
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -21,13 +22,15 @@ use parquet::file::writer::{SerializedFileWriter, TrackedWrite};
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 
-use self::chunk::ChunkEncoder;
 pub(super) use self::columns::Columns;
+use self::page::PageBuffer;
 
 /// [Size](Columns::size) from which rows are written as a row group.
 const ROW_GROUP: usize = 16 << 20;
 /// Smaller parts are joined, because each has dozens of allocations.
 const MIN_PART: usize = 64 << 10;
+/// The memory of larger parts isn't kept for later ones.
+const MAX_SPARE: usize = 4 << 20;
 /// Row groups that are encoded at the same time, at most.
 const MAX_ENCODERS: usize = 8;
 /// In the form that the specification asks for. Readers use it to work around bugs of writers.
@@ -44,8 +47,8 @@ pub(super) struct ParquetWriter {
     segments: Vec<Segment>,
     size: usize,
     row_group_size: usize,
-    /// In the order of their row groups.
-    encoders: VecDeque<JoinHandle<Encoded>>,
+    /// In the order of their row groups, each with the size of that.
+    encoders: VecDeque<(usize, JoinHandle<Encoded>)>,
     jobs: usize,
     /// What was written, to use its memory again. Columns have their former size.
     spare_columns: Vec<(usize, Columns)>,
@@ -58,7 +61,7 @@ type Segment = (Arc<Columns>, Range<usize>);
 #[derive(Default)]
 struct RowGroup {
     segments: Vec<Segment>,
-    encoder: ChunkEncoder,
+    page: PageBuffer,
     /// The encoded chunks.
     bytes: Vec<u8>,
 }
@@ -74,7 +77,7 @@ impl RowGroup {
             for (columns, rows) in &self.segments {
                 columns.runs(leaf, rows, &mut runs);
             }
-            self.encoder.encode(column, &runs, &mut out)
+            chunk::encode(&mut self.page, column, &runs, &mut out)
         };
         let chunks = schema.columns().iter().enumerate().map(encode).collect();
         out.flush()?;
@@ -128,7 +131,7 @@ impl ParquetWriter {
         if columns.ends.is_empty() {
             return Ok(());
         }
-        while self.encoders.front().is_some_and(JoinHandle::is_finished) {
+        while self.encoders.front().is_some_and(|(_, encoder)| encoder.is_finished()) {
             self.write_next(out)?;
         }
         // Much larger columns are left for larger parts, or all would become as large in time.
@@ -167,10 +170,11 @@ impl ParquetWriter {
     }
 
     fn end_row_group(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        if self.encoders.len() >= self.jobs {
+        // A row can be larger than a whole group should be.
+        let (size, room) = (mem::take(&mut self.size), self.jobs * (self.row_group_size + self.row_group_size / 8));
+        while self.encoders.iter().map(|(size, _)| size).sum::<usize>() > room.saturating_sub(size) {
             self.write_next(out)?;
         }
-        self.size = 0;
         let mut group = self.spare_groups.pop().unwrap_or_default();
         mem::swap(&mut group.segments, &mut self.segments);
         let schema = Arc::clone(&self.schema);
@@ -178,13 +182,13 @@ impl ParquetWriter {
         if self.jobs == 1 {
             return self.write(encode(), out);
         }
-        self.encoders.push_back(thread::Builder::new().spawn(encode)?);
+        self.encoders.push_back((size, thread::Builder::new().spawn(encode)?));
         Ok(())
     }
 
     /// Waits for the oldest encoder.
     fn write_next(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        let Some(encoder) = self.encoders.pop_front() else { return Ok(()) };
+        let Some((_, encoder)) = self.encoders.pop_front() else { return Ok(()) };
         self.write(encoder.join().unwrap_or_else(|cause| panic::resume_unwind(cause)), out)
     }
 
@@ -201,7 +205,7 @@ impl ParquetWriter {
         for mut columns in group.segments.drain(..).filter_map(|(columns, _)| Arc::into_inner(columns)) {
             let size = columns.size();
             columns.clear();
-            self.spare_columns.push((size, columns));
+            self.spare_columns.extend((size < MAX_SPARE).then_some((size, columns)));
         }
         self.spare_groups.push(group);
         self.flush(out)

@@ -14,7 +14,7 @@ use memchr::memmem::Finder;
 
 use super::message::{ReferenceReader, References};
 use super::schema::{Addresses, Row, Table};
-use super::{TableLayout, json_path};
+use super::{StoredRow, TableLayout, json_path};
 use crate::ndjson::NdjsonWriter;
 
 /// Connections whose names are cached.
@@ -44,6 +44,14 @@ impl<'p> RowReader<'p> {
             line: Vec::new(),
             connections: HashMap::new(),
         }
+    }
+
+    /// The values of a message in the table of exchanges.
+    pub(crate) fn stored(&mut self, message: &Message<'_, 'p>) -> (StoredRow, FaultSummary) {
+        let mut stored = StoredRow::default();
+        let faults = self.read(message, Rows::default(), &mut |row| stored = StoredRow::new(row));
+        stored.take_json(&mut self.line);
+        (stored, faults)
     }
 
     /// Passes the rows of a message to a function. In the table of exchanges, a message has one row, with the values
@@ -82,6 +90,7 @@ impl<'p> RowReader<'p> {
             source: layout.sources.get(usize::from(source)).map(|name| &**name),
             connection,
             references: &References::default(),
+            json: line,
             body: None,
             faults: 0,
             history: rows.history,
@@ -89,6 +98,7 @@ impl<'p> RowReader<'p> {
             record: &Record::default(),
             tallies: &[],
             continues_batch: false,
+            is_plain: false,
             table: layout.table,
             fields: &fields,
         };
@@ -101,8 +111,9 @@ impl<'p> RowReader<'p> {
             ) {
                 (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
                 (Found::Record(batch, record, tallies), Table::Records) => {
-                    let continues_batch = last.replace(batch.start) == Some(batch.start);
-                    add(&Row { batch, record, tallies, continues_batch, ..row });
+                    let is_plain = record.is_plain();
+                    let continues_batch = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
+                    add(&Row { batch, record, tallies, continues_batch, is_plain, ..row });
                 }
                 _ => {}
             });

@@ -12,7 +12,6 @@ use kafkascope_protocol::values::Tally;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;
-use super::stored::StoredRow;
 
 /// The tables for `export --table`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -33,9 +32,17 @@ pub(crate) struct Column {
     pub(crate) ty: ColumnType,
     /// In the table of exchanges: which message has the value. By default the request, or the response without one.
     pub(crate) side: Option<Side>,
-    /// Its value can differ between the records of a batch.
-    is_of_record: bool,
+    varies: Varies,
     get: Getter,
+}
+
+/// Between which rows the value of a column can differ.
+#[derive(Clone, Copy)]
+enum Varies {
+    ByBatch,
+    ByRecord,
+    /// It is the same for all [plain](Record::is_plain) records.
+    UnlessPlain,
 }
 
 type Getter = for<'r> fn(&Row<'r, '_>) -> CellRef<'r>;
@@ -49,7 +56,8 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) source: Option<&'r str>,
     pub(super) connection: &'r Addresses,
     pub(super) references: &'r References,
-    /// The body as JSON.
+    /// The message as JSON, and its body.
+    pub(super) json: &'r [u8],
     pub(super) body: Option<&'r str>,
     /// Number of faults.
     pub(super) faults: u64,
@@ -58,8 +66,9 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) record: &'r Record,
     /// Counters for the record's problems, incremented if the row is printed.
     pub(crate) tallies: &'r [&'r Tally],
-    /// The last row was another record of the same batch.
+    /// The last row was another record of the same batch, and both or neither are plain.
     pub(super) continues_batch: bool,
+    pub(super) is_plain: bool,
     pub(super) table: Table,
     /// The values of the columns that the user has added.
     pub(super) fields: &'r [Cell],
@@ -86,20 +95,14 @@ impl<'r> Row<'r, '_> {
         }
     }
 
-    pub(super) fn is_of_record(&self, column: usize) -> bool {
-        self.table.columns().get(column).is_some_and(|column| column.is_of_record)
-    }
-
-    /// The values of a record, without those of its batch, each with the number of its column.
-    #[cfg(feature = "parquet")]
+    /// Whether the value of a column can change in rows that continue this one's batch.
     #[inline]
-    pub(super) fn cells_of_record(&self) -> impl Iterator<Item = (usize, CellRef<'r>)> {
-        let columns = self.table.columns().iter().enumerate();
-        columns.filter(|(_, column)| column.is_of_record).map(|(number, column)| (number, (column.get)(self)))
-    }
-
-    pub(crate) fn stored(&self) -> StoredRow {
-        StoredRow::new(self.cells(), self.body.map_or(0, str::len))
+    pub(super) fn is_of_record(&self, column: usize) -> bool {
+        self.table.columns().get(column).is_some_and(|column| match column.varies {
+            Varies::ByBatch => false,
+            Varies::ByRecord => true,
+            Varies::UnlessPlain => !self.is_plain,
+        })
     }
 }
 
@@ -123,7 +126,7 @@ impl Addresses {
 }
 
 const fn column(name: &'static str, ty: ColumnType, get: Getter) -> Column {
-    Column { name, ty, side: None, is_of_record: false, get }
+    Column { name, ty, side: None, varies: Varies::ByBatch, get }
 }
 
 const fn of(side: Side, name: &'static str, ty: ColumnType, get: Getter) -> Column {
@@ -131,7 +134,11 @@ const fn of(side: Side, name: &'static str, ty: ColumnType, get: Getter) -> Colu
 }
 
 const fn of_record(name: &'static str, ty: ColumnType, get: Getter) -> Column {
-    Column { is_of_record: true, ..column(name, ty, get) }
+    Column { varies: Varies::ByRecord, ..column(name, ty, get) }
+}
+
+const fn unless_plain(name: &'static str, ty: ColumnType, get: Getter) -> Column {
+    Column { varies: Varies::UnlessPlain, ..column(name, ty, get) }
 }
 
 const SOURCE: Column = column("source", ColumnType::Text, |row| CellRef::text(row.source));
@@ -337,8 +344,8 @@ static RECORDS: &[Column] = &[
     of_record("key_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.key.as_binary())),
     of_record("value_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.value.as_binary())),
     of_record("headers", ColumnType::Headers, |row| CellRef::Headers(&row.record.headers)),
-    of_record("faults", ColumnType::Int, |row| CellRef::count(row.record.faults)),
-    of_record("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
+    unless_plain("faults", ColumnType::Int, |row| CellRef::count(row.record.faults)),
+    unless_plain("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
     ABORTED,
     column("action", ColumnType::Text, |row| CellRef::text(row.history.map(|history| history.role.name()))),
     CLIENT_ID,
@@ -349,14 +356,14 @@ static RECORDS: &[Column] = &[
     column("end_to_end_ms", ColumnType::Float, |row| {
         row.batch.history.produced.map_or(CellRef::Null, |time| milliseconds(row.message.time.since(time)))
     }),
-    of_record("key_decoded", ColumnType::Text, |row| decoded(&row.record.key_decoded)),
-    of_record("value_decoded", ColumnType::Text, |row| decoded(&row.record.value_decoded)),
-    of_record("key_schema", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.schema.as_ref())),
-    of_record("value_schema", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.schema.as_ref())),
-    of_record("key_note", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.note.as_ref())),
-    of_record("value_note", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.note.as_ref())),
-    of_record("key_readable", ColumnType::Text, |row| readable(&row.record.key_decoded)),
-    of_record("value_readable", ColumnType::Text, |row| readable(&row.record.value_decoded)),
+    unless_plain("key_decoded", ColumnType::Text, |row| decoded(&row.record.key_decoded)),
+    unless_plain("value_decoded", ColumnType::Text, |row| decoded(&row.record.value_decoded)),
+    unless_plain("key_schema", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.schema.as_ref())),
+    unless_plain("value_schema", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.schema.as_ref())),
+    unless_plain("key_note", ColumnType::Text, |row| CellRef::text(row.record.key_decoded.note.as_ref())),
+    unless_plain("value_note", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.note.as_ref())),
+    unless_plain("key_readable", ColumnType::Text, |row| readable(&row.record.key_decoded)),
+    unless_plain("value_readable", ColumnType::Text, |row| readable(&row.record.value_decoded)),
 ];
 
 impl Table {

@@ -1,15 +1,20 @@
 //! A row that is kept for later, in few allocations.
 
+use std::ops::Range;
 use std::sync::Arc;
 
+use kafkascope_analysis::pipeline::LARGE;
 use kafkascope_analysis::sheet::CellRef;
+
+use super::schema::Row;
 
 /// The values of a message in the table of exchanges.
 #[derive(Debug, Default)]
 pub(crate) struct StoredRow {
     cells: Vec<Stored>,
-    /// All texts.
+    /// All texts but a large body, which stays in the JSON of its message.
     text: String,
+    large_body: Option<Box<(String, Range<usize>)>>,
     topics: Vec<Arc<str>>,
 }
 
@@ -21,6 +26,7 @@ enum Stored {
     Time(i64),
     /// Start and end in the text.
     Text(u32, u32),
+    LargeBody,
     Topics,
 }
 
@@ -28,12 +34,18 @@ enum Stored {
 const TYPICAL_TEXT: usize = 192;
 
 impl StoredRow {
-    pub(super) fn new<'c>(cells: impl Iterator<Item = CellRef<'c>>, body_length: usize) -> Self {
+    /// Must be followed by [`StoredRow::take_json`].
+    pub(super) fn new(row: &Row<'_, '_>) -> Self {
+        let body = row.body.unwrap_or_default();
+        let start = body.as_bytes().first().filter(|_| body.len() >= LARGE).and_then(|it| row.json.element_offset(it));
+        let large_body = start.map(|start| Box::new((String::new(), start..start + body.len())));
+        let body_length = if start.is_some() { 0 } else { body.len() };
         let (mut text, mut topics) = (String::with_capacity(TYPICAL_TEXT + body_length), Vec::new());
         let store = |cell| match cell {
             CellRef::Int(number) => Stored::Int(number),
             CellRef::Float(number) => Stored::Float(number),
             CellRef::Time(time) => Stored::Time(time),
+            CellRef::Text(more) if start.is_some() && std::ptr::eq(more.as_ref(), body) => Stored::LargeBody,
             CellRef::Text(more) => {
                 text.push_str(&more);
                 Stored::Text((text.len() - more.len()) as u32, text.len() as u32)
@@ -47,7 +59,15 @@ impl StoredRow {
                 Stored::Null
             }
         };
-        Self { cells: cells.map(store).collect(), text, topics }
+        Self { cells: row.cells().map(store).collect(), text, large_body, topics }
+    }
+
+    /// Takes the buffer of [`Row::json`] if the body is large.
+    pub(super) fn take_json(&mut self, json: &mut Vec<u8>) {
+        if let Some(large) = &mut self.large_body {
+            // The JSON writer only writes UTF-8.
+            large.0 = String::from_utf8(std::mem::take(json)).unwrap_or_default();
+        }
     }
 
     #[inline]
@@ -58,6 +78,9 @@ impl StoredRow {
             Stored::Float(number) => CellRef::Float(number),
             Stored::Time(time) => CellRef::Time(time),
             Stored::Text(start, end) => CellRef::text(self.text.get(start as usize..end as usize)),
+            Stored::LargeBody => {
+                CellRef::text(self.large_body.as_deref().and_then(|(json, body)| json.get(body.clone())))
+            }
             Stored::Topics => CellRef::Texts(&self.topics),
         }
     }
@@ -65,6 +88,6 @@ impl StoredRow {
     /// Approximate size in memory.
     pub(crate) fn size(&self) -> usize {
         let topics: usize = self.topics.iter().map(|topic| size_of_val(topic) + topic.len()).sum();
-        size_of_val(&*self.cells) + self.text.len() + topics
+        size_of_val(&*self.cells) + self.text.len() + self.large_body.as_ref().map_or(0, |large| large.1.len()) + topics
     }
 }

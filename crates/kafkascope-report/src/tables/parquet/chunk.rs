@@ -6,19 +6,19 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use indexmap::IndexSet;
 use parquet::basic::{Compression, Encoding, Type};
-use parquet::column::page::{CompressedPage, Page, PageWriter};
+use parquet::column::page::Page;
 use parquet::column::writer::ColumnCloseResult;
 use parquet::data_type::ByteArray;
-use parquet::errors::{ParquetError, Result};
+use parquet::errors::Result;
 use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::statistics::{Statistics, ValueStatistics};
-use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
+use parquet::file::writer::TrackedWrite;
 use parquet::schema::types::ColumnDescPtr;
 
 use super::columns::Run;
+use super::page::{PageBuffer, varint};
 
 /// Size of the values after which a page ends with the row.
 const PAGE: usize = 1 << 20;
@@ -31,106 +31,70 @@ const MAX_BOUND: usize = 128;
 /// The values of a chunk, each once.
 type Dictionary<'c> = IndexSet<&'c [u8], foldhash::fast::RandomState>;
 
-/// Encodes chunks, in buffers that are used again.
-pub(super) struct ChunkEncoder {
-    snappy: snap::raw::Encoder,
-    /// The current page.
-    plain: Vec<u8>,
-    compressed: Vec<u8>,
-    /// Size of the chunk before compression.
-    size: usize,
-}
-
-impl Default for ChunkEncoder {
-    fn default() -> Self {
-        Self { snappy: snap::raw::Encoder::new(), plain: Vec::new(), compressed: Vec::new(), size: 0 }
+/// Appends a chunk to `out`, and returns what the footer says about it.
+pub(super) fn encode(
+    buffer: &mut PageBuffer,
+    column: &ColumnDescPtr,
+    runs: &[Run<'_>],
+    out: &mut TrackedWrite<&mut Vec<u8>>,
+) -> Result<ColumnCloseResult> {
+    let ty = column.physical_type();
+    let has_value = |run: &&Run<'_>| i16::from(run.levels.definition) == column.max_def_level();
+    let values = || runs.iter().filter(has_value).map(|run| run.value);
+    let dictionary = dictionary(values()).filter(|words| !words.is_empty() && ty != Type::BOOLEAN);
+    let start = out.bytes_written();
+    let mut size = 0;
+    if let Some(words) = &dictionary {
+        words.iter().try_for_each(|word| plain(buffer, ty, word))?;
+        let num_values = words.len() as u32;
+        size += buffer.write(out, |buf| Page::DictionaryPage {
+            buf,
+            num_values,
+            encoding: Encoding::PLAIN,
+            is_sorted: false,
+        })?;
     }
-}
-
-impl ChunkEncoder {
-    /// Appends a chunk to `out`, and returns what the footer says about it.
-    pub(super) fn encode(
-        &mut self,
-        column: &ColumnDescPtr,
-        runs: &[Run<'_>],
-        out: &mut TrackedWrite<&mut Vec<u8>>,
-    ) -> Result<ColumnCloseResult> {
-        let ty = column.physical_type();
-        let has_value = |run: &&Run<'_>| i16::from(run.levels.definition) == column.max_def_level();
-        let values = || runs.iter().filter(has_value).map(|run| run.value);
-        let dictionary = dictionary(values()).filter(|words| !words.is_empty() && ty != Type::BOOLEAN);
-        let start = out.bytes_written();
-        self.size = 0;
-        if let Some(words) = &dictionary {
-            self.plain.clear();
-            words.iter().for_each(|word| plain(&mut self.plain, ty, word));
-            let num_values = words.len() as u32;
-            self.write(out, |buf| Page::DictionaryPage {
-                buf,
-                num_values,
-                encoding: Encoding::PLAIN,
-                is_sorted: false,
-            })?;
+    let data_start = out.bytes_written();
+    let encoding = if dictionary.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
+    let mut rest = runs;
+    while let Some(page @ [_, ..]) = rest.split_off(..page_length(rest, dictionary.is_some())) {
+        if column.max_rep_level() > 0 {
+            levels(&mut buffer.plain, page, |run| run.levels.repetition);
         }
-        let data_start = out.bytes_written();
-        let encoding = if dictionary.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
-        let mut rest = runs;
-        while let Some(page @ [_, ..]) = rest.split_off(..page_length(rest, dictionary.is_some())) {
-            self.plain.clear();
-            if column.max_rep_level() > 0 {
-                levels(&mut self.plain, page, |run| run.levels.repetition);
-            }
-            levels(&mut self.plain, page, |run| run.levels.definition);
-            write_values(&mut self.plain, ty, page.iter().filter(has_value), dictionary.as_ref());
-            self.write(out, |buf| Page::DataPage {
-                buf,
-                num_values: count(page.iter()) as u32,
-                encoding,
-                def_level_encoding: Encoding::RLE,
-                rep_level_encoding: Encoding::RLE,
-                statistics: None,
-            })?;
-        }
-        let (entries, length) = (count(runs.iter()), out.bytes_written() - start);
-        let nulls = entries - count(runs.iter().filter(has_value));
-        let signed = |number: usize| (number as u64).cast_signed();
-        let metadata = ColumnChunkMetaData::builder(Arc::clone(column))
-            .set_compression(Compression::SNAPPY)
-            .set_encodings(vec![Encoding::PLAIN, Encoding::RLE, encoding])
-            .set_num_values(entries.cast_signed())
-            .set_total_compressed_size(signed(length))
-            .set_total_uncompressed_size(signed(self.size))
-            .set_dictionary_page_offset(dictionary.is_some().then(|| signed(start)))
-            .set_data_page_offset(signed(data_start))
-            .set_statistics(match &dictionary {
-                Some(words) => statistics(ty, words.iter().copied(), nulls),
-                None => statistics(ty, values(), nulls),
-            });
-        Ok(ColumnCloseResult {
-            bytes_written: length as u64,
-            rows_written: count(runs.iter().filter(|run| run.levels.repetition == 0)),
-            metadata: metadata.build()?,
-            bloom_filter: None,
-            column_index: None,
-            offset_index: None,
-        })
+        levels(&mut buffer.plain, page, |run| run.levels.definition);
+        write_values(buffer, ty, page.iter().filter(has_value), dictionary.as_ref())?;
+        size += buffer.write(out, |buf| Page::DataPage {
+            buf,
+            num_values: count(page.iter()) as u32,
+            encoding,
+            def_level_encoding: Encoding::RLE,
+            rep_level_encoding: Encoding::RLE,
+            statistics: None,
+        })?;
     }
-
-    /// Compresses and writes the current page.
-    fn write(&mut self, out: &mut TrackedWrite<&mut Vec<u8>>, describe: impl FnOnce(Bytes) -> Page) -> Result<()> {
-        let room = snap::raw::max_compress_len(self.plain.len());
-        if self.compressed.len() < room {
-            // Unlike `resize`, this doesn't touch the pages, most of which stay unused.
-            self.compressed = vec![0; room];
-        }
-        let length = self.snappy.compress(&self.plain, &mut self.compressed);
-        let length = length.map_err(|error| ParquetError::External(error.into()))?;
-        let compressed = Bytes::from(std::mem::take(&mut self.compressed));
-        let page = CompressedPage::new(describe(compressed.slice(..length)), self.plain.len());
-        self.size += SerializedPageWriter::new(out).write_page(page)?.uncompressed_size;
-        self.compressed = compressed.into();
-        Ok(())
-    }
+    let (entries, length) = (count(runs.iter()), out.bytes_written() - start);
+    let nulls = entries - count(runs.iter().filter(has_value));
+    let signed = |number: usize| (number as u64).cast_signed();
+    let metadata = ColumnChunkMetaData::builder(Arc::clone(column))
+        .set_compression(Compression::SNAPPY)
+        .set_encodings(vec![Encoding::PLAIN, Encoding::RLE, encoding])
+        .set_num_values(entries.cast_signed())
+        .set_total_compressed_size(signed(length))
+        .set_total_uncompressed_size(signed(size))
+        .set_dictionary_page_offset(dictionary.is_some().then(|| signed(start)))
+        .set_data_page_offset(signed(data_start))
+        .set_statistics(match &dictionary {
+            Some(words) => statistics(ty, words.iter().copied(), nulls),
+            None => statistics(ty, values(), nulls),
+        });
+    Ok(ColumnCloseResult {
+        bytes_written: length as u64,
+        rows_written: count(runs.iter().filter(|run| run.levels.repetition == 0)),
+        metadata: metadata.build()?,
+        bloom_filter: None,
+        column_index: None,
+        offset_index: None,
+    })
 }
 
 fn count<'r>(runs: impl Iterator<Item = &'r Run<'r>>) -> u64 {
@@ -174,21 +138,17 @@ fn levels(out: &mut Vec<u8>, runs: &[Run<'_>], level: impl Fn(&Run<'_>) -> u8) {
 /// Appends a run of the encoding RLE.
 #[inline]
 fn repeat(out: &mut Vec<u8>, count: u64, value: &[u8]) {
-    let mut header = count << 1;
-    while header >= 0x80 {
-        out.push(header as u8 | 0x80);
-        header >>= 7;
-    }
-    out.push(header as u8);
+    varint(out, count << 1);
     out.extend_from_slice(value);
 }
 
 fn write_values<'r>(
-    out: &mut Vec<u8>,
+    buffer: &mut PageBuffer,
     ty: Type,
     runs: impl Iterator<Item = &'r Run<'r>>,
     dictionary: Option<&Dictionary<'_>>,
-) {
+) -> Result<()> {
+    let out = &mut buffer.plain;
     if let Some(words) = dictionary {
         let width = if words.len() <= 1 << 8 { 1 } else { 2 };
         out.push(width as u8 * 8);
@@ -201,18 +161,22 @@ fn write_values<'r>(
         let flags: Vec<u8> = flags.collect();
         out.extend(flags.chunks(8).map(|flags| flags.iter().rfold(0, |byte, flag| byte << 1 | flag)));
     } else {
-        runs.for_each(|run| (0..run.count).for_each(|_| plain(out, ty, run.value)));
+        for run in runs {
+            (0..run.count).try_for_each(|_| plain(buffer, ty, run.value))?;
+        }
     }
+    Ok(())
 }
 
 /// Appends a value in the encoding PLAIN.
 #[inline]
-fn plain(out: &mut Vec<u8>, ty: Type, value: &[u8]) {
+fn plain(buffer: &mut PageBuffer, ty: Type, value: &[u8]) -> Result<()> {
     if ty == Type::BYTE_ARRAY {
-        out.extend_from_slice(&(value.len() as u32).to_le_bytes());
-        out.extend_from_slice(value);
+        buffer.plain.extend_from_slice(&(value.len() as u32).to_le_bytes());
+        buffer.append(value)
     } else {
-        out.extend_from_slice(&number(value));
+        buffer.plain.extend_from_slice(&number(value));
+        Ok(())
     }
 }
 

@@ -87,7 +87,8 @@ fn rows(random: &mut Rng, count: usize, variety: i64, run: u32, padding: usize) 
                 continue;
             }
             let mut number = || (random.u8(..8) > 0).then(|| random.i64(..).rem_euclid(variety) - variety / 2);
-            let text = |number: i64| if number == 0 { String::new() } else { format!("ä{number}{:padding$}", "") };
+            let text =
+                |number: i64| if number == 0 { String::new() } else { format!("ä{number}{}", " ".repeat(padding)) };
             let bytes = |number: i64| [&[0xff][..], text(number).as_bytes()].concat();
             let length = number().map_or(0, |number| number.unsigned_abs() % 4);
             match column {
@@ -176,6 +177,8 @@ fn rows_are_read_again_however_they_arrive() {
         (6000, 1 << 20, 1, 0, ROW_GROUP, 1),
         // Several pages.
         (100, 1000, 2, 30_000, ROW_GROUP, 1),
+        // Values of several of Snappy's blocks.
+        (8, 1000, 1, 150_000, 300_000, 4),
     ] {
         let rows = rows(&mut random, count, variety, run, padding);
         let file = write(&rows, count.max(1), 1, size);
