@@ -124,9 +124,9 @@ impl Sources<'_> {
         let list = format!("{},{chosen}", value(PARENT).unwrap_or_default());
         let positions: BTreeMap<&str, usize> = list.split(',').map(str::trim).zip(0..).collect();
         let ranked = |entry: &Entry<'e>| {
-            let profiles = entry.key.profiles?.split(',');
-            let position = profiles.clone().filter_map(|profile| positions.get(profile)).max()?;
-            Some(Entry { rank: entry.rank.max(Rank::Profile(*position, Reverse(profiles.count()))), ..*entry })
+            let names = entry.key.profiles?.split(',');
+            let position = names.clone().filter_map(|profile| positions.get(profile)).max()?;
+            Some(Entry { rank: entry.rank.max(Rank::Profile(*position, Reverse(names.count()))), ..*entry })
         };
         let active: Vec<_> = profiled.iter().filter_map(ranked).collect();
         let mut parents = active.iter().filter(|entry| entry.key.name == PARENT).flat_map(|it| it.value.split(','));
