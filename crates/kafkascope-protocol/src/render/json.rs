@@ -217,7 +217,8 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
     }
 
     /// Writes the key of a field; elements have none. Returns where it starts.
-    #[inline]
+    #[allow(clippy::inline_always, reason = "a call takes as long as writing the key")]
+    #[inline(always)]
     fn key(&mut self, member: Member<'_>) -> usize {
         let start = self.out.len();
         if let Member::Field(field) = member {
