@@ -160,7 +160,7 @@ fn process(
         selection: Selection::new(numbers.to_vec(), options.count),
         filter: filter.map(|filter| Matcher::new(Arc::new(filter), format_options.decoding)),
         jobs: options.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
-        on_damage: Box::new(|damage| match RecordingError::behind(&damage.error) {
+        on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
             Some(error) => common::log(&error.to_string()),
             None => common::log(&damage.to_string()),
         }),

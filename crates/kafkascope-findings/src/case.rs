@@ -25,7 +25,7 @@ pub(crate) struct Case {
     pub severity: Severity,
     /// As a note, it is shown in full if nothing is worse. The page has the default.
     pub is_prominent: bool,
-    /// When it began at the latest, if it can be the aftermath of an event.
+    /// Latest possible start of the problem. `None` if an earlier event can't explain it.
     pub onset: Option<Time>,
     pub count: u64,
     pub figures: Vec<(&'static str, Figure)>,
@@ -100,7 +100,7 @@ impl Case {
         self.filter(start)
     }
 
-    /// Makes it one problem for baselines and `live`, whichever of these conditions its filter has.
+    /// Lets baselines and `live` treat filters with any of these conditions as the same problem.
     pub(crate) fn signs(&mut self, conditions: &'static [&'static str]) -> &mut Self {
         self.signs = conditions;
         self

@@ -31,7 +31,7 @@ pub struct Finding {
     pub client: Option<String>,
     /// Selects the messages that it is about.
     pub filter: String,
-    /// Like the filter, but the same whichever signs of the problem were seen so far.
+    /// A form of the filter that doesn't depend on which signs of the problem were seen.
     pub key: String,
     /// Tells apart findings with the same name and filter.
     pub kind: Option<&'static str>,

@@ -79,7 +79,7 @@ pub(crate) enum Link {
     Broker,
     Path,
     HostOrBroker,
-    /// The same, if the consequence has an onset, and that isn't before its cause.
+    /// Like `HostOrBroker`, but the cause must start no later than the consequence's onset.
     Aftermath,
     Topic,
     /// A client in a group. The cause must be an error, and is reported instead of the consequence.

@@ -201,7 +201,7 @@ pub struct SharedText {
     batch: Option<u32>,
     partition: String,
     notes: Vec<String>,
-    /// The end of the line of its plain records.
+    /// The formatted notes for the batch's plain records.
     plain_notes: String,
     line: String,
 }

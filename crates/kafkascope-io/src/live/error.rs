@@ -96,7 +96,7 @@ pub struct RecordingError(io::Error);
 
 impl RecordingError {
     /// Finds it in an error of a live capture.
-    pub fn behind(error: &CaptureError) -> Option<&Self> {
+    pub fn find_in(error: &CaptureError) -> Option<&Self> {
         let CaptureError::Io { source, .. } = error else { return None };
         source.get_ref()?.downcast_ref()
     }

@@ -47,7 +47,7 @@ pub(super) struct ParquetWriter {
     segments: Vec<Segment>,
     size: usize,
     row_group_size: usize,
-    /// In the order of their row groups, each with the size of that.
+    /// Size and encoding thread of each pending row group, in order.
     encoders: VecDeque<(usize, JoinHandle<Encoded>)>,
     jobs: usize,
     /// What was written, to use its memory again. Columns have their former size.

@@ -36,7 +36,7 @@ pub(crate) struct Column {
     get: Getter,
 }
 
-/// Between which rows the value of a column can differ.
+/// How often a column's value can change.
 #[derive(Clone, Copy)]
 enum Varies {
     ByBatch,

@@ -26,7 +26,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((subject, filter), (tally, partitions, Growth { from, to, duration })) in topics {
         if to.abs_diff(from) >= cx.threshold("records") {
             let case = cases.add(subject, &tally).filter(filter).signs(&[FETCHES, COMMITS]);
-            // It grew in the first interval of its trend, and that has at least four more.
+            // Growth starts in the trend's first interval, which is at most a quarter of its duration.
             case.onset = tally.first().map(|first| first.after(duration / 4));
             case.rank(0).with("partitions", partitions);
             case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
