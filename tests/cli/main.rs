@@ -4,6 +4,7 @@
 mod answers;
 mod binding;
 mod check;
+mod clusters;
 #[path = "../common/mod.rs"]
 mod common;
 mod config;

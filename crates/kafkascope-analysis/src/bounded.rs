@@ -112,6 +112,10 @@ impl<K, V, const LIMIT: usize> Table<K, V, LIMIT> {
         self.rows.iter()
     }
 
+    pub fn rows_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {
+        self.rows.iter_mut()
+    }
+
     /// The sum of all rows that didn't fit.
     pub fn others(&self) -> Option<&V> {
         self.others.as_deref()

@@ -4,6 +4,7 @@
 mod accounts;
 mod changes;
 mod cluster;
+mod nodes;
 mod peers;
 mod readers;
 mod settings;
@@ -17,7 +18,8 @@ use kafkascope_protocol::protocol::ApiKey;
 
 pub use self::accounts::{Account, Written};
 pub use self::changes::{Folded, fold};
-pub use self::cluster::{Follower, Node, followers, nodes, replicated};
+pub use self::cluster::{Follower, followers, replicated};
+pub use self::nodes::{Node, nodes, unreachable};
 pub use self::peers::Difference;
 pub use self::readers::{Again, Origin, Reader, Share};
 pub use self::settings::Setting;

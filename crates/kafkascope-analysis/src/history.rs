@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::dissect::{ClusterKey, TopicNames};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::capture::Names;
@@ -74,8 +74,15 @@ struct Queue<'p, N> {
     open: HashMap<Stream, VecDeque<OpenBatch>>,
 }
 
-/// A producer id and, for fetched batches, the connection and partition on which their marker is going to arrive.
-type Stream = (i64, Option<(u64, Place)>);
+/// A producer id, and where the end of its transaction is going to show.
+type Stream = (i64, Source);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Source {
+    Produced(ClusterKey),
+    /// With the connection.
+    Fetched(u64, Place),
+}
 
 #[derive(Debug, Clone, Copy)]
 struct OpenBatch {
@@ -213,7 +220,7 @@ impl<'p, N> Queue<'p, N> {
     }
 
     /// Adds the next batch of a message. Unless its fate is known, it waits for the end of its transaction.
-    fn add(&mut self, message: u64, batch: &Batch, history: BatchHistory, source: Option<(u64, Place)>) {
+    fn add(&mut self, message: u64, batch: &Batch, history: BatchHistory, source: Source) {
         let Some(kept) = self.kept(message) else { return };
         let transaction = batch.transaction.filter(|_| batch.control.is_none());
         let is_aborted = if transaction.is_some() { history.is_aborted } else { Some(false) };
@@ -248,7 +255,7 @@ impl<'p, N> Queue<'p, N> {
 
     /// Ends the transaction of produced batches. `number` is that of the request that shows it.
     fn end_produced(&mut self, ending: Ending, number: u64) {
-        let stream = (ending.producer, None);
+        let stream = (ending.producer, Source::Produced(ending.cluster));
         let age = |open: &OpenBatch| ending.epoch - i64::from(open.epoch);
         match ending.sign {
             Sign::Request => self.end(stream, !ending.is_commit, |open| age(open) == 0),
@@ -315,7 +322,7 @@ impl<'p, N> Queue<'p, N> {
         if let Some(listed) = &mut listed {
             listed.sort_unstable_by(|one, other| other.cmp(one));
         }
-        let (mut aborting, source) = (HashSet::default(), Some((response.connection, place)));
+        let (mut aborting, source) = (HashSet::default(), Source::Fetched(response.connection, place));
         for batch in row.batches() {
             let end = batch.offset.saturating_add(batch.records.into());
             while let Some((_, producer)) = listed.as_mut().and_then(|listed| listed.pop_if(|(first, _)| *first < end))
@@ -342,7 +349,7 @@ impl<'p, N> Listener<'p> for Queue<'p, N> {
     fn message(&mut self, message: &Observation<'p>, _: &Models) {
         if message.is_request() {
             for batch in message.partitions().flat_map(|(row, _)| row.batches()) {
-                self.add(message.index, batch, BatchHistory::default(), None);
+                self.add(message.index, batch, BatchHistory::default(), Source::Produced(message.cluster));
             }
         }
     }

@@ -57,7 +57,7 @@ pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};
 use crate::bounded::{Names, SmallTable};
 use crate::exchange::{Exchange, Exchanges, Half, Link};
-use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols};
+use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
 
 /// Messages of a part that are kept for their memory.
 const MAX_SPARE: usize = 2048;
@@ -68,7 +68,7 @@ pub struct Models {
     pub names: Symbols,
     pub connections: Connections,
     pub network: Network,
-    pub cluster: Cluster,
+    pub cluster: Clusters,
     pub clients: Clients,
     pub groups: Groups,
     pub members: Members,
@@ -86,7 +86,8 @@ pub struct Models {
 impl Models {
     /// Number of topics that are written, read or committed.
     pub fn topics(&self) -> usize {
-        let identity = |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic));
+        let identity =
+            |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic), self.names.cluster(topic));
         self.ledger.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
     }
 
@@ -103,6 +104,7 @@ impl Models {
         needs: Needs,
         listener: &mut impl Listener<'p>,
     ) {
+        self.names.add_cluster(message.cluster);
         if needs.connections {
             self.coverage.message(message);
             self.connections.message(message);
@@ -154,7 +156,7 @@ impl Models {
                 let served = self.ledger.client_exchange(exchange, activity);
                 activity.exchange(exchange, &served);
             }
-            self.clients.exchange(exchange, &self.connections, &self.cluster);
+            self.clients.exchange(exchange, &self.connections, &self.cluster, &self.names);
             self.producers.exchange(exchange);
             self.producers.transactions.exchange(exchange, &mut self.timeline);
             self.values.exchange(exchange, &self.names);
@@ -180,8 +182,8 @@ impl Models {
         if needs.partitions {
             self.ledger.response(request, response, needs);
         }
-        if needs.leaders {
-            self.cluster.serve(response, &mut self.timeline);
+        if let Some(request) = request.filter(|_| needs.leaders) {
+            self.cluster.serve(request, response, &mut self.timeline);
         }
         if needs.findings {
             self.cluster.response(request, response);
@@ -238,6 +240,7 @@ impl Models {
     fn limits(&self) -> impl Iterator<Item = &'static str> {
         let own = [
             (self.names.has_overflowed, "names"),
+            (self.names.topics().has_too_many_clusters(), "clusters"),
             (self.network.has_overflowed(), "DNS names or ICMP errors"),
             (
                 self.members.has_overflowed() || self.memberships.has_overflowed() || self.churn.has_overflowed(),
@@ -386,7 +389,7 @@ impl<'p> Observer<'p> {
 
     /// Reads a message. Its names are those of `part`.
     pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
-        if part.topics.as_ref().map_or(0, TopicNames::version) != message.topics.version() {
+        if part.topics.as_ref().map(TopicNames::version) != Some(message.topics.version()) {
             part.topics = Some(message.topics.clone());
         }
         let mut discarded = part.discarded.take();
@@ -441,7 +444,8 @@ impl<'p> Observations<'p> {
 
     /// The id of a topic in an observation that wasn't merged yet, if that is known.
     pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
-        self.topics.as_ref()?.known_id(str::from_utf8(self.name(topic)?).ok()?, self.names.tag(topic.0))
+        let Tag { cluster, generation } = Tag::unpack(self.names.tag(topic.0));
+        self.topics.as_ref()?.known_id_in(cluster, str::from_utf8(self.name(topic)?).ok()?, generation)
     }
 
     pub fn add_event(&mut self, event: &Event) {

@@ -4,6 +4,7 @@
 //! keys and values are to be verified.
 
 mod enclosed;
+mod event_type;
 mod fields;
 mod leaders;
 mod reader;
@@ -16,11 +17,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Fault, RecordsOverview, Span};
+use kafkascope_protocol::dissect::{ClusterKey, Fault, RecordsOverview, Span};
 use kafkascope_protocol::protocol::{self, ApiKey, Side, json_name};
 use kafkascope_protocol::wire::{self, batch::batch_header};
 use kafkascope_traffic::conversation::AnsweredRequest;
 
+pub use self::event_type::EventType;
 pub use self::fields::{Field, Needs};
 use self::leaders::LeaderList;
 pub(crate) use self::leaders::Led;
@@ -28,8 +30,8 @@ pub use self::reader::ObservationReader;
 use self::statements::Logged;
 pub use self::statements::{Listener, NodeState};
 pub(crate) use self::statements::{PartitionChange, Registration, Statement};
-pub(crate) use self::symbols::shown;
 pub use self::symbols::{Client, Instance, Symbol, Symbols};
+pub(crate) use self::symbols::{Tag, shown};
 use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
@@ -43,6 +45,7 @@ pub struct Observation<'p> {
     pub connection: u64,
     pub client: SocketAddr,
     pub broker: SocketAddr,
+    pub cluster: ClusterKey,
     /// For a response, that of its request.
     pub client_id: Option<Symbol>,
     pub side: Side,
@@ -91,7 +94,7 @@ pub struct Observation<'p> {
     pub(crate) is_of_metadata_log: bool,
     pub(crate) statements: Vec<Logged>,
     /// With [`Needs::findings`], the kind of change that a request asks for, and its summary.
-    pub(crate) command: Option<(&'static str, Box<str>)>,
+    pub(crate) command: Option<(EventType, Box<str>)>,
 }
 
 /// What models keep of a message, so that it can be cited.
@@ -100,6 +103,7 @@ pub struct Reference {
     pub message: u64,
     pub time: Time,
     pub key: Option<ApiKey>,
+    pub cluster: ClusterKey,
     pub is_match: bool,
 }
 
@@ -220,7 +224,13 @@ impl<'p> Observation<'p> {
     }
 
     pub fn reference(&self) -> Reference {
-        Reference { message: self.index, time: self.time, key: self.key, is_match: self.is_match }
+        Reference {
+            message: self.index,
+            time: self.time,
+            key: self.key,
+            cluster: self.cluster,
+            is_match: self.is_match,
+        }
     }
 
     pub fn sender(&self) -> Client {

@@ -6,6 +6,7 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_analysis::model::Peers;
 use kafkascope_analysis::observation::{Client, Symbol};
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::ClusterKey;
 
 use crate::case::Case;
 use crate::info::{Link, Severity};
@@ -34,7 +35,8 @@ enum Key {
 }
 
 /// The cause of each case: the first one on its page that fits.
-pub(crate) fn link(cases: &[Case]) -> Vec<Option<Cause>> {
+pub(crate) fn link(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>) -> Vec<Option<Cause>> {
+    let clusters: Vec<_> = cases.iter().map(cluster).collect();
     let mut index = HashMap::<(&str, Key), Vec<usize>>::default();
     for (position, case) in cases.iter().enumerate().filter(|(_, case)| case.severity > Severity::Note) {
         let all = [Link::HostOrBroker, Link::Topic, Link::Member].into_iter().flat_map(|link| keys(case, link));
@@ -47,11 +49,13 @@ pub(crate) fn link(cases: &[Case]) -> Vec<Option<Cause>> {
     for replaces in [true, false] {
         let earlier = found.clone();
         let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
-        for (case, cause) in cases.iter().zip(&mut found).filter(|(_, cause)| cause.is_none()) {
+        for ((case, own), cause) in cases.iter().zip(&clusters).zip(&mut found).filter(|(_, cause)| cause.is_none()) {
             let mut possible = case.info.causes.iter().filter(|(_, link)| (*link == Link::Member) == replaces);
             *cause = possible.find_map(|(name, link)| {
                 let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
                 let candidates = candidates.copied().take(MAX_CAUSES).filter(is_reported);
+                let candidates =
+                    candidates.filter(|position| clusters.get(*position).is_some_and(|it| may_be(*it, *own)));
                 explain(case, *link, candidates.filter_map(|position| Some((position, cases.get(position)?)))).map(
                     |position| Cause {
                         position,
@@ -116,7 +120,7 @@ fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> 
     }
 }
 
-fn may_be(one: Option<Symbol>, other: Option<Symbol>) -> bool {
+fn may_be<T: PartialEq>(one: Option<T>, other: Option<T>) -> bool {
     one.zip(other).is_none_or(|(one, other)| one == other)
 }
 

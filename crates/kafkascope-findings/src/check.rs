@@ -49,14 +49,14 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         thresholds: &|rule, name| thresholds.get(rule, name),
     };
     let cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
-    let links = causes::link(&cases);
+    let links = causes::link(&cases, &|case| cx.cluster_of(case));
     let connections = cx.kafka_connections(true);
     let reported = select(cx, &cases, &links, &connections);
     let cause_of = |position: usize| links.get(position).copied().flatten().map(|cause| cause.position);
     let cause_name = |position| Some(cases.get(cause_of(position)?)?.info.name);
     let reported = cases.iter().enumerate().filter(|(position, _)| reported.contains(position));
     let (mut findings, mut folded_into) = (Ordered::default(), HashMap::default());
-    let events = LazyCell::new(|| story(cx.description, survey, analysis));
+    let events = LazyCell::new(|| story(cx.description, survey, cx.catalog, analysis.filter()));
     let changes = LazyCell::new(|| onset::changes(&events));
     for mut family in folding::fold(reported.map(|(position, case)| (position, case, cause_name(position))), &cx.names)
     {
@@ -65,7 +65,7 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
         let mut finding = Finding::new(cx, worst, &others, cause_name(*first));
         if finding.caused_by.is_none() && finding.severity > Severity::Note {
-            finding.precursors = onset::precursors(&changes, worst, &cx.names);
+            finding.precursors = onset::precursors(&changes, worst, cx);
         }
         findings.insert(*first, finding);
         folded_into.extend(family.iter().map(|(position, _)| (*position, *first)));
@@ -93,7 +93,7 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
     let mut kept = Ordered::<_, Case>::default();
     for (position, case) in cases.all.into_iter().enumerate() {
         let rank = |case: &Case| (case.tally.is_selected, case.rank);
-        match kept.entry(case.rank.map(|_| case.subject).ok_or(position)) {
+        match kept.entry(case.rank.map(|_| (case.subject, cx.cluster_of(&case))).ok_or(position)) {
             Entry::Occupied(known) if rank(known.get()) >= rank(&case) => {}
             entry => drop(entry.insert_entry(case)),
         }

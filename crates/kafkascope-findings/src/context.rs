@@ -1,12 +1,14 @@
 //! What a rule can read.
 
+use std::net::SocketAddr;
 use std::ops::Deref;
 
 use kafkascope_analysis::description::{Description, Limit, Profile, Reader, Role, Written, percent};
-use kafkascope_analysis::model::{Duty, Library, Mishaps, Models, Subject, Tally};
+use kafkascope_analysis::model::{Library, Mishaps, Models, Subject, Tally};
 use kafkascope_analysis::observation::{Place, Symbol};
 use kafkascope_analysis::survey::Survey;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
 use crate::advice;
@@ -76,18 +78,23 @@ impl Context<'_> {
         kafkascope_analysis::codes::name(self.catalog, code)
     }
 
-    /// Whether a node, or any node if it isn't known which, had begun a controlled shutdown shortly before a time.
-    pub(crate) fn is_stopping(&self, node: Option<i64>, time: Time) -> bool {
-        let longest = if node.is_some() { 8 * Duty::SHUTDOWN } else { Duty::SHUTDOWN };
-        let nodes = self.cluster.roster.nodes.rows().filter(|(id, _)| node.is_none_or(|node| node == **id));
-        nodes.flat_map(|(_, node)| &node.shutdowns).any(|began| (-Time::SECOND..=longest).contains(&time.since(*began)))
+    /// The cluster that a case is about, if it is a single one.
+    pub(crate) fn cluster_of(&self, case: &Case) -> Option<ClusterKey> {
+        let named = case.subject.cluster(&self.names).or(case.also.cluster(&self.names));
+        named.or_else(|| case.tally.common(|peers| self.cluster_at(peers.broker)))
     }
 
-    /// The number of partitions that reassignments add to each broker.
-    pub(crate) fn reassigned(&self) -> Ordered<i64, u64> {
+    pub(crate) fn cluster_at(&self, address: SocketAddr) -> Option<ClusterKey> {
+        self.cluster.at(address).map(|cluster| cluster.key)
+    }
+
+    /// The number of partitions that reassignments add to each broker of each cluster.
+    pub(crate) fn reassigned(&self) -> Ordered<(Option<ClusterKey>, i64), u64> {
         let mut counts = Ordered::default();
-        for id in self.cluster.leaders.all().filter_map(|(_, it)| it.reassignment.as_ref()).flat_map(|it| &it.adding) {
-            *counts.entry(i64::from(*id)).or_default() += 1;
+        for ((topic, _), leadership) in self.cluster.leaders.all() {
+            for id in leadership.reassignment.iter().flat_map(|it| &it.adding) {
+                *counts.entry((Some(self.names.cluster(topic)), i64::from(*id))).or_default() += 1;
+            }
         }
         counts
     }

@@ -110,6 +110,11 @@ impl Finding {
                 _ => format!("{summary} (at {host}, one of {count} instances with this problem)"),
             };
         }
+        // Names and node ids can be those of any cluster.
+        if case.subject == Subject::ALL || case.subject.cluster(names).is_some() {
+            let place = names.in_cluster(cx.cluster_of(case));
+            summary.extend(place.strip_prefix(' ').map(|place| format!(" ({place})")));
+        }
         let mut tally = case.tally.clone();
         for other in others {
             tally.append(&other.tally);

@@ -1,11 +1,12 @@
 //! What changed just before a problem began.
 
 use kafkascope_analysis::description::{Evidence, Folded, StoryEvent, fold};
-use kafkascope_analysis::observation::Symbols;
+use kafkascope_analysis::observation::{EventType, Symbols};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use crate::case::Case;
+use crate::context::Context;
 
 /// A change before a finding. It may be a coincidence.
 #[derive(Debug, Clone)]
@@ -24,13 +25,15 @@ const MAX_SHOWN: usize = 3;
 const MAX_CANDIDATES: usize = 256;
 
 pub(crate) fn changes(events: &[StoryEvent]) -> Vec<Folded<'_>> {
-    fold(events.iter().filter(|event| event.is_change() && event.kind != "last-error"))
+    fold(events.iter().filter(|event| event.is_change() && event.kind != EventType::LastError))
 }
 
-pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, names: &Symbols) -> Vec<Precursor> {
+pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, cx: &Context<'_>) -> Vec<Precursor> {
+    let (names, cluster) = (&cx.names, cx.cluster_of(case));
     let Some(onset) = case.tally.first() else { return Vec::new() };
     let earlier = changes.iter().take(changes.partition_point(|it| it.first.time < onset)).rev().take(MAX_CANDIDATES);
     let recent = earlier.take_while(|it| onset.since(it.first.time) <= WINDOW);
+    let recent = recent.filter(|it| it.first.cluster.zip(cluster).is_none_or(|(one, other)| one == other));
     let mut related: Vec<(u8, &Folded<'_>)> = recent.filter_map(|it| Some((distance(it, case, names)?, it))).collect();
     related.cold_sort_by_key(|(distance, it)| (*distance, it.first.kind));
     related.dedup_by_key(|(_, it)| it.first.kind);
@@ -39,7 +42,7 @@ pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, names: &Symbols) -
     related.cold_sort_by_key(|(_, it)| it.first.time);
     let precursor = |(_, it): &(u8, &Folded<'_>)| Precursor {
         time: it.first.time,
-        kind: it.first.kind,
+        kind: it.first.kind.name(),
         summary: it.summary(names),
         evidence: it.first.evidence,
     };
@@ -56,19 +59,21 @@ fn distance(change: &Folded<'_>, case: &Case, names: &Symbols) -> Option<u8> {
     };
     match change.first.kind {
         _ if topic.is_some_and(|topic| !change.may_concern(|other| other == topic)) => None,
-        "rebalance" | "offsets" | "abandoned" | "removed" => {
+        EventType::Rebalance | EventType::Offsets | EventType::Abandoned | EventType::Removed => {
             (subject.group == case.subject.group.or(case.also.group)).then_some(1)
         }
-        "abort" => (subject.transaction == case.subject.transaction).then_some(1),
-        "error" | "dns" | "icmp" | "disconnected" | "unreachable" => case.tally.peers.iter().any(is_own).then_some(1),
-        "topic-created" => None,
-        // A command for several topics, or about a resource, names them in its text.
+        EventType::Abort => (subject.transaction == case.subject.transaction).then_some(1),
+        EventType::Error | EventType::Dns | EventType::Icmp | EventType::Disconnected | EventType::Unreachable => {
+            case.tally.peers.iter().any(is_own).then_some(1)
+        }
+        EventType::TopicCreated => None,
         _ if subject.client.is_some()
             && let Some(name) = topic.or(case.subject.group).or(case.subject.transaction) =>
         {
-            (subject.topic == Some(name) || change.first.text.contains(&names.text(name))).then_some(0)
+            let mut mentioned = subject.topic.iter().chain(&change.first.resources);
+            mentioned.any(|it| names.bytes(*it) == names.bytes(name)).then_some(0)
         }
-        "topic-deleted" | "partitions" | "records-deleted" if topic.is_none() => None,
+        EventType::TopicDeleted | EventType::Partitions | EventType::RecordsDeleted if topic.is_none() => None,
         _ => Some(if subject.partition.is_some() { 2 } else { 0 }),
     }
 }

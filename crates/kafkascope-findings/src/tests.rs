@@ -1,6 +1,7 @@
 //! Tests of all rules together, and what the tests of single rules share.
 
 mod cluster;
+mod clusters;
 mod damage;
 mod examples;
 mod instances;

@@ -56,7 +56,7 @@ pub use records::{BatchInfo, Corruption, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::garbled::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
-pub use topics::{Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
+pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
 pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use walk::{DecodeOutcome, MessageLayout};

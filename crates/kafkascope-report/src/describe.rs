@@ -17,7 +17,7 @@ use clap::ValueEnum;
 use foldhash::HashMap;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::description::{Description, Profile, StoryEvent, story};
-use kafkascope_analysis::filter::Matcher;
+use kafkascope_analysis::filter::{Matcher, literal, pattern_of};
 use kafkascope_analysis::model::{Subject, without_number};
 use kafkascope_analysis::observation::{Client, Needs, Symbol, Symbols};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
@@ -25,6 +25,7 @@ use kafkascope_analysis::survey::Survey;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::Catalog;
 
 pub(crate) use self::cluster::ids as cluster_ids;
@@ -63,6 +64,7 @@ pub struct Section {
     /// Selects its messages.
     pub filter: String,
     pub lines: Vec<Line>,
+    cluster: Option<ClusterKey>,
 }
 
 #[derive(Debug, Clone)]
@@ -134,8 +136,10 @@ fn with_facts<T>(analysis: &Analysis<'_>, scope: &Scope, summary: &Summary, read
     let (models, catalog) = (analysis.models(), analysis.catalog());
     let survey = &Survey::new(models);
     let description = &Description::new(survey);
-    let events =
-        &story(description, survey, analysis).into_iter().filter(|event| event.is_selected).collect::<Vec<_>>();
+    let events = &story(description, survey, catalog, analysis.filter())
+        .into_iter()
+        .filter(|event| event.is_selected)
+        .collect::<Vec<_>>();
     let (mut replicas, mut sizes) = (HashMap::default(), HashMap::default());
     description.clients.keys().for_each(|instance| *replicas.entry(instance.client()).or_default() += 1);
     models.cluster.leaders.all().for_each(|((topic, _), _)| *sizes.entry(topic).or_default() += 1);
@@ -158,7 +162,7 @@ pub(crate) fn highlights(analysis: &Analysis<'_>, summary: &Summary) -> Vec<Stri
     with_facts(analysis, &Scope::default(), summary, |facts| {
         let clients = facts.ranked_clients().into_iter().filter(|(client, _)| !client.is_broker).take(MAX_HIGHLIGHTS);
         let clients = clients.map(|(client, it)| Section { title: facts.names.client(client.instance.client()), ..it });
-        let others = [cluster::section(facts)].into_iter().chain(facts.notable_others());
+        let others = cluster::sections(facts).into_iter().chain(facts.notable_others());
         let sections: Vec<Section> = clients.chain(others).collect();
         let mut lines: Vec<_> = sections.iter().flat_map(|it| it.lines.iter().map(move |line| (it, line))).collect();
         lines.cold_sort_by_key(|(_, line)| Reverse(line.weight));
@@ -173,7 +177,7 @@ pub(crate) fn highlights(analysis: &Analysis<'_>, summary: &Summary) -> Vec<Stri
 /// For each subject, the sections that concern it, with that of the cluster if its flag is set.
 pub(crate) fn sections(analysis: &Analysis<'_>, summary: &Summary, subjects: &[(Subject, bool)]) -> Vec<Vec<Section>> {
     with_facts(analysis, &Scope::default(), summary, |facts| {
-        let (cluster, mut others) = (cluster::section(facts), ledger::groups(facts));
+        let (clusters, mut others) = (cluster::sections(facts), ledger::groups(facts));
         others.extend(ledger::topics(facts));
         let of = |(subject, is_of_cluster): &(Subject, bool)| {
             let is_meant = |it: &&Profile<'_>| {
@@ -192,11 +196,13 @@ pub(crate) fn sections(analysis: &Analysis<'_>, summary: &Summary, subjects: &[(
                 .group
                 .map(|it| Subject::ALL.group(it))
                 .or(subject.topic.map(|it| Subject::ALL.topic(it)))
-                .map(|it| it.filter(facts.names));
+                .map(|it| facts.section(String::new(), it).filter);
             let mut sections: Vec<Section> =
                 clients.chain(others.iter().find(|it| Some(&it.filter) == other.as_ref()).cloned()).collect();
-            if (*is_of_cluster || sections.is_empty()) && !cluster.lines.is_empty() {
-                sections.insert(0, cluster.clone());
+            if *is_of_cluster || sections.is_empty() {
+                let own =
+                    subject.cluster(facts.names).or_else(|| Some(analysis.models().cluster.at(subject.broker?)?.key));
+                sections.splice(..0, clusters.iter().filter(|it| own.is_none() || it.cluster == own).cloned());
             }
             sections
         };
@@ -208,7 +214,7 @@ impl Facts<'_> {
     fn page(&self, summary: &Summary) -> Page {
         let (mut page, scope) = (Page::default(), self.scope);
         if scope.is_all() || scope.broker.is_some() {
-            page.sections.push(cluster::section(self));
+            page.sections.extend(cluster::sections(self));
         }
         let groups = scope.group.iter().flat_map(|_| ledger::groups(self));
         let mut chosen: Vec<Section> = groups.chain(scope.topic.iter().flat_map(|_| ledger::topics(self))).collect();
@@ -278,7 +284,19 @@ impl Facts<'_> {
     }
 
     fn section(&self, title: String, subject: Subject) -> Section {
-        Section { title, filter: subject.filter(self.names), lines: Vec::new() }
+        let cluster = subject.cluster(self.names);
+        self.section_in(cluster, title + &self.names.in_cluster(cluster), subject)
+    }
+
+    fn section_in(&self, cluster: Option<ClusterKey>, title: String, subject: Subject) -> Section {
+        let mut filter = subject.filter(self.names);
+        if let Some(cluster) = cluster.filter(|_| self.names.has_several_clusters()) {
+            let id = self.names.topics().cluster_id(cluster);
+            let condition =
+                id.map_or_else(|| "not cluster".to_owned(), |id| format!("cluster={}", literal(&pattern_of(&id))));
+            filter = format!("{condition} {filter}").trim_end().into();
+        }
+        Section { title, filter, lines: Vec::new(), cluster }
     }
 }
 

@@ -6,7 +6,8 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_analysis::analysis::{Analysis, Window};
 use kafkascope_analysis::description::{Description, Evidence, StoryEvent, fold, story};
 use kafkascope_analysis::filter::Matcher;
-use kafkascope_analysis::observation::Needs;
+use kafkascope_analysis::model::Subject;
+use kafkascope_analysis::observation::{EventType, Needs};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_analysis::survey::Survey;
 use kafkascope_base::time::Time;
@@ -35,12 +36,19 @@ const QUIET: i64 = 30 * Time::SECOND;
 /// The changes that the filter and `keep` select. The analysis must have [`Needs::FINDINGS`].
 pub fn rows(analysis: &Analysis<'_>, mut keep: impl FnMut(&StoryEvent) -> bool) -> Vec<EventRow> {
     let survey = Survey::new(analysis.models());
-    let events = story(&Description::new(&survey), &survey, analysis);
+    let events = story(&Description::new(&survey), &survey, analysis.catalog(), analysis.filter());
     let rows = fold(events.iter().filter(|event| event.is_selected && event.is_change() && keep(event)))
         .into_iter()
         .map(|it| {
             let StoryEvent { time, kind, evidence, is_notable, .. } = *it.first;
-            EventRow { time, last: it.last, kind, summary: it.summary(&survey.models.names), evidence, is_notable }
+            EventRow {
+                time,
+                last: it.last,
+                kind: kind.name(),
+                summary: it.summary(&survey.models.names),
+                evidence,
+                is_notable,
+            }
         });
     rows.collect()
 }
@@ -51,10 +59,10 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
     let mut view = |update: &Update<'_>, out: &mut dyn Write| {
         let now = update.analysis.models().coverage.end.unwrap_or_default();
         let is_new = |event: &StoryEvent| {
-            let is_final = update.is_last || event.kind != "last-error" || now.since(event.time) >= QUIET;
-            // The counts at the end of a text grow.
-            let start = event.text.split(' ').take(2).collect::<String>();
-            !options.is_live || is_final && printed.insert((event.kind, event.evidence, event.subject, start))
+            let is_final = update.is_last || event.kind != EventType::LastError || now.since(event.time) >= QUIET;
+            // One message can show changes of several nodes. The texts of other events have counts that grow.
+            let detail = (event.code, (event.subject == Subject::ALL).then(|| event.text.clone()));
+            !options.is_live || is_final && printed.insert((event.kind, event.evidence, event.subject, detail))
         };
         for row in rows(update.analysis, is_new) {
             let is_repeated = matches!(row.evidence, Evidence::Packet(_))

@@ -123,7 +123,8 @@ pub fn write<'p>(
     let mut analysis = analysis.with_statistics(interval.map(Intervals::fixed).unwrap_or_default());
     let mut summary = pipeline::run(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
-    let tables = tables_of(&analysis, options.decoding, &options.zone);
+    let tables =
+        Tables { is_data: format != StatsFormat::Text, ..tables_of(&analysis, options.decoding, &options.zone) };
     let (mut sheet, rows) = match view {
         StatsView::Overview => return overview(tables, &summary, format, options, printer.out).map(|()| summary),
         StatsView::Table(StatsTable::Api) => (tables.apis(), "messages"),
@@ -248,7 +249,13 @@ impl OverviewTable {
             Cell::Id(number) => number.to_string(),
             _ => return None,
         };
-        Some(format!("{} == {value}", self.field))
+        let column = self.sheet.columns.iter().position(|column| column.key == "cluster");
+        Some(match column.and_then(|column| self.sheet.rows.get(row)?.get(column)) {
+            Some(Cell::Text(id)) => {
+                format!("{} == {value} cluster == {}", self.field, literal(&pattern_of(id.as_bytes())))
+            }
+            _ => format!("{} == {value}", self.field),
+        })
     }
 }
 
@@ -284,7 +291,7 @@ fn tables_of<'s, 'p>(analysis: &'s Analysis<'p>, decoding: DecodeOptions<'p>, zo
     let (statistics, models) = (&analysis.statistics, analysis.models());
     let is_filtered = models.coverage.is_filtered;
     let has_all_versions = analysis.filter().map_or(!is_filtered, Filter::selects_clients);
-    Tables { statistics, models, catalog, zone, show_secrets, is_filtered, has_all_versions }
+    Tables { statistics, models, catalog, zone, show_secrets, is_filtered, has_all_versions, is_data: false }
 }
 
 /// Time, size and completeness of a capture.

@@ -29,6 +29,7 @@
 mod assembler;
 mod buffers;
 mod client_id;
+mod clusters;
 mod connection;
 mod connection_event;
 mod context;

@@ -73,7 +73,7 @@ pub(super) fn all<'m>(models: &'m Models, clients: &mut Ordered<Instance, Profil
     let has_share_consumers = clients.values().any(|client| client.fetched.is_none());
     let accounts = all.into_iter().map(|(place, (mut account, sources))| {
         account.find_duplicates();
-        account.find_losses(models, &sources);
+        account.find_losses(&sources);
         if has_share_consumers {
             account.deleted = 0;
         }
@@ -130,13 +130,11 @@ impl<'m> Account<'m> {
         }
     }
 
-    fn find_losses(&mut self, models: &Models, sources: &Sources<'_>) {
+    fn find_losses(&mut self, sources: &Sources<'_>) {
         self.lost = Some(0);
         let Some(log) = self.log else { return };
         if let Some(truncation) = log.truncation.as_deref() {
-            let [one, other] = truncation.brokers.map(|broker| models.cluster.servers.get(&broker)?.cluster_id);
-            self.truncation =
-                Some(truncation).filter(|it| !it.is_doubtful && one.zip(other).is_none_or(|(one, other)| one == other));
+            self.truncation = Some(truncation).filter(|it| !it.is_doubtful);
             self.lost = self.truncation.map(|truncation| truncation.records);
         }
         let mut deleted = log.acknowledged.within(0..log.start.unwrap_or(0)).peekable();

@@ -6,7 +6,7 @@ use kafkascope_base::units;
 
 use super::StoryEvent;
 use crate::model::Subject;
-use crate::observation::{Place, Symbols};
+use crate::observation::{EventType, Place, Symbols};
 
 /// Events that differ at most in their partition, or in the instance of their client.
 #[derive(Debug)]
@@ -24,18 +24,22 @@ const MAX_WAVE: i64 = 2 * Time::SECOND;
 /// The events must be in order of time.
 pub fn fold<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> Vec<Folded<'e>> {
     let (mut all, mut open) = (Vec::<Folded<'e>>::new(), HashMap::<_, usize>::default());
-    let mut commands = HashMap::<&str, Time>::default();
+    let mut commands = HashMap::<_, Time>::default();
     for event in events {
         // The metadata log repeats what an administrator has just asked for.
-        if matches!(event.kind, "config" | "acl" | "topic-created" | "topic-deleted") {
+        if matches!(event.kind, EventType::Config | EventType::Acl | EventType::TopicCreated | EventType::TopicDeleted)
+        {
             if event.subject.client.is_some() {
-                commands.insert(event.kind, event.time);
-            } else if commands.get(event.kind).is_some_and(|time| event.time.since(*time) < Time::SECOND / 2) {
+                commands.insert((event.cluster, event.kind), event.time);
+            } else if commands
+                .get(&(event.cluster, event.kind))
+                .is_some_and(|time| event.time.since(*time) < Time::SECOND / 2)
+            {
                 continue;
             }
         }
         let place = event.subject.topic.zip(event.subject.partition).filter(|_| event.subject.client.is_none());
-        let key = (event.kind, &*event.text, event.subject.client.ok_or(event.subject.host));
+        let key = (event.cluster, event.kind, &*event.text, event.subject.client.ok_or(event.subject.host));
         let pause = if event.subject.host.is_none() { MAX_WAVE } else { MAX_PAUSE };
         if let Some(known) =
             open.get(&key).and_then(|at| all.get_mut(*at)).filter(|it| event.time.since(it.last) <= pause)
@@ -54,6 +58,7 @@ impl Folded<'_> {
     /// A sentence with its subject. Escaped.
     pub fn summary(&self, names: &Symbols) -> String {
         let StoryEvent { subject: Subject { client, host, .. }, text, time, .. } = self.first;
+        let text = text.clone() + &names.in_cluster(self.first.cluster.filter(|_| self.first.subject.broker.is_none()));
         if !self.places.is_empty() {
             return format!("{}, {text}", names.places(self.places.clone()));
         }

@@ -1,34 +1,14 @@
-//! The nodes of the cluster and their followers, from whatever the capture has. Times are in nanoseconds.
+//! Partitions and their followers, from whatever the capture has. Times are in nanoseconds.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 
 use super::Ordered;
-use crate::model::{Leadership, Models, Peers, Server, Tally};
-use crate::observation::{Listener, METADATA_LOG, NodeState, Place, Reference};
+use crate::model::{Leadership, Models, Peers, Tally};
+use crate::observation::{METADATA_LOG, Place, Reference};
 use crate::survey::Survey;
-
-/// A broker or controller, or an address that can't be attributed to one. Texts are escaped.
-#[derive(Debug, Default)]
-pub struct Node<'m> {
-    pub id: Option<i64>,
-    pub is_broker: bool,
-    pub is_controller: bool,
-    /// As advertised, registered and seen.
-    pub addresses: Vec<String>,
-    pub listeners: &'m [Listener],
-    pub host: Option<IpAddr>,
-    pub rack: Option<String>,
-    /// The oldest release of Kafka that has all versions that it offers or has answered.
-    pub release: Option<&'static str>,
-    pub state: Option<NodeState>,
-    /// Of the partitions that the capture knows.
-    pub leads: u64,
-    pub replicas: u64,
-}
 
 /// The partitions whose leaders or replicas are known.
 pub fn replicated(models: &Models) -> impl Iterator<Item = (Place, &Leadership)> {
@@ -37,61 +17,6 @@ pub fn replicated(models: &Models) -> impl Iterator<Item = (Place, &Leadership)>
         leaders.deleted.get(&topic).is_none_or(|time| it.since.time > *time && !it.is_offline())
     };
     leaders.all().filter(move |((topic, _), it)| exists(*topic, it) && models.names.bytes(*topic) != METADATA_LOG)
-}
-
-pub fn nodes<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Node<'m>> {
-    let (cluster, mut all) = (&models.cluster, Ordered::<Result<i64, SocketAddr>, Node<'m>>::default());
-    for (id, address) in cluster.nodes(&models.names) {
-        let rack = cluster.rack(id).map(|rack| models.names.text(rack));
-        all.insert(Ok(id), Node { is_broker: true, addresses: vec![address], rack, ..Node::default() });
-    }
-    for (id, known) in cluster.roster.nodes.rows() {
-        let node = all.entry(Ok(*id)).or_default();
-        (node.is_broker, node.is_controller) = (node.is_broker || known.is_broker, known.is_controller);
-        (node.listeners, node.host, node.state) = (&known.listeners, known.host, known.state.map(|(state, _)| state));
-        node.rack = node.rack.take().or_else(|| known.rack.clone());
-        known.listeners.iter().for_each(|it| node.add_address(format!("{}:{}", it.host, it.port)));
-    }
-    cluster.quorum.voters.iter().for_each(|id| all.entry(Ok(*id)).or_default().is_controller = true);
-    for (id, _) in cluster.views.absent.rows().filter(|(_, absence)| absence.is_some()) {
-        all.entry(Ok(*id)).or_default().state.get_or_insert(NodeState::Gone);
-    }
-    for (address, server) in cluster.servers.rows().filter(|(_, server)| !server.answered.is_empty()) {
-        let node = all.entry(cluster.owner(*address).ok_or(*address)).or_default();
-        node.add_address(address.to_string());
-        node.release = latest(releases(server, catalog).chain(node.release));
-    }
-    for (_, leadership) in replicated(models) {
-        if let Some(node) = leadership.leader().and_then(|id| all.get_mut(&Ok(id))) {
-            (node.leads, node.is_broker) = (node.leads + 1, true);
-        }
-        for id in &leadership.replicas {
-            all.entry(Ok((*id).into())).and_modify(|node| (node.replicas, node.is_broker) = (node.replicas + 1, true));
-        }
-    }
-    all.sort_keys();
-    all.into_iter().map(|(id, node)| Node { id: id.ok(), ..node }).collect()
-}
-
-impl Node<'_> {
-    fn add_address(&mut self, address: String) {
-        if !self.addresses.contains(&address) {
-            self.addresses.push(address);
-        }
-    }
-}
-
-fn releases(server: &Server, catalog: &Catalog) -> impl Iterator<Item = &'static str> {
-    // Any version of ApiVersions is answered.
-    let answered = server.answered.iter().copied().filter(|(api, _)| *api != ApiKey::API_VERSIONS);
-    server.versions.iter().map(|(api, version)| (*api, *version as i16)).chain(answered).filter_map(|(api, version)| {
-        let first = catalog.releases().row(&catalog.api_plan(api, Side::Request, version)?.name)?.since(version)?;
-        (!first.or_earlier).then_some(first.name)
-    })
-}
-
-fn latest(releases: impl Iterator<Item = &'static str>) -> Option<&'static str> {
-    releases.max_by_key(|name| name.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>())
 }
 
 /// A broker as it fetches from one leader.

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Member, Span, Value, Visitor, dissect, leading_ints};
+use kafkascope_protocol::dissect::{ClusterKey, Member, Span, Value, Visitor, dissect, leading_ints};
 use kafkascope_protocol::protocol::{ApiKey, Meaning, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_traffic::conversation::Message;
@@ -67,8 +67,10 @@ impl Link {
         link.has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
         if link.expects_response && observation.carried.iter().any(|carried| carried.identity.is_some()) {
             link.batches.extend(observation.partitions().filter_map(|(row, (topic, partition))| {
-                let (topic, identity) =
-                    (FixedState::default().hash_one(names.get(topic.0).0), row.carried()?.identity?);
+                let (topic, identity) = (
+                    FixedState::default().hash_one((observation.cluster, names.get(topic.0).0)),
+                    row.carried()?.identity?,
+                );
                 Some(BatchId { client: message.client.ip(), topic, partition: partition as i32, identity })
             }));
         }
@@ -123,7 +125,8 @@ impl<'p> LinkReader<'p> {
         // Producers with acks=0 never retry.
         let Some(plan) = plan.filter(|_| self.finds_resends && !has_acks_0) else { return link };
         let selection = self.selections.get_or_insert_with(plan, || select(plan));
-        let collector = Collector { link, client: message.client.ip(), topic: 0, partition: 0 };
+        let cluster = message.topics.known_cluster(message.broker, message.connection.0);
+        let collector = Collector { link, client: message.client.ip(), cluster, topic: 0, partition: 0 };
         let mut selector = Selector::new(selection, message.frame, collector);
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut selector);
         selector.consumer.link
@@ -157,6 +160,7 @@ fn select(plan: &Plan) -> Selection<'_, Target> {
 struct Collector {
     link: Link,
     client: IpAddr,
+    cluster: ClusterKey,
     topic: u64,
     partition: i32,
 }
@@ -166,7 +170,7 @@ impl<'p> FieldConsumer<'p, Target> for Collector {
         let FieldValue::Value(value) = value else { return };
         match (target, value) {
             (Target::Error, Value::Int(code)) => self.link.has_error |= code != 0,
-            (Target::Topic, Value::String(name)) => self.topic = FixedState::default().hash_one(name),
+            (Target::Topic, Value::String(name)) => self.topic = FixedState::default().hash_one((self.cluster, name)),
             (Target::Topic, Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
             (Target::Partition, Value::Int(partition)) => self.partition = partition as i32,
             (Target::Records, Value::Records(Some(batch))) => {

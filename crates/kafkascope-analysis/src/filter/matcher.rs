@@ -107,6 +107,7 @@ impl<'p> Matcher<'p> {
             Field::Client => condition.accepts_address(message.client),
             Field::Broker => condition.accepts_address(message.broker),
             Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
+            Field::Cluster => message.cluster_id().is_some_and(|id| condition.accepts_text(&id)),
             Field::ClientId => message.client_id().is_some_and(|id| {
                 id.get(self.decoding.show_secrets).is_ok_and(|id| !id.is_empty() && condition.accepts_text(id))
             }),

@@ -1,5 +1,7 @@
 //! Conditions on topics, which filters and messages can each identify by name or by id.
 
+use std::net::SocketAddr;
+
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{TopicId, TopicNames, uuid_of, uuid_text};
 use kafkascope_traffic::conversation::Message;
@@ -20,11 +22,13 @@ pub(crate) enum Topic<'t> {
 pub(super) struct Topics<'m> {
     pub(super) names: &'m TopicNames,
     pub(super) time: Time,
+    broker: SocketAddr,
+    connection: u64,
 }
 
 impl<'m> Topics<'m> {
     pub(super) fn of(message: &Message<'m, '_>) -> Self {
-        Self { names: message.topics, time: message.time }
+        Self { names: message.topics, time: message.time, broker: message.broker, connection: message.connection.0 }
     }
 
     pub(super) fn accepts(self, condition: &Condition, topic: Topic<'_>) -> bool {
@@ -48,10 +52,8 @@ impl<'m> Topics<'m> {
 
     /// Starts from the id, because looking ahead for the id of each name could take the whole capture.
     fn is_name_of(self, name: &[u8], id: TopicId) -> bool {
-        match self.names.topic(id).filter(|topic| topic.name.as_bytes() == name) {
-            Some(topic) => topic.generation == self.names.generation(name, self.time),
-            None => uuid_of(name) == Some(id),
-        }
+        self.names.is_id_of(id, name, self.time, || self.names.cluster(self.broker, self.connection))
+            || uuid_of(name) == Some(id)
     }
 
     pub(super) fn key(self, topic: Topic<'_>) -> TopicKey {

@@ -171,7 +171,7 @@ impl Dimension {
     }
 
     fn is_of_connection(&self) -> bool {
-        use Field::{Address, Broker, Client, ClientId, Connection, Software, Tls, User};
-        matches!(self.field, Address | Broker | Client | ClientId | Connection | Software | Tls | User)
+        use Field::{Address, Broker, Client, ClientId, Cluster, Connection, Software, Tls, User};
+        matches!(self.field, Address | Broker | Client | ClientId | Cluster | Connection | Software | Tls | User)
     }
 }

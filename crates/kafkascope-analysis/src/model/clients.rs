@@ -21,7 +21,7 @@ pub use self::faults::{Corrupt, Faults, Malformed, Reaction};
 pub use self::fetching::{AcrossRacks, EmptyPolls, Fetching, LostSessions};
 pub use self::pace::{Lane, Pace};
 pub use self::settings::{SettingValue, Settings, Stated};
-use super::cluster::Cluster;
+use super::cluster::Clusters;
 use super::connections::Connections;
 use super::groups::{Change, GroupEvent};
 use super::ledger::Served;
@@ -29,7 +29,7 @@ use super::tally::{Bursts, Peers, Tally};
 use crate::bounded::{SmallTable, Table};
 use crate::exchange::Exchange;
 
-use crate::observation::{Fact, Field, Instance, Observation, Reference, Row, Symbol};
+use crate::observation::{Fact, Field, Instance, Observation, Reference, Row, Symbol, Symbols};
 
 #[derive(Debug, Default)]
 pub struct Clients {
@@ -145,12 +145,13 @@ impl Clients {
         &mut self,
         exchange: &Exchange<Observation<'_>>,
         connections: &Connections,
-        cluster: &Cluster,
+        cluster: &Clusters,
+        names: &Symbols,
     ) {
         self.faults.exchange(exchange);
         let (request, Some(response)) = (exchange.request(), exchange.response()) else { return };
         if response.key == Some(ApiKey::FETCH) {
-            self.fetching.response(request, response, cluster);
+            self.fetching.response(request, response, cluster, names);
         }
         if response.has(Field::Error) {
             return self.errors.response(request, response);

@@ -1,27 +1,37 @@
-//! The brokers: their ids, addresses, racks and versions, which partitions they lead, and how they answer.
+//! The clusters of a capture: their nodes, which partitions these lead, and the addresses at which they answer.
+//!
+//! Node ids repeat between clusters, so each [`Cluster`] has its own nodes and quorum. Tables of addresses and partitions
+//! are shared: the symbol of a topic already says which cluster it is in.
 
 mod control;
 mod delays;
+mod departure;
 mod duty;
 mod followers;
 mod leaders;
+mod node;
 mod quorum;
 mod roster;
+mod server;
 mod views;
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use foldhash::HashSet;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 pub use self::delays::{Delays, Slow};
+pub use self::departure::Departure;
 pub use self::duty::Duty;
 pub use self::followers::{Divergence, Fetcher, Followed, Followers};
 pub use self::leaders::{Leaders, Leadership, Reassignment};
+pub use self::node::{Absence, Advertised, ClusterNode};
 pub use self::quorum::{Quorum, VoterAddress};
-pub use self::roster::{ClusterNode, Roster};
-pub use self::views::{Absence, View, Views};
+use self::roster::Roster;
+pub use self::server::Server;
+pub use self::views::{Identities, View, Views};
 use super::tally::{Bursts, Peers, Tally};
 use super::timeline::Timeline;
 use crate::bounded::{SmallTable, Table};
@@ -29,134 +39,112 @@ use crate::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use crate::observation::{Field, Observation, Place, Symbol, Symbols, shown};
 
 const MAX_BROKERS: usize = 1 << 10;
+/// Errors further apart have different causes.
+const MAX_PAUSE: i64 = 5 * Time::SECOND;
 
 #[derive(Debug, Default)]
-pub struct Cluster {
-    /// By id.
-    nodes: Table<i64, Node, MAX_BROKERS>,
-    /// A Metadata response has listed all nodes.
-    has_all_nodes: bool,
-    /// Counts the changes of both.
+pub struct Clusters {
+    /// Those with messages.
+    all: BTreeMap<ClusterKey, Cluster>,
+    /// Counts the messages that have advertised brokers.
     revision: u64,
     pub servers: Table<SocketAddr, Server, MAX_BROKERS>,
+    /// The clusters for which each address has answered Metadata requests.
+    pub identities: Table<SocketAddr, Identities, MAX_BROKERS>,
     /// Hosts and ports that brokers name as their addresses, with the responses that do.
     pub advertised: Table<(Symbol, i64), Tally>,
     pub leaders: Leaders,
-    pub roster: Roster,
-    pub quorum: Quorum,
-    pub views: Views,
     pub followers: Followers,
-    /// Of the last record of the metadata log that was applied.
-    metadata_offset: Option<i64>,
     /// Responses that tell a client that it hasn't asked the leader, by error code.
     pub misdirected: SmallTable<(Peers, Place, i64), Bursts>,
 }
 
-/// A broker as the cluster describes it.
 #[derive(Debug, Default)]
-struct Node {
-    /// The address in its advertised host, unless that is a name, and its port.
-    advertised: (Option<IpAddr>, i64),
-    host: Option<Symbol>,
-    rack: Option<Symbol>,
-    /// The advertised address, or else the one that has served its partitions.
-    address: Option<SocketAddr>,
+pub struct Cluster {
+    pub key: ClusterKey,
+    roster: Roster,
+    pub quorum: Quorum,
+    pub views: Views,
+    /// Of the last record of the metadata log that was applied.
+    metadata_offset: Option<i64>,
 }
-
-/// A broker as the packets show it: one of its listeners.
-#[derive(Debug, Default)]
-pub struct Server {
-    pub cluster_id: Option<Symbol>,
-    /// APIs with their latest versions, sorted, and the first response that had these.
-    pub versions: Vec<(ApiKey, i64)>,
-    pub versions_source: Tally,
-    /// The latest version in which it has answered each API.
-    pub answered: Vec<(ApiKey, i16)>,
-    /// The time of its last response.
-    pub last: Time,
-    pub delays: Delays,
-    pub duty: Duty,
-    /// The result of [`Cluster::node_at`] in a revision.
-    node: (u64, Option<i64>),
-}
-
-/// Errors further apart have different causes.
-const MAX_PAUSE: i64 = 5 * Time::SECOND;
 
 /// The address in the name of a host, if it is one.
 pub fn address_of(host: &[u8]) -> Option<IpAddr> {
     std::str::from_utf8(host).ok()?.parse().ok()
 }
 
-impl Server {
-    pub fn max_version(&self, api: ApiKey) -> Option<i64> {
-        Some(self.versions.get(self.versions.binary_search_by_key(&api, |(key, _)| *key).ok()?)?.1)
-    }
-
-    fn offer(&mut self, response: &Observation<'_>) {
-        let keys = response.rows_with(Field::ApiKey);
-        let mut versions: Vec<_> =
-            keys.filter_map(|(row, key)| Some((ApiKey(key.int() as i16), row.int(Field::MaxVersion)?))).collect();
-        versions.sort_unstable();
-        if !versions.is_empty() && versions != self.versions {
-            (self.versions, self.versions_source) = (versions, Tally::of(response, None));
-        }
-        self.versions_source.is_selected |= response.is_match;
-    }
+/// The item, if there is exactly one.
+fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
 }
 
 impl Cluster {
-    /// The ids of the brokers, each with the host and port that it advertises.
-    pub fn nodes(&self, names: &Symbols) -> impl Iterator<Item = (i64, String)> {
-        self.nodes
-            .rows()
-            .filter_map(|(id, node)| Some((*id, format!("{}:{}", shown(names.bytes(node.host?)), node.advertised.1))))
+    pub fn nodes(&self) -> impl Iterator<Item = (i64, &ClusterNode)> {
+        self.roster.nodes.rows().map(|(id, node)| (*id, node))
     }
 
-    /// Whether a Metadata response has listed them.
-    pub fn has_all_nodes(&self) -> bool {
-        self.has_all_nodes
+    pub fn node(&self, id: i64) -> Option<&ClusterNode> {
+        self.roster.nodes.get(&id)
     }
 
-    pub fn rack(&self, node: i64) -> Option<Symbol> {
-        self.nodes.get(&node)?.rack
+    /// Whether a message has listed all brokers.
+    pub fn has_all_brokers(&self) -> bool {
+        self.roster.has_list
     }
 
-    /// The id of the only node that can have this address. Names aren't resolved, but their ports may differ.
-    pub fn node_at(&self, address: SocketAddr) -> Option<i64> {
-        let ip = address.ip().to_canonical();
-        let mut nodes = self.nodes.rows().filter(|(_, Node { advertised: (host, port), .. })| {
-            *port == i64::from(address.port()) && host.map_or(self.has_all_nodes, |host| host == ip)
-        });
-        nodes.next().filter(|_| nodes.next().is_none()).map(|(id, _)| *id)
+    /// Escaped.
+    pub fn rack(&self, node: i64) -> Option<&str> {
+        self.node(node)?.rack.as_deref()
+    }
+}
+
+impl Clusters {
+    pub fn all(&self) -> impl ExactSizeIterator<Item = &Cluster> {
+        self.all.values()
     }
 
-    /// Like [`Cluster::node_at`], for any listener of a broker or controller.
+    pub fn get(&self, key: ClusterKey) -> Option<&Cluster> {
+        self.all.get(&key)
+    }
+
+    /// The cluster that answers at an address or, if none does, the only one that can have a node there.
+    pub fn at(&self, address: SocketAddr) -> Option<&Cluster> {
+        let is_there = |it: &&Cluster| it.roster.advertiser(address).or_else(|| it.roster.listener(address)).is_some();
+        match self.servers.get(&address) {
+            Some(server) => self.get(server.cluster),
+            None => only(self.all()).or_else(|| only(self.all().filter(is_there))),
+        }
+    }
+
+    /// The id of the node at an address: by what nodes advertise and register, by what the address has served, or by its
+    /// host.
     pub fn owner(&self, address: SocketAddr) -> Option<i64> {
-        self.node_at(address).or_else(|| self.roster.node_at(address))
+        let (roster, server) = (&self.at(address)?.roster, self.servers.get(&address));
+        let stated = roster.advertiser(address).or_else(|| roster.listener(address));
+        stated.or_else(|| server?.acting_node()).or_else(|| roster.on_host(address.ip()))
+    }
+
+    pub fn node(&self, address: SocketAddr) -> Option<&ClusterNode> {
+        self.at(address)?.node(self.owner(address)?)
     }
 
     /// The leader of a partition and an in-sync replica in this rack, if the leader is in another one.
-    pub(super) fn nearer_replica(&self, place: Place, rack: Symbol) -> Option<(i64, i64)> {
-        let leadership = self.leaders.get(place)?;
-        let leader = leadership.leader().filter(|leader| self.rack(*leader).is_some_and(|own| own != rack))?;
+    pub(super) fn nearer_replica(&self, cluster: ClusterKey, place: Place, rack: &str) -> Option<(i64, i64)> {
+        let (cluster, leadership) = (self.get(cluster)?, self.leaders.get(place)?);
+        let leader = leadership.leader().filter(|leader| cluster.rack(*leader).is_some_and(|own| own != rack))?;
         let mut replicas = leadership.in_sync.iter().rev().map(|node| i64::from(*node));
-        Some((leader, replicas.find(|node| self.rack(*node) == Some(rack))?))
+        Some((leader, replicas.find(|node| cluster.rack(*node) == Some(rack))?))
     }
 
-    pub(super) fn limits(&self) -> [(bool, &'static str); 6] {
+    pub(super) fn limits(&self) -> [(bool, &'static str); 5] {
+        let brokers = self.all().any(|it| it.roster.nodes.has_overflowed() || it.views.has_overflowed());
+        let periods = self.all().flat_map(Cluster::nodes).any(|(_, node)| node.duty.has_forgotten())
+            || self.servers.rows().any(|(_, server)| server.declining.has_forgotten);
         [
             (self.followers.has_overflowed(), "replicas"),
-            (self.views.clients.has_overflowed(), "clients"),
-            (
-                self.roster.nodes.has_overflowed()
-                    || self.views.has_overflowed()
-                    || self.nodes.has_overflowed()
-                    || self.servers.has_overflowed()
-                    || self.advertised.has_overflowed(),
-                "brokers",
-            ),
-            (self.servers.rows().any(|(_, server)| server.duty.has_forgotten()), "periods of leadership"),
+            (brokers || self.servers.has_overflowed() || self.advertised.has_overflowed(), "brokers"),
+            (periods, "periods of leadership"),
             (self.leaders.has_overflowed(), "partitions"),
             (self.misdirected.has_overflowed(), "different errors"),
         ]
@@ -164,105 +152,64 @@ impl Cluster {
 
     /// Learns what a message says about nodes and leaders.
     pub(super) fn message(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
+        let key = message.cluster;
+        let cluster = self.all.entry(key).or_insert_with(|| Cluster { key, ..Cluster::default() });
+        let is_list = message.key == Some(ApiKey::METADATA);
         // Responses to replicas have the addresses of internal listeners.
-        for (row, host) in message.rows_with(Field::Host).filter(|_| !message.is_replication) {
-            let Some((name, port)) = host.name().zip(row.int(Field::Port).filter(|port| *port > 0)) else { continue };
-            if matches!(message.key, Some(ApiKey::METADATA | ApiKey::FIND_COORDINATOR)) {
-                self.advertised.row((name, port)).1.sample(message, Some(host));
+        for (row, fact) in message.rows_with(Field::Host).filter(|_| !message.is_replication) {
+            let Some((host, port)) = fact.name().zip(row.int(Field::Port).filter(|port| *port > 0)) else { continue };
+            if is_list || message.key == Some(ApiKey::FIND_COORDINATOR) {
+                self.advertised.row((host, port)).1.sample(message, Some(fact));
             }
-            let Some(node) = row.int(Field::NodeId).and_then(|id| self.nodes.entry(id)) else { continue };
-            let ip = address_of(names.bytes(name));
-            self.revision += u64::from(std::mem::replace(&mut node.advertised, (ip, port)) != (ip, port));
-            node.host = Some(name);
-            node.address = ip.zip(u16::try_from(port).ok()).map(SocketAddr::from).or(node.address);
-            if message.key == Some(ApiKey::METADATA) {
-                node.rack = row.name(Field::Rack);
-                self.revision += u64::from(message.is_decoded && !std::mem::replace(&mut self.has_all_nodes, true));
+            let Some(node) = row.int(Field::NodeId).and_then(|id| cluster.roster.nodes.entry(id)) else { continue };
+            let listed = (is_list && message.is_decoded).then_some(message.index);
+            node.advertise(Advertised { host, port, ip: address_of(names.bytes(host)), listed });
+            self.revision += 1;
+            if is_list {
+                node.rack = row.name(Field::Rack).map(|rack| shown(names.bytes(rack)));
             }
         }
         self.leaders.message(message, names, timeline);
     }
 
-    /// Learns from who serves or refuses a partition.
-    pub(super) fn serve(&mut self, response: &Observation<'_>, timeline: &mut Timeline) {
-        if !matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) || self.nodes.rows().len() == 0 {
-            return;
+    /// Learns from who serves or refuses a partition: the leader if the node is known, and otherwise the node.
+    pub(super) fn serve(&mut self, request: &Observation<'_>, response: &Observation<'_>, timeline: &mut Timeline) {
+        let is_served = matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH));
+        let Some(cluster) = self.all.get(&response.cluster).filter(|_| is_served) else { return };
+        let Some(server) = self.servers.entry(response.broker) else { return };
+        server.join(cluster.key);
+        if server.advertiser.0 != self.revision {
+            server.advertiser = (self.revision, cluster.roster.advertiser(response.broker));
         }
-        let cached = self.servers.get(&response.broker).map(|server| server.node);
-        let node = cached.filter(|(revision, _)| *revision == self.revision).unwrap_or_else(|| {
-            let node = (self.revision, self.node_at(response.broker));
-            self.servers.row(response.broker).1.node = node;
-            node
-        });
-        if let Some(node) = node.1 {
-            self.leaders.serve(response, node, timeline);
+        if let Some(node) = server.advertiser.1 {
+            return self.leaders.serve(response, node, timeline);
         }
-        if let Some((_, place)) = response.partitions().next().filter(|_| !response.has(Field::Error))
-            && let Some(leader) = self.leaders.leader(place).and_then(|leader| self.nodes.find(&leader))
-        {
-            leader.address.get_or_insert(response.broker);
+        let node = match response.partitions().next() {
+            // A consumer with a rack may be fetching from a follower.
+            _ if response.has(Field::Error) || request.has(Field::Rack) => None,
+            Some(_) if response.is_of_metadata_log => cluster.quorum.leader.map(|(id, _)| id),
+            partition => partition.and_then(|(_, place)| self.leaders.leader(place)),
+        };
+        if let Some(node) = node {
+            server.act_as(node);
         }
     }
 
-    /// Learns how a broker behaves.
+    /// Learns how a server behaves.
     pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
         let server = self.servers.row(response.broker).1;
-        server.last = server.last.max(response.time);
-        server.delays.add(request, response);
-        if let Some((request, api)) = request.zip(response.key).filter(|(_, api)| (0..128).contains(&api.0)) {
-            match server.answered.iter_mut().find(|(known, _)| *known == api) {
-                Some((_, version)) => *version = request.version.max(*version),
-                None => server.answered.push((api, request.version)),
-            }
-            server.cluster_id =
-                server.cluster_id.or(request.top().name(Field::Cluster).filter(|_| !response.has(Field::Error)));
-        }
-        match response.key {
-            // A broker that doesn't know the version of the request only returns an error.
-            Some(ApiKey::API_VERSIONS) if !response.has(Field::Error) && !response.is_incomplete => {
-                server.offer(response);
-            }
-            Some(ApiKey::METADATA) => {
-                server.cluster_id = response.top().name(Field::Cluster).or(server.cluster_id);
-                self.roll_call(response);
-            }
-            Some(ApiKey::PRODUCE | ApiKey::FETCH) => {
-                let errors = response.rows_with(Field::Error);
-                for (row, error) in
-                    errors.filter(|(_, it)| matches!(it.int(), NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH))
-                {
-                    server.duty.decline(response.time);
-                    // Brokers and controllers fetch, too, and find new leaders in other ways.
-                    if let Some(place) = row.place().filter(|_| request.is_some() && !response.is_replication) {
-                        let bursts = self.misdirected.row((Peers::of(response), place, error.int())).1;
-                        bursts.at(response.time, MAX_PAUSE).add(response, Some(error));
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
-
-    /// Notes for each broker whether a Metadata response lists it, and names it as a leader.
-    fn roll_call(&mut self, response: &Observation<'_>) {
-        if !response.is_decoded {
+        server.join(response.cluster);
+        server.response(request, response);
+        if !matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) {
             return;
         }
-        let leaders = response.leaders.as_ref().map_or(&[][..], |list| &list.nodes);
-        let (mut listed, mut leading) = (HashSet::default(), HashSet::default());
-        for (_, id) in response.rows_with(Field::NodeId) {
-            let address = self.nodes.get(&id.int()).and_then(|node| node.address);
-            listed.extend(address);
-            leading.extend(address.filter(|_| leaders.binary_search(&id.int()).is_ok()));
-        }
-        for address in self.nodes.rows().filter_map(|(_, node)| node.address) {
-            let duty = &mut self.servers.row(address).1.duty;
-            if leading.contains(&address) {
-                duty.lead(response.time);
-            } else if !listed.contains(&address) {
-                duty.miss(response.time);
-            } else if !leaders.is_empty() {
-                duty.relieve(response.time);
+        let errors = response.rows_with(Field::Error);
+        for (row, error) in errors.filter(|(_, it)| matches!(it.int(), NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH)) {
+            server.declining.add(response.time, |last| response.time.since(last) < Duty::SHUTDOWN);
+            // Brokers and controllers fetch, too, and find new leaders in other ways.
+            if let Some(place) = row.place().filter(|_| request.is_some() && !response.is_replication) {
+                let bursts = self.misdirected.row((Peers::of(response), place, error.int())).1;
+                bursts.at(response.time, MAX_PAUSE).add(response, Some(error));
             }
         }
     }

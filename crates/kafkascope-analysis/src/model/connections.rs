@@ -14,7 +14,7 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS
 use kafkascope_traffic::stream::{Handshake, Mark, Stage, Start, Transport};
 
 pub use self::trouble::{RefusedLogin, Requests, Trouble};
-use super::cluster::{Cluster, address_of};
+use super::cluster::{Clusters, address_of};
 use super::coverage::Selected;
 use super::library::Library;
 use super::tally::Peers;
@@ -271,7 +271,7 @@ impl Connections {
         self.all.get(*self.by_number.get(&number)?)
     }
 
-    pub fn brokers(&self, cluster: &Cluster, names: &Symbols) -> Brokers<'_> {
+    pub fn brokers(&self, cluster: &Clusters, names: &Symbols) -> Brokers<'_> {
         let mut brokers = Brokers { connections: self, addresses: HashSet::default(), named_ports: HashSet::default() };
         for ((host, port), _) in cluster.advertised.rows() {
             match address_of(names.bytes(*host)) {

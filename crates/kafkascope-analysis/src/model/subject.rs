@@ -1,5 +1,7 @@
 //! Who or what a fact is about.
 
+use kafkascope_protocol::dissect::ClusterKey;
+
 use std::fmt::Write;
 use std::net::{IpAddr, SocketAddr};
 
@@ -61,6 +63,11 @@ impl Subject {
     /// The same for any client.
     pub fn without_client(self) -> Self {
         Self { client: None, host: None, ..self }
+    }
+
+    /// The cluster of its topic, group or transactional id.
+    pub fn cluster(&self, names: &Symbols) -> Option<ClusterKey> {
+        self.topic.or(self.group).or(self.transaction).map(|name| names.cluster(name))
     }
 
     pub fn client_id(&self) -> Option<Symbol> {

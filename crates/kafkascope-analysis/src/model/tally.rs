@@ -173,7 +173,7 @@ impl Tally {
     }
 
     fn cite(&mut self, reference: Reference, field: impl FnOnce() -> Option<CitedField>) {
-        let Reference { message, time, key, is_match } = reference;
+        let Reference { message, time, key, is_match, .. } = reference;
         self.extend_to(time);
         self.is_selected |= is_match;
         if self.citations.len() < MAX_CITED {

@@ -8,7 +8,7 @@ use super::Models;
 use super::groups::{Groups, Rebalance};
 use super::subject::Subject;
 use crate::codes;
-use crate::observation::{Reference, Symbol};
+use crate::observation::{EventType, Reference, Symbol};
 
 /// A change, and the first message that shows it.
 #[derive(Debug, Clone)]
@@ -29,20 +29,27 @@ pub enum EventKind {
     InSync { before: Box<[i32]>, after: Box<[i32]> },
     /// A transaction was aborted, but not by its producer.
     Abort,
-    /// The request of an administrator, with the topics for which it has succeeded.
-    Command { kind: &'static str, summary: Box<str>, error: Option<i64>, topics: Box<[Symbol]>, connection: u64 },
+    /// The request of an administrator, with all that it names, and the topics for which it has succeeded.
+    Command {
+        kind: EventType,
+        summary: Box<str>,
+        error: Option<i64>,
+        resources: Box<[Symbol]>,
+        topics: Box<[Symbol]>,
+        connection: u64,
+    },
     /// Anything else, with its kind. The text leaves out the partition.
-    Change(&'static str, Box<str>),
+    Change(EventType, Box<str>),
 }
 
 impl EventKind {
-    pub fn name(&self) -> &'static str {
+    pub fn event_type(&self) -> EventType {
         match self {
-            Self::Rebalance(_) => "rebalance",
-            Self::Leader { .. } => "leader",
-            Self::InSync { .. } => "in-sync",
-            Self::Abort => "abort",
-            Self::Command { kind, .. } | Self::Change(kind, _) => kind,
+            Self::Rebalance(_) => EventType::Rebalance,
+            Self::Leader { .. } => EventType::Leader,
+            Self::InSync { .. } => EventType::InSync,
+            Self::Abort => EventType::Abort,
+            Self::Command { kind, .. } | Self::Change(kind, _) => *kind,
         }
     }
 }
@@ -118,7 +125,7 @@ impl Timeline {
         }
     }
 
-    pub(super) fn change(&mut self, kind: &'static str, subject: Subject, text: String, message: Reference) {
+    pub(super) fn change(&mut self, kind: EventType, subject: Subject, text: String, message: Reference) {
         self.add(subject, EventKind::Change(kind, text.into()), message);
     }
 

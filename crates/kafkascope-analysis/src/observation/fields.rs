@@ -1,5 +1,7 @@
 //! The fields that observations have.
 
+use super::EventType;
+
 /// What a selected value means. Fields with the same meaning have different names in different messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Field {
@@ -120,6 +122,8 @@ pub enum Field {
     /// Where a follower's log parts from that of the leader.
     EpochEnd,
     ValidateOnly,
+    /// The name of a topic, group or anything else whose settings or ACLs are changed.
+    Resource,
 }
 
 /// Message (`request` and `response` stand for all of them), path and meaning. Fields that a version doesn't have are
@@ -229,7 +233,10 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("WriteTxnMarkersRequest", "markers.transactionResult", Field::Committed),
     ("SaslHandshakeRequest", "mechanism", Field::Mechanism),
     ("SaslAuthenticateResponse", "sessionLifetimeMs", Field::SessionLifetime),
-    ("request", "clusterId", Field::Cluster),
+    ("AlterConfigsRequest", "resources.resourceName", Field::Resource),
+    ("IncrementalAlterConfigsRequest", "resources.resourceName", Field::Resource),
+    ("CreateAclsRequest", "creations.resourceName", Field::Resource),
+    ("DeleteAclsRequest", "filters.resourceNameFilter", Field::Resource),
     ("DeleteTopicsRequest", "topicNames[]", Field::Topic),
     ("request", "validateOnly", Field::ValidateOnly),
     ("FetchRequest", "replicaId", Field::Sender),
@@ -254,18 +261,18 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
 ];
 
 /// The kind of event for the requests with which administrators change something.
-pub(super) fn command(request: &str) -> Option<&'static str> {
+pub(super) fn command(request: &str) -> Option<EventType> {
     Some(match request.strip_suffix("Request")? {
-        "CreateTopics" => "topic-created",
-        "DeleteTopics" => "topic-deleted",
-        "CreatePartitions" => "partitions",
-        "DeleteRecords" => "records-deleted",
-        "CreateAcls" | "DeleteAcls" | "AlterUserScramCredentials" => "acl",
-        "AlterConfigs" | "IncrementalAlterConfigs" | "AlterClientQuotas" | "UpdateFeatures" => "config",
-        "AlterPartitionReassignments" | "AlterReplicaLogDirs" => "reassignment",
-        "ElectLeaders" | "AddRaftVoter" | "RemoveRaftVoter" => "election",
-        "DeleteGroups" | "OffsetDelete" | "AlterShareGroupOffsets" | "DeleteShareGroupOffsets" => "offsets",
-        "UnregisterBroker" => "unlisted",
+        "CreateTopics" => EventType::TopicCreated,
+        "DeleteTopics" => EventType::TopicDeleted,
+        "CreatePartitions" => EventType::Partitions,
+        "DeleteRecords" => EventType::RecordsDeleted,
+        "CreateAcls" | "DeleteAcls" | "AlterUserScramCredentials" => EventType::Acl,
+        "AlterConfigs" | "IncrementalAlterConfigs" | "AlterClientQuotas" | "UpdateFeatures" => EventType::Config,
+        "AlterPartitionReassignments" | "AlterReplicaLogDirs" => EventType::Reassignment,
+        "ElectLeaders" | "AddRaftVoter" | "RemoveRaftVoter" => EventType::Election,
+        "DeleteGroups" | "OffsetDelete" | "AlterShareGroupOffsets" | "DeleteShareGroupOffsets" => EventType::Offsets,
+        "UnregisterBroker" => EventType::Unlisted,
         _ => return None,
     })
 }
@@ -303,6 +310,12 @@ impl Needs {
         findings: true,
         details: false,
     };
+
+    /// Whether it is worth reading ahead for the cluster of a server. The history of records, which needs `resends` without
+    /// `groups`, is printed while the capture is read.
+    pub(super) fn looks_for_clusters(self) -> bool {
+        self.groups || self.leaders || self.partitions && !self.resends
+    }
 
     pub(super) fn has(self, field: Field) -> bool {
         match field {

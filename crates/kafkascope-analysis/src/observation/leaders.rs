@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use foldhash::quality::FixedState;
-use kafkascope_protocol::dissect::{Fault, Member, Scope, Span, Value, Visitor, dissect, topic_name};
+use kafkascope_protocol::dissect::{ClusterKey, Fault, Member, Scope, Span, Value, Visitor, dissect, topic_name};
 use kafkascope_protocol::protocol::{Meaning, Plan};
 use kafkascope_traffic::conversation::Message;
 use smallvec::SmallVec;
 
 use super::statements::MAX_REPLICAS;
-use super::symbols::TopicName;
+use super::symbols::{Tag, TopicName};
 use crate::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 
 /// The partitions whose leaders a message names.
@@ -105,18 +105,19 @@ impl LeaderReader {
     pub(super) fn read(
         &mut self,
         message: &Message<'_, '_>,
+        cluster: ClusterKey,
         validity: Validity,
         topics: Option<&[u8]>,
     ) -> Arc<LeaderList> {
-        let Some(topics) = topics else { return Arc::new(read(message, validity)) };
-        let is_current = |topic: &TopicName| topic.tag == message.topics.generation(&topic.name, message.time);
+        let Some(topics) = topics else { return Arc::new(read(message, cluster, validity)) };
+        let is_current = |topic: &TopicName| topic.tag == Tag::of_name(message, cluster, &topic.name).pack();
         if let Some((version, list)) = self.cache.get(topics)
             && *version == message.version()
             && list.topics.iter().all(|(topic, _)| is_current(topic))
         {
             return Arc::clone(list);
         }
-        let mut list = read(message, validity);
+        let mut list = read(message, cluster, validity);
         let generations: Vec<u32> = list.topics.iter().map(|(topic, _)| topic.tag).collect();
         list.digest = Some(FixedState::default().hash_one((topics, generations)));
         let (size, list) = (topics.len() + list.size, Arc::new(list));
@@ -129,8 +130,8 @@ impl LeaderReader {
     }
 }
 
-fn read(message: &Message<'_, '_>, validity: Validity) -> LeaderList {
-    let mut reader = Reader { message, validity, state: State::default() };
+fn read(message: &Message<'_, '_>, cluster: ClusterKey, validity: Validity) -> LeaderList {
+    let mut reader = Reader { message, cluster, validity, state: State::default() };
     dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
     let topics = reader.state.topics;
     let mut nodes: Vec<i64> = topics.iter().flat_map(|(_, all)| all).map(|led| led.leader.unwrap_or(-1)).collect();
@@ -152,6 +153,7 @@ fn read(message: &Message<'_, '_>, validity: Validity) -> LeaderList {
 
 struct Reader<'r, 'm, 'p> {
     message: &'r Message<'m, 'p>,
+    cluster: ClusterKey,
     validity: Validity,
     state: State,
 }
@@ -230,10 +232,10 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         };
         match (field.meaning, value, led) {
             (Some(Meaning::Topic), Value::String(Some(name)), _) if topic_name(name).is_some() => {
-                state.topic = Some((state.depth, TopicName::named(self.message, name)));
+                state.topic = Some((state.depth, TopicName::named(self.message, self.cluster, name)));
             }
             (Some(Meaning::TopicId), Value::Uuid(id), _) if state.topic.is_none() => {
-                state.topic = Some((state.depth, TopicName::with_id(self.message, id)));
+                state.topic = Some((state.depth, TopicName::with_id(self.message, self.cluster, id)));
             }
             (Some(Meaning::Partition), Value::Int(partition), _) => {
                 state.partition = Some((state.depth, Led { partition, ..Led::default() }));

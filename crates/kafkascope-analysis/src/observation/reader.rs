@@ -2,10 +2,11 @@
 
 use std::hash::BuildHasher;
 
+use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{
-    BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
-    dissect, topic_name, uuid_text,
+    BatchInfo, ClusterKey, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value,
+    Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
@@ -17,15 +18,16 @@ use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
-use super::symbols::UNNAMED;
+use super::symbols::{Tag, UNNAMED};
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
-use super::{METADATA_LOG, statements, values};
+use super::{EventType, METADATA_LOG, statements, values};
 use crate::bounded::Names;
 use crate::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use crate::summary::Summarizer;
 
 /// Bytes of a batch that are examined for text.
 const SAMPLE: usize = 1024;
+const MAX_CACHED_CONNECTIONS: usize = 1 << 14;
 
 impl<'p> Observation<'p> {
     /// Whether its buffers are small enough to be kept for another message.
@@ -50,7 +52,7 @@ struct Recipe<'p> {
     selection: Selection<'p, Field>,
     validity: Option<Validity>,
     has_statements: bool,
-    command: Option<&'static str>,
+    command: Option<EventType>,
 }
 
 /// Reads observations on one thread.
@@ -66,6 +68,8 @@ pub struct ObservationReader<'p> {
     oldest: Vec<i16>,
     /// How keys and values are decoded, if they are verified.
     verifying: Option<DecodeOptions<'p>>,
+    /// The clusters of connections, as of a version of the topic names.
+    clusters: (u64, HashMap<u64, ClusterKey>),
 }
 
 impl<'p> ObservationReader<'p> {
@@ -80,6 +84,7 @@ impl<'p> ObservationReader<'p> {
             leaders: LeaderReader::default(),
             oldest,
             verifying: None,
+            clusters: Default::default(),
             summarizer: None,
         }
     }
@@ -107,6 +112,7 @@ impl<'p> ObservationReader<'p> {
             connection: message.connection.0,
             client: message.client,
             broker: message.broker,
+            cluster: self.cluster(message),
             client_id: shown.map(|id| Symbol(names.add(Some(id)))),
             side: message.side(),
             key: message.key(),
@@ -172,7 +178,7 @@ impl<'p> ObservationReader<'p> {
                 let value = match found {
                     Found::Int(value) => FactValue::Int(value),
                     Found::Name(name) if matches!(field, Field::Subscribed | Field::AssignedTopic) => {
-                        collector.topic(name, message.topics.generation(name, message.time))
+                        collector.topic(name)
                     }
                     Found::Name(name) => collector.name(name),
                 };
@@ -191,6 +197,20 @@ impl<'p> ObservationReader<'p> {
 }
 
 impl ObservationReader<'_> {
+    fn cluster(&mut self, message: &Message<'_, '_>) -> ClusterKey {
+        let ((version, known), connection) = (&mut self.clusters, message.connection.0);
+        if *version != message.topics.version() || known.len() == MAX_CACHED_CONNECTIONS {
+            (*version, *known) = (message.topics.version(), HashMap::default());
+        }
+        *known.entry(connection).or_insert_with(|| {
+            if self.needs.looks_for_clusters() {
+                message.cluster()
+            } else {
+                message.topics.known_cluster(message.broker, connection)
+            }
+        })
+    }
+
     fn is_removed(&self, message: &Message<'_, '_>) -> bool {
         let key = message.key().filter(|_| message.side() == Side::Request);
         let oldest = key.and_then(|key| self.oldest.get(usize::try_from(key.0).ok()?));
@@ -310,7 +330,7 @@ impl<'p> Collector<'_, '_, 'p> {
             .flatten();
         observation.is_of_metadata_log = topic == Some(METADATA_LOG);
         if has_any || observation.is_of_metadata_log && observation.has_records() && !observation.has_corrupt_batch {
-            observation.statements = statements::read(self.catalog, self.message);
+            observation.statements = statements::read(self.catalog, self.message, observation.cluster);
         }
     }
 
@@ -322,7 +342,7 @@ impl<'p> Collector<'_, '_, 'p> {
             let topics =
                 observation.top().get(Field::Topics).filter(|_| observation.fault.is_none() && observation.is_decoded);
             let topics = topics.and_then(|topics| message.frame.get(topics.span.start as usize..));
-            observation.leaders = Some(reader.read(message, validity, topics));
+            observation.leaders = Some(reader.read(message, observation.cluster, validity, topics));
         }
     }
 
@@ -343,8 +363,13 @@ impl<'p> Collector<'_, '_, 'p> {
         FactValue::Name(Symbol(self.names.add(Some(name))))
     }
 
-    fn topic(&mut self, name: &[u8], generation: u32) -> FactValue {
-        FactValue::Name(Symbol(self.names.add_tagged(Some(name), generation)))
+    fn topic(&mut self, name: &[u8]) -> FactValue {
+        self.in_cluster(name, Tag::of_name(self.message, self.observation.cluster, name).generation)
+    }
+
+    fn in_cluster(&mut self, name: &[u8], generation: u32) -> FactValue {
+        let tag = Tag { cluster: self.observation.cluster, generation };
+        FactValue::Name(Symbol(self.names.add_tagged(Some(name), tag.pack())))
     }
 
     fn records(&mut self, member: Member<'p>, records: &[u8], span: Span) {
@@ -462,13 +487,14 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             (_, Value::Int(value)) => FactValue::Int(value),
             (_, Value::Uint(value)) => FactValue::Int(i64::try_from(value).unwrap_or(i64::MAX)),
             (_, Value::Bool(value)) => FactValue::Int(value.into()),
-            (Field::Topic, Value::String(Some(name))) if !name.is_empty() => {
-                self.topic(name, self.message.topics.generation(name, self.message.time))
+            (Field::Topic, Value::String(Some(name))) if !name.is_empty() => self.topic(name),
+            (Field::Group | Field::Transaction | Field::CoordinatorKey, Value::String(Some(name @ [_, ..]))) => {
+                self.in_cluster(name, 0)
             }
             (_, Value::String(Some(name))) if !name.is_empty() => self.name(name),
             (_, Value::Uuid(id)) if id != [0; 16] => match self.message.topics.topic(id) {
-                Some(topic) => self.topic(topic.name.as_bytes(), topic.generation),
-                None => self.topic(uuid_text(id).as_bytes(), UNNAMED),
+                Some(topic) => self.in_cluster(topic.name.as_bytes(), topic.generation),
+                None => self.in_cluster(uuid_text(id).as_bytes(), UNNAMED),
             },
             _ => return,
         };

@@ -4,11 +4,12 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Fault, Interest, Member, Scope, Span, Value, Visitor, dissect, topic_name,
+    ClusterKey, DecodeOptions, Fault, Interest, Member, Scope, Span, Value, Visitor, dissect, topic_name,
 };
 use kafkascope_protocol::protocol::{self, Catalog, Plan};
 use kafkascope_traffic::conversation::Message;
 
+use super::EventType;
 use super::symbols::{TopicName, shown};
 
 /// A statement, with the offset and time of its record if it is from the metadata log.
@@ -24,7 +25,7 @@ pub(crate) enum Statement {
     Voters(Vec<i64>),
     Partition(TopicName, PartitionChange),
     /// With the kind of event, and what happened to the topic or the cluster.
-    Change(&'static str, Option<TopicName>, String),
+    Change(EventType, Option<TopicName>, String),
 }
 
 #[derive(Debug, Clone)]
@@ -82,10 +83,11 @@ pub(super) fn are_in(plan: &Plan) -> bool {
     TYPES.contains(&&*plan.name)
 }
 
-pub(super) fn read<'p>(catalog: &'p Catalog, message: &Message<'_, 'p>) -> Vec<Logged> {
+pub(super) fn read<'p>(catalog: &'p Catalog, message: &Message<'_, 'p>, cluster: ClusterKey) -> Vec<Logged> {
     let mut reader = Reader {
         catalog,
         message,
+        cluster,
         open: Vec::new(),
         values: 0,
         record: None,
@@ -180,6 +182,7 @@ impl Item<'_> {
 struct Reader<'r, 'm, 'p> {
     catalog: &'p Catalog,
     message: &'r Message<'m, 'p>,
+    cluster: ClusterKey,
     /// The contents of the open structs and arrays.
     open: Vec<Vec<(&'p str, Item<'p>)>>,
     values: usize,
@@ -199,8 +202,8 @@ impl<'p> Reader<'_, '_, 'p> {
 
     fn topic(&self, item: &Item<'_>, keys: &str) -> Option<TopicName> {
         let name = item.text(keys).filter(|name| topic_name(name).is_some());
-        name.map(|name| TopicName::named(self.message, name))
-            .or_else(|| Some(TopicName::with_id(self.message, item.id("topicId")?)))
+        name.map(|name| TopicName::named(self.message, self.cluster, name))
+            .or_else(|| Some(TopicName::with_id(self.message, self.cluster, item.id("topicId")?)))
     }
 
     fn interpret(&self, name: &str, it: &Item<'_>) -> Option<Vec<Statement>> {
@@ -245,8 +248,8 @@ impl<'p> Reader<'_, '_, 'p> {
                 });
                 Some(partitions.collect())
             }
-            "TopicRecord" => change("topic-created", self.topic(it, "name"), "was created"),
-            "RemoveTopicRecord" => change("topic-deleted", self.topic(it, ""), "was deleted"),
+            "TopicRecord" => change(EventType::TopicCreated, self.topic(it, "name"), "was created"),
+            "RemoveTopicRecord" => change(EventType::TopicDeleted, self.topic(it, ""), "was deleted"),
             // Values may be secret.
             "ConfigRecord" => {
                 let (setting, topic) = (
@@ -257,18 +260,22 @@ impl<'p> Reader<'_, '_, 'p> {
                     .text("resourceName")
                     .filter(|name| topic.is_none() && !name.is_empty())
                     .map(|name| format!(" for {}", shown(name)));
-                change("config", topic, &format!("changed {setting}{}", owner.unwrap_or_default()))
+                change(EventType::Config, topic, &format!("changed {setting}{}", owner.unwrap_or_default()))
             }
             "AccessControlEntryRecord" => change(
-                "acl",
+                EventType::Acl,
                 None,
                 &format!("got an ACL for {} on {}", shown(it.text("principal")?), shown(it.text("resourceName")?)),
             ),
-            "RemoveAccessControlEntryRecord" => change("acl", None, "lost an ACL"),
-            "ClientQuotaRecord" => change("config", None, &format!("changed the quota {}", shown(it.text("key")?))),
-            "FeatureLevelRecord" => {
-                change("config", None, &format!("set {} to {}", shown(it.text("name")?), it.int("featureLevel")?))
+            "RemoveAccessControlEntryRecord" => change(EventType::Acl, None, "lost an ACL"),
+            "ClientQuotaRecord" => {
+                change(EventType::Config, None, &format!("changed the quota {}", shown(it.text("key")?)))
             }
+            "FeatureLevelRecord" => change(
+                EventType::Config,
+                None,
+                &format!("set {} to {}", shown(it.text("name")?), it.int("featureLevel")?),
+            ),
             _ => None,
         }
     }

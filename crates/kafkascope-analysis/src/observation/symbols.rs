@@ -6,13 +6,14 @@ use std::net::IpAddr;
 use foldhash::HashMap;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::text::display_text;
-use kafkascope_protocol::dissect::{Topic, TopicId, TopicNames, uuid_of, uuid_text};
+use kafkascope_protocol::dissect::{ClusterKey, Topic, TopicId, TopicNames, uuid_of, uuid_text};
 use kafkascope_traffic::conversation::Message;
 
 use crate::bounded::Names;
 use crate::filter::{literal, pattern_of};
 
-/// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics.
+/// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics,
+/// or of groups or transactional ids in different clusters. So any table that has them as keys keeps clusters apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Symbol(pub(crate) u32);
 
@@ -44,15 +45,38 @@ pub(crate) struct TopicName {
 }
 
 impl TopicName {
-    pub(super) fn named(message: &Message<'_, '_>, name: &[u8]) -> Self {
-        Self { name: name.into(), tag: message.topics.generation(name, message.time) }
+    pub(super) fn named(message: &Message<'_, '_>, cluster: ClusterKey, name: &[u8]) -> Self {
+        Self { name: name.into(), tag: Tag::of_name(message, cluster, name).pack() }
     }
 
-    pub(super) fn with_id(message: &Message<'_, '_>, id: TopicId) -> Self {
-        match message.topics.topic(id) {
-            Some(topic) => Self { name: topic.name.as_bytes().into(), tag: topic.generation },
-            None => Self { name: uuid_text(id).as_bytes().into(), tag: UNNAMED },
-        }
+    pub(super) fn with_id(message: &Message<'_, '_>, cluster: ClusterKey, id: TopicId) -> Self {
+        let (name, generation) = match message.topics.topic(id) {
+            Some(topic) => (topic.name.as_bytes().into(), topic.generation),
+            None => (uuid_text(id).as_bytes().into(), UNNAMED),
+        };
+        Self { name, tag: Tag { cluster, generation }.pack() }
+    }
+}
+
+/// What tells equal names apart.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Tag {
+    pub cluster: ClusterKey,
+    /// That of a topic, or [`UNNAMED`]; 0 for other names.
+    pub generation: u32,
+}
+
+impl Tag {
+    pub(super) fn of_name(message: &Message<'_, '_>, cluster: ClusterKey, topic: &[u8]) -> Self {
+        Self { cluster, generation: message.topics.generation_in(cluster, topic, message.time) }
+    }
+
+    pub(super) fn pack(self) -> u32 {
+        u32::from(self.cluster.0) << 24 | self.generation
+    }
+
+    pub(crate) fn unpack(tag: u32) -> Self {
+        Self { cluster: ClusterKey((tag >> 24) as u8), generation: tag & UNNAMED }
     }
 }
 
@@ -72,8 +96,8 @@ fn shortened(name: &[u8], limit: usize) -> String {
 
 /// All names that don't fit.
 const OTHERS: Symbol = Symbol(u32::MAX);
-/// The tag of a topic id without a name. That of a topic's name is its generation.
-pub(super) const UNNAMED: u32 = u32::MAX;
+/// The generation of a topic id without a name.
+pub(super) const UNNAMED: u32 = (1 << 24) - 1;
 /// Maximum memory for names, in bytes.
 const MAX_SIZE: usize = 32 << 20;
 /// Maximum length of names in messages to the user, in characters.
@@ -86,6 +110,8 @@ pub struct Symbols {
     topics: TopicNames,
     /// Topics that occurred by id before their name was known, which happens with pipes and live traffic.
     late: HashMap<Symbol, Topic>,
+    /// Those with messages.
+    clusters: Vec<ClusterKey>,
     pub(crate) has_overflowed: bool,
 }
 
@@ -111,6 +137,9 @@ impl Symbols {
 
     fn add(&mut self, name: Option<&[u8]>, tag: u32) -> Symbol {
         let known = self.names.find(name, tag);
+        if known.is_none() && tag != 0 {
+            self.add_cluster(Tag::unpack(tag).cluster);
+        }
         let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
         self.has_overflowed |= is_full;
         if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
@@ -119,16 +148,53 @@ impl Symbols {
     /// Gives names to the topic ids that occurred so far.
     pub(crate) fn learn(&mut self, topics: TopicNames) {
         for id in topics.changed_since(self.topics.version()) {
-            let symbol = self.names.find(Some(uuid_text(id).as_bytes()), UNNAMED).map(Symbol);
-            self.late.extend(symbol.and_then(|symbol| Some((symbol, topics.known(id)?))));
+            let tags = self.clusters.iter().map(|&cluster| Tag { cluster, generation: UNNAMED }.pack());
+            let symbols = tags.filter_map(|tag| self.names.find(Some(uuid_text(id).as_bytes()), tag));
+            self.late.extend(symbols.filter_map(|symbol| Some((Symbol(symbol), topics.known(id)?))));
         }
         self.topics = topics;
     }
 
     /// For each topic id that got its name late: the symbol that the topic has since.
     pub(crate) fn successors(&self) -> HashMap<Symbol, Symbol> {
-        let named = |topic: &Topic| self.names.find(Some(topic.name.as_bytes()), topic.generation).map(Symbol);
-        self.late.iter().filter_map(|(symbol, topic)| Some((*symbol, named(topic)?))).collect()
+        let named = |symbol: Symbol, topic: &Topic| {
+            let tag = Tag { generation: topic.generation, ..self.tag(symbol) };
+            self.names.find(Some(topic.name.as_bytes()), tag.pack()).map(Symbol)
+        };
+        self.late.iter().filter_map(|(symbol, topic)| Some((*symbol, named(*symbol, topic)?))).collect()
+    }
+
+    fn tag(&self, symbol: Symbol) -> Tag {
+        Tag::unpack(self.names.tag(symbol.0))
+    }
+
+    pub(crate) fn add_cluster(&mut self, cluster: ClusterKey) {
+        if !self.clusters.contains(&cluster) {
+            self.clusters.push(cluster);
+        }
+    }
+
+    pub fn has_several_clusters(&self) -> bool {
+        self.clusters.len() > 1
+    }
+
+    /// The cluster of a topic, a group or a transactional id.
+    pub fn cluster(&self, symbol: Symbol) -> ClusterKey {
+        self.tag(symbol).cluster
+    }
+
+    /// Escaped.
+    pub fn cluster_id(&self, cluster: ClusterKey) -> Option<String> {
+        self.topics.cluster_id(cluster).map(|id| shown(&id))
+    }
+
+    /// ` in cluster ID`, escaped. Empty unless the capture has several clusters.
+    pub fn in_cluster(&self, cluster: impl Into<Option<ClusterKey>>) -> String {
+        match cluster.into().filter(|_| self.has_several_clusters()).map(|it| self.cluster_id(it)) {
+            Some(Some(id)) => format!(" in cluster {id}"),
+            Some(None) => " in an unknown cluster".to_owned(),
+            None => String::new(),
+        }
     }
 
     pub fn bytes(&self, symbol: Symbol) -> &[u8] {
@@ -141,16 +207,16 @@ impl Symbols {
 
     /// Tells topics with the same name apart. `None` if only its id is known.
     pub fn generation(&self, topic: Symbol) -> Option<u32> {
-        Some(self.late.get(&topic).map_or_else(|| self.names.tag(topic.0), |late| late.generation))
+        Some(self.late.get(&topic).map_or_else(|| self.tag(topic).generation, |late| late.generation))
             .filter(|tag| *tag != UNNAMED)
     }
 
     /// The id of a topic, if the capture has shown it.
     pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
         let name = self.names.get(topic.0).0?;
-        match self.names.tag(topic.0) {
-            UNNAMED => uuid_of(name),
-            generation => self.topics.known_id(str::from_utf8(name).ok()?, generation),
+        match self.tag(topic) {
+            Tag { generation: UNNAMED, .. } => uuid_of(name),
+            Tag { cluster, generation } => self.topics.known_id_in(cluster, str::from_utf8(name).ok()?, generation),
         }
     }
 

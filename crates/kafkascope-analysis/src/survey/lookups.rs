@@ -32,8 +32,12 @@ pub(super) fn all<'m>(survey: &Survey<'m>) -> Vec<Lookup<'m>> {
     if models.network.lookups.rows().len() == 0 {
         return Vec::new();
     }
-    let listeners =
-        models.cluster.roster.nodes.rows().flat_map(|(_, node)| &node.listeners).map(|it| it.host.as_bytes());
+    let listeners = models
+        .cluster
+        .all()
+        .flat_map(crate::model::Cluster::nodes)
+        .flat_map(|(_, node)| &node.listeners)
+        .map(|it| it.host.as_bytes());
     let advertised = models.cluster.advertised.rows().map(|((host, _), _)| models.names.bytes(*host)).chain(listeners);
     let advertised: HashSet<Vec<u8>> =
         advertised.map(|it| it.strip_suffix(b".").unwrap_or(it).to_ascii_lowercase()).collect();

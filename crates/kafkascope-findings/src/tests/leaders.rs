@@ -115,5 +115,5 @@ fn a_topic_of_another_cluster_is_no_change() {
     for (node, cluster) in [(1, "source"), (2, "mirror"), (1, "source")] {
         metadata(&mut scenario, node, (node.into(), 0), &[("clusterId", text(cluster))]);
     }
-    assert_eq!((leader(&scenario), scenario.analyze(|it| it.models().timeline.events().len())), (None, 0));
+    assert_eq!((leader(&scenario), scenario.analyze(|it| it.models().timeline.events().len())), (Some(1), 0));
 }

@@ -1,5 +1,6 @@
 //! The identity of topics, which messages give by name, by id (KIP-516) or both.
 
+mod clusters;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -11,6 +12,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use foldhash::HashSet;
 use kafkascope_base::time::Time;
 
+pub use self::clusters::ClusterKey;
 use self::table::Table;
 
 /// Topic names by topic id, as learned from messages.
@@ -24,6 +26,8 @@ pub struct TopicNames {
     version: u64,
     /// Some name has had several topics.
     has_generations: bool,
+    /// The cluster in which names are learned and looked up.
+    cluster: ClusterKey,
 }
 
 #[derive(Debug, Default)]
@@ -40,7 +44,7 @@ struct Shared {
 pub struct Topic {
     /// Letters, digits, `.`, `_` and `-` only.
     pub name: Arc<str>,
-    /// Tells topics with the same name apart: those that were deleted and created again, or are in other clusters.
+    /// Tells topics with the same name apart: those of a cluster that were deleted and created again.
     pub generation: u32,
 }
 
@@ -129,8 +133,7 @@ impl TopicNames {
         if id == NO_TOPIC {
             return None;
         }
-        let ahead = self.shared.ahead.as_ref().map(|ahead| ahead.lock().unwrap_or_else(PoisonError::into_inner));
-        let found = ahead.and_then(|mut ahead| ahead.read_until(&|names| names.known(id).is_some()).known(id));
+        let found = self.read_ahead(&|names| names.known(id).is_some()).and_then(|names| names.known(id));
         if found.is_none() {
             let table = self.table();
             // A later message may have named it already.
@@ -142,16 +145,51 @@ impl TopicNames {
         found
     }
 
+    fn read_ahead(&self, is_found: &dyn Fn(&Self) -> bool) -> Option<Self> {
+        Some(self.shared.ahead.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).read_until(is_found))
+    }
+
+    /// Chooses the cluster for the methods that don't take one. It is [`ClusterKey::FIRST`] otherwise.
+    #[inline]
+    pub fn select_cluster(&mut self, cluster: ClusterKey) {
+        self.cluster = cluster;
+    }
+
     /// Which [topic](Topic::generation) a message means by a name.
     #[inline]
     pub fn generation(&self, name: &[u8], time: Time) -> u32 {
+        self.generation_in(self.cluster, name, time)
+    }
+
+    /// Like [`TopicNames::generation`], in any cluster.
+    #[inline]
+    pub fn generation_in(&self, cluster: ClusterKey, name: &[u8], time: Time) -> u32 {
         let name = self.has_generations.then(|| str::from_utf8(name).ok()).flatten();
-        name.map_or(0, |name| self.table().generation(name, time, self.version))
+        name.map_or(0, |name| self.table().generation((cluster, name), time, self.version))
     }
 
     /// The id of a topic, without looking ahead.
     pub fn known_id(&self, name: &str, generation: u32) -> Option<TopicId> {
-        self.table().id(name, generation, self.version)
+        self.known_id_in(self.cluster, name, generation)
+    }
+
+    /// Like [`TopicNames::known_id`], in any cluster.
+    pub fn known_id_in(&self, cluster: ClusterKey, name: &str, generation: u32) -> Option<TopicId> {
+        self.table().id((cluster, name), generation, self.version)
+    }
+
+    /// The cluster in which a broker has named a topic id, without looking ahead.
+    pub fn cluster_of_topic(&self, id: TopicId) -> Option<ClusterKey> {
+        self.table().home(id, self.version)
+    }
+
+    /// Whether a message means the topic with this id by a name. The cluster is only asked for if it matters.
+    pub fn is_id_of(&self, id: TopicId, name: &[u8], time: Time, cluster: impl FnOnce() -> ClusterKey) -> bool {
+        self.topic(id).filter(|topic| topic.name.as_bytes() == name).is_some_and(|topic| {
+            let ahead = || self.read_ahead(&|names| names.cluster_of_topic(id).is_some())?.cluster_of_topic(id);
+            let (cluster, home) = (cluster(), self.cluster_of_topic(id).or_else(ahead));
+            home.is_none_or(|home| home == cluster) && topic.generation == self.generation_in(cluster, name, time)
+        })
     }
 
     /// The ids whose topics have become known or have changed since an earlier version.
@@ -205,18 +243,21 @@ impl TopicNames {
     /// Like [`TopicNames::insert`]. The evidence decides which topic later messages mean by the name.
     pub fn learn(&mut self, id: TopicId, name: &[u8], evidence: Evidence) {
         let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA) else { return };
+        let name = (self.cluster, name);
         self.change(|table, report| table.learn(id, name, evidence, report));
     }
 
     /// Notes that a topic was deleted.
     pub fn deleted(&mut self, name: &[u8]) {
         let Some(name) = topic_name(name) else { return };
+        let name = (self.cluster, name);
         self.change(|table, _| table.deleted(name));
     }
 
     /// Notes that a topic was created.
     pub fn created(&mut self, name: &[u8], time: Time) {
         let Some(name) = topic_name(name) else { return };
+        let name = (self.cluster, name);
         self.change(|table, _| table.created(name, time));
     }
 
@@ -235,7 +276,7 @@ impl TopicNames {
 
     /// Whether a name means a topic whose id is known, and is in the capture.
     pub fn is_in_use(&self, name: &str) -> bool {
-        let table = self.table();
+        let (table, name) = (self.table(), (self.cluster, name));
         let generation = table.generation(name, Time::from_nanoseconds(i64::MAX), self.version);
         table.id(name, generation, self.version).is_some_and(|id| table.is_used(id))
     }

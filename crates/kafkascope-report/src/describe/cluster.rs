@@ -1,24 +1,27 @@
-//! The section of the cluster.
+//! The sections of the clusters.
 
 use std::cmp::Reverse;
 
-use kafkascope_analysis::description::{Follower, Node, followers, nodes, percent, replicated};
-use kafkascope_analysis::model::{Leadership, Models, Subject};
+use kafkascope_analysis::description::{Follower, Node, followers, nodes, percent, replicated, unreachable};
+use kafkascope_analysis::model::{Cluster, Leadership, Models, Subject};
 use kafkascope_analysis::observation::{NodeState, Place};
 use kafkascope_base::sort::ColdSort;
+use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
 use serde_json::{Value, json};
 
 use super::json::{milliseconds, name};
-use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number, size};
+use super::{Facts, Section, Weight, counted, events, joined, listed, number, size};
 
 /// Lines for nodes and for followers, without and with a scope.
 const MAX_LINES: [usize; 2] = [5, 200];
 
-fn chosen_nodes<'a>(facts: &Facts<'a>) -> Vec<Node<'a>> {
-    let mut all = nodes(facts.survey.models, facts.catalog);
+/// Each with the time since which it can't be reached.
+fn chosen_nodes<'a>(facts: &Facts<'a>, cluster: &'a Cluster) -> Vec<(Node<'a>, Option<Time>)> {
+    let mut all = nodes(facts.survey.models, cluster, facts.catalog);
     all.retain(|node| facts.has_node(node.id.iter().map(i64::to_string).chain(node.addresses.iter().cloned())));
-    all
+    let times = unreachable(facts.survey, &all);
+    all.into_iter().zip(times).collect()
 }
 
 fn chosen_followers(facts: &Facts<'_>) -> Vec<Follower> {
@@ -30,22 +33,32 @@ fn chosen_followers(facts: &Facts<'_>) -> Vec<Follower> {
 }
 
 pub(crate) fn ids(models: &Models) -> Vec<String> {
-    let cluster = &models.cluster;
-    let seen = cluster.views.clients.rows().flat_map(|(_, ids)| ids).map(|(id, _)| *id);
-    let ids: Ordered<_, ()> =
-        cluster.servers.rows().filter_map(|(_, it)| it.cluster_id).chain(seen).map(|id| (id, ())).collect();
-    ids.keys().map(|id| models.names.text(*id)).collect()
+    models.cluster.all().filter_map(|cluster| models.names.cluster_id(cluster.key)).collect()
 }
 
-pub(super) fn section(facts: &Facts<'_>) -> Section {
-    let title = format!("cluster {}", listed(ids(facts.survey.models).into_iter(), 3));
-    let mut section = facts.section(title.trim_end().to_owned(), Subject::ALL);
-    let mut nodes = chosen_nodes(facts);
-    if facts.scope.broker.is_some() && nodes.is_empty() {
+pub(super) fn sections(facts: &Facts<'_>) -> Vec<Section> {
+    let (clusters, followers, unseen) = (&facts.survey.models.cluster, chosen_followers(facts), Cluster::default());
+    // Failed attempts to connect are worth a section even without messages.
+    let all = clusters.all().chain((clusters.all().len() == 0).then_some(&unseen));
+    all.map(|cluster| section(facts, cluster, &followers)).filter(|section| !section.lines.is_empty()).collect()
+}
+
+fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Section {
+    let is_alone = !facts.names.has_several_clusters();
+    let title = match facts.names.cluster_id(cluster.key) {
+        Some(id) => format!("cluster {id}"),
+        None if is_alone => "cluster".to_owned(),
+        None => "unknown cluster".to_owned(),
+    };
+    let (mut section, chosen) =
+        (facts.section_in(Some(cluster.key), title, Subject::ALL), chosen_nodes(facts, cluster));
+    if chosen.is_empty() && (facts.scope.broker.is_some() || !is_alone) {
         return section;
     }
+    let (mut nodes, others): (Vec<_>, Vec<_>) =
+        chosen.into_iter().partition(|(it, _)| it.is_broker || it.is_controller);
     let selected = &facts.survey.models.coverage.selected;
-    if let Some((first, last)) = selected.times {
+    if let Some((first, last)) = selected.times.filter(|_| is_alone) {
         section.add(
             "capture",
             Weight::Detail,
@@ -54,21 +67,27 @@ pub(super) fn section(facts: &Facts<'_>) -> Section {
     }
     let limit = if facts.scope.is_all() { MAX_LINES[0] } else { MAX_LINES[1] };
     if nodes.len() > limit {
-        let leads = || nodes.iter().filter(|node| node.is_broker).map(|node| node.leads);
+        let leads = || nodes.iter().filter(|(node, _)| node.is_broker).map(|(node, _)| node.leads);
         let spread = leads()
             .min()
             .zip(leads().max().filter(|most| *most > 0))
             .map(|(least, most)| format!("leading {least} to {most} partitions each"));
         section.add("nodes", Weight::Detail, joined([Some(format!("{} (choose with --broker)", nodes.len())), spread]));
-        nodes.cold_sort_by_key(|node| (state(node).is_none(), Reverse(node.leads)));
+        nodes.cold_sort_by_key(|(node, lost)| (state(node).is_none() && lost.is_none(), Reverse(node.leads)));
     }
-    for node in nodes.iter().take(limit) {
+    for (node, lost) in nodes.iter().take(limit) {
         let label = if node.is_controller && !node.is_broker { "controller" } else { "broker" };
-        section.add(label, Weight::Unusual.only_if(state(node).is_some()), node_text(node));
+        let lost = lost.map(|time| format!("attempts to connect fail from {} on", events::since(facts.start, time)));
+        section.add(label, Weight::Unusual.only_if(state(node).is_some()), joined([Some(node_text(node)), lost]));
     }
-    quorum(facts, &mut section);
-    partitions(facts, &mut section);
-    let mut followers = chosen_followers(facts);
+    if !others.is_empty() {
+        let addresses = listed(others.iter().map(|(it, _)| it.addresses.concat()), limit);
+        section.add("also at", Weight::Detail, format!("{addresses} (node unknown)"));
+    }
+    quorum(cluster, &mut section);
+    partitions(facts, cluster, &mut section);
+    let is_here = |it: &&Follower| facts.survey.models.cluster.at(it.leader).is_some_and(|it| it.key == cluster.key);
+    let mut followers: Vec<_> = followers.iter().filter(is_here).collect();
     followers.cold_sort_by_key(|it| Reverse((it.stands_out(), it.lag)));
     for follower in followers.iter().take(limit) {
         section.add("follower", Weight::Limit.only_if(follower.stands_out()), follower_text(follower));
@@ -101,14 +120,14 @@ fn node_text(node: &Node<'_>) -> String {
         Some(node.id.map(|id| id.to_string()).into_iter().chain(place).collect::<Vec<_>>().join(" at ")),
         (node.is_broker && node.is_controller).then(|| "also a controller".to_owned()),
         state(node).map(str::to_owned),
-        node.rack.as_ref().map(|rack| format!("rack {rack}")),
+        node.rack.map(|rack| format!("rack {rack}")),
         node.release.map(|release| format!("Kafka {release} or later")),
         (node.leads > 0 || node.replicas > 0).then(|| format!("leads {}", amount(node.leads, "partition"))),
     ])
 }
 
-fn quorum(facts: &Facts<'_>, section: &mut Section) {
-    let quorum = &facts.survey.models.cluster.quorum;
+fn quorum(cluster: &Cluster, section: &mut Section) {
+    let quorum = &cluster.quorum;
     let voters = listed(quorum.voters.iter().map(i64::to_string), 9);
     let parts = [
         quorum.is_zookeeper.then(|| "ZooKeeper".to_owned()),
@@ -130,8 +149,8 @@ fn is_moving(leadership: &Leadership) -> bool {
     leadership.reassignment.as_ref().is_some_and(|it| !it.is_finished)
 }
 
-fn partitions(facts: &Facts<'_>, section: &mut Section) {
-    let all = || replicated(facts.survey.models);
+fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
+    let all = || replicated(facts.survey.models).filter(|((topic, _), _)| facts.names.cluster(*topic) == cluster.key);
     let those = |is: fn(&Leadership) -> bool, what: &str| {
         let places: Vec<Place> = all().filter(|(_, it)| is(it)).map(|(place, _)| place).collect();
         counted(places.len() as u64, &format!("{what} ({})", facts.names.places(places)))
@@ -176,8 +195,9 @@ fn follower_text(it: &Follower) -> String {
 
 /// Without its partitions.
 pub(super) fn json(facts: &Facts<'_>) -> Value {
-    let (nodes, quorum) = (chosen_nodes(facts), &facts.survey.models.cluster.quorum);
-    let node = |node: &Node<'_>| {
+    let clusters = &facts.survey.models.cluster;
+    let nodes: Vec<_> = clusters.all().flat_map(|cluster| chosen_nodes(facts, cluster)).collect();
+    let node = |(node, lost): &(Node<'_>, Option<Time>)| {
         let listeners = node.listeners.iter().map(|it| json!({ "name": it.name, "host": it.host, "port": it.port }));
         json!({
             "id": node.id,
@@ -187,26 +207,38 @@ pub(super) fn json(facts: &Facts<'_>) -> Value {
             "min_release": node.release,
             "state": node.state.map(|_| state(node).unwrap_or("active")),
             "leads": node.leads,
+            "cluster": facts.names.cluster_id(node.cluster),
+            "first_response": node.answering.map(|(first, _)| first.to_string()),
+            "last_response": node.answering.map(|(_, last)| last.to_string()),
+            "unreachable_since": lost.map(|time| time.to_string()),
         })
     };
     let followers = chosen_followers(facts).into_iter().map(|it| {
         json!({
             "id": it.id,
             "leader": it.leader.to_string(),
+            "cluster": clusters.at(it.leader).and_then(|it| facts.names.cluster_id(it.key)),
             "partitions": it.partitions,
             "lag": it.lag,
             "bytes_per_second": it.bytes_per_second(),
             "longest_silence_ms": milliseconds(it.silence.map(|(time, _)| time)),
         })
     });
-    let (leader, epoch) = quorum.leader.unzip();
+    let quorum = |Cluster { key, quorum, .. }: &Cluster| {
+        let (leader, epoch) = quorum.leader.unzip();
+        json!({
+            "leader": leader, "epoch": epoch, "voters": quorum.voters, "has_all_voters": quorum.has_all_voters,
+            "cluster": facts.names.cluster_id(*key),
+        })
+    };
+    let those = |is: fn(&Node<'_>) -> bool| nodes.iter().filter(|(it, _)| is(it)).map(node).collect::<Value>();
     json!({
         "ids": ids(facts.survey.models),
-        "brokers": nodes.iter().filter(|it| it.is_broker || !it.is_controller).map(node).collect::<Value>(),
-        "controllers": nodes.iter().filter(|it| it.is_controller).map(node).collect::<Value>(),
-        "quorum": {
-            "leader": leader, "epoch": epoch, "voters": quorum.voters, "has_all_voters": quorum.has_all_voters,
-        },
+        "brokers": those(|it| it.is_broker),
+        "controllers": those(|it| it.is_controller),
+        "other_servers": those(|it| !it.is_broker && !it.is_controller),
+        "quorum": quorum(clusters.all().next().unwrap_or(&Cluster::default())),
+        "quorums": clusters.all().map(quorum).collect::<Value>(),
         "followers": followers.collect::<Value>(),
     })
 }
@@ -220,6 +252,7 @@ pub(super) fn replicas_json(facts: &Facts<'_>) -> impl Iterator<Item = Value> {
         json!({
             "topic": name(facts, place.0),
             "partition": place.1,
+            "cluster": facts.names.cluster_id(facts.names.cluster(place.0)),
             "leader": it.leader(),
             "replicas": known(&it.replicas),
             "in_sync": known(&it.in_sync),

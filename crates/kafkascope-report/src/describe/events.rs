@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 use kafkascope_analysis::description::StoryEvent;
 use kafkascope_analysis::model::Subject;
-use kafkascope_analysis::observation::Client;
+use kafkascope_analysis::observation::{Client, EventType};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
@@ -17,12 +17,14 @@ const MAX_OF_HOST: usize = 64;
 /// Each event under its client or host, its group and its topic. Events without a client are also the cluster's.
 pub(super) fn by_subject(events: &[StoryEvent]) -> HashMap<Subject, Vec<&StoryEvent>> {
     let mut stories = HashMap::<Subject, Vec<&StoryEvent>>::default();
-    for event in events.iter().filter(|event| event.kind != "last-error") {
+    for event in events.iter().filter(|event| event.kind != EventType::LastError) {
         let Subject { client, host, group, topic, .. } = event.subject;
         let own = (client.is_some() || group.is_none()).then_some(Subject { client, host, ..Subject::ALL });
         for subject in [
             own,
-            (host.is_some() && (client.is_none() || event.kind.starts_with("topic-"))).then_some(Subject::ALL),
+            (host.is_some()
+                && (client.is_none() || matches!(event.kind, EventType::TopicCreated | EventType::TopicDeleted)))
+            .then_some(Subject::ALL),
             group.map(|it| Subject::ALL.group(it)),
             topic.map(|it| Subject::ALL.topic(it)),
         ]
@@ -42,11 +44,12 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
     let is_of_client = subjects.iter().any(|subject| subject.client.is_some());
     // Events of one kind are folded into the first one if they are routine, or if there is no room for all.
     let mut folded = Ordered::<_, (&StoryEvent, usize)>::default();
+    let is_here = |event: &&StoryEvent| event.cluster.zip(section.cluster).is_none_or(|(one, other)| one == other);
     let all: Vec<&StoryEvent> =
-        subjects.iter().filter_map(|subject| facts.stories.get(subject)).flatten().copied().collect();
+        subjects.iter().filter_map(|subject| facts.stories.get(subject)).flatten().copied().filter(is_here).collect();
     let limit = if facts.scope.is_all() { MAX_SHOWN[0] } else { MAX_SHOWN[1] };
     for (position, event) in all.iter().enumerate() {
-        let is_single = event.kind == "error" || all.len() <= limit && event.subject.broker.is_none();
+        let is_single = event.kind == EventType::Error || all.len() <= limit && event.subject.broker.is_none();
         folded.entry((event.kind, event.is_notable, is_single.then_some(position))).or_insert((event, 0)).1 += 1;
     }
     let mut shown: Vec<_> = folded.into_values().collect();
@@ -70,7 +73,7 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
     section.add("events", Weight::Unusual.only_if(is_notable), text);
 }
 
-fn since(start: Time, time: Time) -> String {
+pub(super) fn since(start: Time, time: Time) -> String {
     let tenths = time.since(start).max(0) / (Time::SECOND / 10);
     format!("{}.{} s", tenths / 10, tenths % 10)
 }

@@ -122,6 +122,7 @@ fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> Value {
     json!({
         "topic": name(facts, place.0),
         "partition": place.1,
+        "cluster": facts.names.cluster_id(facts.names.cluster(place.0)),
         "sent": sent.fates.total(),
         "acknowledged": sent.fates.get(Fate::Acknowledged),
         "failed": sent.fates.get(Fate::Refused),
@@ -157,11 +158,12 @@ fn event(facts: &Facts<'_>, event: &StoryEvent) -> Value {
     let (key, number) = event.evidence.parts();
     json!({
         "time": event.time.to_string(),
-        "kind": event.kind,
+        "kind": event.kind.name(),
         "subject": event.subject.client.map_or_else(|| event.subject.name(facts.names), |it| facts.names.client(it)),
         "host": event.subject.host.map(|host| host.to_string()),
         "filter": event.subject.filter(facts.names),
         "summary": event.summary(facts.names),
         key: number,
+        "cluster": event.cluster.and_then(|it| facts.names.cluster_id(it)),
     })
 }

@@ -20,24 +20,37 @@ pub(super) fn parts(description: &Description<'_>, catalog: &Catalog) -> Parts {
     // Without ApiVersions, a release only says which versions the clients have asked for.
     let offering = cluster.servers.rows().filter(|(_, server)| !server.versions.is_empty());
     let offering: BTreeSet<String> = offering.map(|(address, _)| address.to_string()).collect();
-    let mut brokers = nodes(models, catalog);
+    let mut brokers: Vec<_> = cluster.all().flat_map(|it| nodes(models, it, catalog)).collect();
     brokers.retain(|node| node.is_broker || !node.is_controller);
     let known = brokers.iter().filter(|node| node.addresses.iter().any(|it| offering.contains(it)));
     let releases = known.clone().filter_map(|node| node.release).map(|it| (format!("{it} or later"), it.into()));
     whole.state(Kind::Software, "release", Value::set(releases, known.count() == brokers.len()));
     // Only Metadata responses list all brokers, and all partitions of a topic.
-    if cluster.has_all_nodes() {
-        whole.state(Kind::Property, "brokers", Value::exactly(cluster.nodes(names).map(|(id, _)| id)));
-        for (id, _) in cluster.nodes(names) {
-            let rack = Value::exactly(cluster.rack(id).map(|rack| names.text(rack)));
-            parts.entry(("broker", id.to_string())).or_default().state(Kind::Property, "rack", rack);
+    for cluster in cluster.all().filter(|it| it.views.servers.rows().len() > 0) {
+        let (place, listed) =
+            (names.in_cluster(cluster.key), || cluster.nodes().filter(|(_, it)| !it.advertised.is_empty()));
+        let own = if place.is_empty() {
+            &mut whole
+        } else {
+            parts.entry(("cluster", names.cluster_id(cluster.key).unwrap_or_else(|| "unknown".to_owned()))).or_default()
+        };
+        own.state(Kind::Property, "brokers", Value::exactly(listed().map(|(id, _)| id)));
+        for (id, node) in listed() {
+            parts.entry(("broker", format!("{id}{place}"))).or_default().state(
+                Kind::Property,
+                "rack",
+                Value::exactly(node.rack.clone()),
+            );
         }
         let mut topics = BTreeMap::<_, BTreeMap<_, _>>::new();
-        for ((topic, number), leadership) in replicated(models) {
+        for ((topic, number), leadership) in replicated(models).filter(|((it, _), _)| names.cluster(*it) == cluster.key)
+        {
             topics.entry((names.generation(topic), topic)).or_default().insert(number, leadership);
         }
         // Of topics with the same name, the last one stays.
-        parts.extend(topics.iter().filter_map(|((_, name), all)| Some((("topic", names.text(*name)), topic(all)?))));
+        parts.extend(
+            topics.iter().filter_map(|((_, name), all)| Some((("topic", names.text(*name) + &place), topic(all)?))),
+        );
     }
     parts.insert(("cluster", String::new()), whole);
     parts

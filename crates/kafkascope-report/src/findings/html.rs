@@ -8,6 +8,7 @@ use std::io;
 
 use askama::Template;
 use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::observation::EventType;
 use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
 use kafkascope_analysis::summary::Summarizer;
 use kafkascope_base::sort::ColdSort;
@@ -205,15 +206,18 @@ fn precursors(entry: &Entry<'_>) -> impl Iterator<Item = Period> {
 
 fn rebalances(analysis: &Analysis<'_>) -> impl Iterator<Item = Period> {
     let (models, groups) = (analysis.models(), &analysis.models().groups);
-    models.timeline.events().iter().filter(|it| it.kind.name() == "rebalance" && it.is_selected(groups)).map(|event| {
-        Period {
+    models
+        .timeline
+        .events()
+        .iter()
+        .filter(|it| it.kind.event_type() == EventType::Rebalance && it.is_selected(groups))
+        .map(|event| Period {
             name: "Rebalances",
             times: event.period(groups),
             class: "rebalance",
             anchor: "rebalances".to_owned(),
             text: event.text(models, analysis.catalog()),
-        }
-    })
+        })
 }
 
 fn change(row: &EventRow) -> Option<Period> {

@@ -11,7 +11,7 @@ use kafkascope_analysis::stats::Links;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::dissect::{Codec, uuid_text};
 
-use super::tables::{DETAIL, Tables, column, duration, lossy, others, sheet};
+use super::tables::{CLUSTER, DETAIL, Tables, column, duration, lossy, others, sheet};
 
 pub(super) static TOPICS: &[Column] = &[
     column("topic", "Topic", 0),
@@ -28,6 +28,7 @@ pub(super) static TOPICS: &[Column] = &[
     column("bytes_out", "Bytes out", DETAIL + 1),
     column("bytes_replicated", "Bytes replicated", DETAIL + 1),
     column("topic_id", "Id", DETAIL + 2),
+    CLUSTER,
 ];
 
 /// In overviews, where a sum with replication would mislead.
@@ -42,6 +43,7 @@ pub(super) static BRIEF_TOPICS: &[Column] = &[
     column("codecs", "Codec", 7),
     column("producers", "Producers", 3),
     column("consumers", "Consumers", 4),
+    CLUSTER,
 ];
 
 pub(super) static PARTITIONS: &[Column] = &[
@@ -62,6 +64,7 @@ pub(super) static PARTITIONS: &[Column] = &[
     column("broker", "Broker", DETAIL + 1),
     column("lag_client", "Lag of client", DETAIL),
     column("topic_id", "Id", DETAIL + 2),
+    CLUSTER,
 ];
 
 pub(super) static GROUPS: &[Column] = &[
@@ -73,6 +76,7 @@ pub(super) static GROUPS: &[Column] = &[
     column("rebalance_max_ms", "Longest", 2),
     column("lag", "Lag", 1),
     column("partitions_without_lag", "Partitions not in lag", 1),
+    CLUSTER,
 ];
 
 pub(super) static REBALANCES: &[Column] = &[
@@ -86,6 +90,7 @@ pub(super) static REBALANCES: &[Column] = &[
     column("client_id", "Client", 1),
     column("reason", "Reason", 2),
     column("message", "Message", 5),
+    CLUSTER,
 ];
 
 impl Tables<'_, '_> {
@@ -107,6 +112,7 @@ impl Tables<'_, '_> {
                 bytes_out,
                 bytes_replicated,
                 self.topic_id(name.copied()),
+                self.cluster_of(name.copied()),
             ]
         };
         // What applications write and read comes before what is only replicated.
@@ -156,11 +162,12 @@ impl Tables<'_, '_> {
                 partition.broker.map_or(Cell::Null, |broker| Cell::text(&broker.to_string())),
                 reader.and_then(|(reader, _)| reader.client_id).map_or(Cell::Null, |id| self.name(id)),
                 self.topic_id(place.map(|(topic, _)| topic)),
+                self.cluster_of(place.map(|(topic, _)| topic)),
             ]
         };
         let mut used: Vec<(&Place, &Partition)> = model.partitions.rows().filter(|(_, known)| known.is_used).collect();
         used.cold_sort_by_key(|((topic, number), _)| {
-            (models.names.bytes(*topic), models.names.generation(*topic), *number)
+            (models.names.bytes(*topic), models.names.cluster(*topic), models.names.generation(*topic), *number)
         });
         Sheet {
             columns: PARTITIONS.into(),
@@ -183,6 +190,7 @@ impl Tables<'_, '_> {
                 duration(group.longest_rebalance),
                 Cell::int(lag.records),
                 if lag.unknown > 0 { Cell::count(lag.unknown) } else { Cell::Null },
+                self.cluster_of(name.copied()),
             ]
         };
         let all = &models.groups.groups;
@@ -209,6 +217,7 @@ impl Tables<'_, '_> {
                 if let Some(Client::Id(id)) = rebalance.client { self.name(id) } else { Cell::Null },
                 rebalance.reason.map_or(Cell::Null, |reason| self.name(reason)),
                 Cell::id(Some(rebalance.message)),
+                self.cluster_of(Some(rebalance.group)),
             ]
         };
         let mut rebalances: Vec<&Rebalance> = groups.rebalances.iter().filter(|it| it.is_selected).collect();
@@ -225,6 +234,11 @@ impl Tables<'_, '_> {
         let named = places.into_iter().map(|(topic, number)| (self.models.names.bytes(*topic), number));
         let sorted: BTreeSet<_> = named.collect();
         Cell::names(sorted.into_iter().map(|(topic, number)| format!("{}-{number}", lossy(topic))), false)
+    }
+
+    fn cluster_of(self, name: Option<Symbol>) -> Cell {
+        let is_shown = self.is_data || self.models.names.has_several_clusters();
+        self.cluster(name.filter(|_| is_shown).map(|name| self.models.names.cluster(name)))
     }
 
     fn topic_id(self, topic: Option<Symbol>) -> Cell {

@@ -13,13 +13,14 @@ use kafkascope_analysis::stats::{
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::ClientId;
+use kafkascope_protocol::dissect::{ClientId, ClusterKey};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
 use crate::sheet::text as shown;
 
 /// Turns statistics into tables.
 #[derive(Debug, Clone, Copy)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Tables<'s, 'p> {
     pub(super) statistics: &'s Statistics<'p>,
     pub(super) models: &'s Models,
@@ -30,6 +31,8 @@ pub(super) struct Tables<'s, 'p> {
     pub(super) is_filtered: bool,
     /// The filter doesn't hide messages of the clients that it selects.
     pub(super) has_all_versions: bool,
+    /// The tables aren't for a terminal, so rows have their cluster even if there is only one.
+    pub(super) is_data: bool,
 }
 
 /// Columns with this priority or more come last, and are left out of the overview.
@@ -39,28 +42,33 @@ pub(super) const fn column(key: &'static str, title: &'static str, priority: u8)
     Column::new(key, title, priority)
 }
 
+pub(super) const CLUSTER: Column = column("cluster", "Cluster", 1);
+
 /// Traffic and times, for [`by_traffic`].
-const fn traffic_columns(key: Column) -> [Column; 14] {
-    [
-        key,
-        column("requests", "Requests", 0),
-        column("responses", "Responses", 9),
-        column("errors", "Errors", 0),
-        column("bytes", "Bytes", 5),
-        column("p50_ms", "Delay p50", 2),
-        column("p95_ms", "Delay p95", 6),
-        column("p99_ms", "Delay p99", 3),
-        column("max_ms", "Max", 4),
-        column("queued_total_ms", "Total queued", DETAIL),
-        column("waited_total_ms", "Total waited", DETAIL + 1),
-        column("delay_total_ms", "Total delay", DETAIL + 2),
-        column("transfer_total_ms", "Total transfer", DETAIL + 3),
-        column("rtt_ms", "RTT", DETAIL + 4),
-    ]
+macro_rules! traffic_columns {
+    ($key:expr $(, $last:expr)?) => {
+        [
+            $key,
+            column("requests", "Requests", 0),
+            column("responses", "Responses", 9),
+            column("errors", "Errors", 0),
+            column("bytes", "Bytes", 5),
+            column("p50_ms", "Delay p50", 2),
+            column("p95_ms", "Delay p95", 6),
+            column("p99_ms", "Delay p99", 3),
+            column("max_ms", "Max", 4),
+            column("queued_total_ms", "Total queued", DETAIL),
+            column("waited_total_ms", "Total waited", DETAIL + 1),
+            column("delay_total_ms", "Total delay", DETAIL + 2),
+            column("transfer_total_ms", "Total transfer", DETAIL + 3),
+            column("rtt_ms", "RTT", DETAIL + 4),
+            $($last,)?
+        ]
+    };
 }
 
-pub(super) static APIS: &[Column] = &traffic_columns(column("api", "API", 0));
-pub(super) static BROKERS: &[Column] = &traffic_columns(column("broker", "Broker", 0));
+pub(super) static APIS: &[Column] = &traffic_columns!(column("api", "API", 0));
+pub(super) static BROKERS: &[Column] = &traffic_columns!(column("broker", "Broker", 0), CLUSTER);
 
 pub(super) static CLIENTS: &[Column] = &[
     column("client_id", "Client", 0),
@@ -108,11 +116,20 @@ const MAX_INTERVALS: i64 = 1 << 16;
 
 impl Tables<'_, '_> {
     pub(super) fn apis(self) -> Sheet {
-        by_traffic(APIS, &self.statistics.apis, |name| Cell::text(name))
+        by_traffic(APIS, &self.statistics.apis, |name| Cell::text(name), |_| None)
     }
 
     pub(super) fn brokers(self) -> Sheet {
-        by_traffic(BROKERS, &self.statistics.brokers, |address: &SocketAddr| Cell::text(&address.to_string()))
+        let cluster = |address: &SocketAddr| self.models.names.topics().cluster(*address, u64::MAX);
+        let mut clusters = self.statistics.brokers.rows().map(|(address, _)| cluster(address));
+        let is_shown = self.is_data || clusters.next().is_some_and(|first| clusters.any(|it| it != first));
+        let last = |address: Option<&SocketAddr>| Some(self.cluster(address.filter(|_| is_shown).map(cluster)));
+        by_traffic(BROKERS, &self.statistics.brokers, |address| Cell::text(&address.to_string()), last)
+    }
+
+    pub(super) fn cluster(self, cluster: Option<ClusterKey>) -> Cell {
+        let id = cluster.and_then(|cluster| self.models.names.topics().cluster_id(cluster));
+        id.map_or(Cell::Null, |id| Cell::text(&lossy(&id)))
     }
 
     pub(super) fn clients(self) -> Sheet {
@@ -280,18 +297,20 @@ fn by_traffic<K, const LIMIT: usize>(
     columns: &'static [Column],
     table: &Table<K, ApiStats, LIMIT>,
     key: fn(&K) -> Cell,
+    last: impl Fn(Option<&K>) -> Option<Cell>,
 ) -> Sheet {
-    let row = |key: Cell, ApiStats { traffic, times }: &ApiStats| {
+    let row = |name: Option<&K>, ApiStats { traffic, times }: &ApiStats| {
         let quantile = |quantile| duration(times.quantile(quantile));
-        let mut row = vec![key];
+        let mut row = vec![name.map_or_else(others, key)];
         row.extend(traffic_cells(traffic));
         row.extend([quantile(0.5), quantile(0.95), quantile(0.99)]);
         row.push(duration(times.max_delay));
         row.extend(times.totals.map_or([None; 4], |totals| totals.map(Some)).map(duration));
         row.push(duration(times.round_trip));
+        row.extend(last(name));
         row
     };
-    sheet(columns, table, |stats| stats.traffic.messages(), |name, stats| row(name.map_or_else(others, key), stats))
+    sheet(columns, table, |stats| stats.traffic.messages(), row)
 }
 
 /// A sheet with the rows with the highest weight first.

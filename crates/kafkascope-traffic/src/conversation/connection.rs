@@ -1,5 +1,6 @@
 //! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
 
+mod learning;
 mod requests;
 mod responses;
 
@@ -13,6 +14,7 @@ use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use self::responses::{EarlyResponse, LastResponse};
 use super::buffers::{MIN_SHARED, SharedBuffer};
 use super::client_id::{ClientIds, StoredId};
+use super::clusters::Attachment;
 use super::context::ConnectionContext;
 use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests};
@@ -20,7 +22,6 @@ use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::search::{Found, Search, Searcher, is_close};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
-use super::topics::Lesson;
 use crate::holds::Hold;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
@@ -39,6 +40,7 @@ pub(super) struct KafkaConnection {
     expects_tokens: bool,
     context: ConnectionContext,
     client_ids: ClientIds,
+    attachment: Attachment,
     /// Whether the last request that could have a replica id was that of a broker or controller.
     is_replica: bool,
     /// Whether the streams are complete from their first byte.
@@ -194,6 +196,7 @@ impl KafkaConnection {
             expects_tokens: false,
             context,
             client_ids: ClientIds::default(),
+            attachment: Attachment::default(),
             is_replica: false,
             has_start,
             first_request: FirstRequest::Awaited,
@@ -669,16 +672,7 @@ impl KafkaConnection {
         let Identity { kind, fit, client_id } = *identity;
         shared.make_room();
         shared.counters.messages += 1;
-        // Topic names are learned only from complete messages whose API is certain.
-        let is_certain =
-            fit.layout.side == Side::Request || request.is_some() || fit.layout.marks.has(Marks::EARLIER_REQUEST);
-        if frame.gap == 0 && is_certain {
-            let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
-            let (connection, broker) = (self.connection.id, self.connection.sender(self.client.opposite()).ip());
-            let lesson =
-                Lesson { layout: &fit.layout, frame: frame.bytes, time: frame.time, connection, broker, may_be_log };
-            shared.topic_learner.learn(&mut shared.topics, shared.catalog, &lesson);
-        }
+        self.learn(shared, &frame, identity, request);
         let exchange =
             (fit.layout.side == Side::Response).then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();
         let is_unmatched = request.is_none() && fit.layout.side == Side::Response;

@@ -4,9 +4,10 @@
 use std::net::SocketAddr;
 use std::num::NonZeroI64;
 use std::ops::{Deref, Range};
+use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClientId, Marks, MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::dissect::{ClientId, ClusterKey, Marks, MessageLayout, TopicList, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::tree_formatter::Framed;
 
@@ -254,6 +255,16 @@ impl<'a> Message<'a, '_> {
     /// The topics of a Fetch request's session, unless the request names them all.
     pub fn session_topics(&self) -> Option<TopicList> {
         self.topics.list(self.layout.context.session_topics?)
+    }
+
+    /// The cluster of its broker. Finding it may take a pass over the capture.
+    pub fn cluster(&self) -> ClusterKey {
+        self.topics.cluster(self.broker, self.connection.0)
+    }
+
+    /// The id of that cluster, if the capture has it.
+    pub fn cluster_id(&self) -> Option<Arc<[u8]>> {
+        self.topics.cluster_id(self.cluster())
     }
 
     /// Request or response.

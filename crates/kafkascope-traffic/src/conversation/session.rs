@@ -250,5 +250,7 @@ impl DynamicReader<'_, '_> {
         self.reassembler.finish(&mut self.streams);
         self.tls_stage().finish();
         self.shared().release_all();
+        let Shared { cluster_learner, topics, .. } = self.shared();
+        cluster_learner.finish(topics);
     }
 }

@@ -13,6 +13,7 @@ use kafkascope_protocol::protocol::{Catalog, Side};
 
 use self::order::Order;
 use super::buffers::{Buffers, SharedBuffer};
+use super::clusters::ClusterLearner;
 use super::connection_event::{ConnectionEvent, ConnectionEventKind, TLS};
 use super::detect::Detector;
 use super::endpoint::Endpoint;
@@ -131,6 +132,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) topics: TopicNames,
     pub(super) names: Names,
     pub(super) topic_learner: TopicLearner,
+    pub(super) cluster_learner: ClusterLearner,
     pub(super) fetch_sessions: FetchSessions,
     /// Time of the current packet.
     pub(super) now: Time,
@@ -167,6 +169,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             topics: TopicNames::default(),
             names: Names::default(),
             topic_learner: TopicLearner::default(),
+            cluster_learner: ClusterLearner::default(),
             fetch_sessions: FetchSessions::default(),
             now: Time::default(),
             order: Order::default(),

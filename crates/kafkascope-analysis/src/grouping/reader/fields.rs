@@ -29,6 +29,10 @@ impl<'p> Reader<'_, 'p> {
                 (_, Field::Api) => Atom::text(
                     message.key().and_then(|key| self.options.catalog.api(key)).map_or("unknown", |api| &api.name),
                 ),
+                (_, Field::Cluster) if let Some(id) = message.cluster_id() => {
+                    self.nest.set(number, Atom::text(&String::from_utf8_lossy(&id)));
+                    continue;
+                }
                 (_, Field::ClientId) if let Some(id) = message.client_id() => {
                     self.nest.set(number, Atom::text(&id.text(self.options.show_secrets)));
                     continue;

@@ -4,9 +4,9 @@ use kafkascope_base::time::Time;
 
 use crate::bounded::SmallTable;
 use crate::codes::{FETCH_SESSION_ID_NOT_FOUND, FETCH_SESSION_TOPIC_ID_ERROR, INVALID_FETCH_SESSION_EPOCH};
-use crate::model::cluster::Cluster;
+use crate::model::cluster::Clusters;
 use crate::model::tally::{Peers, Tally};
-use crate::observation::{Field, Instance, Observation, Symbol};
+use crate::observation::{Field, Instance, Observation, Symbol, Symbols, shown};
 
 #[derive(Debug, Default)]
 pub struct Fetching {
@@ -67,7 +67,8 @@ impl Fetching {
         &mut self,
         request: Option<&Observation<'_>>,
         response: &Observation<'_>,
-        cluster: &Cluster,
+        cluster: &Clusters,
+        names: &Symbols,
     ) {
         const LOST: [i64; 3] = [FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR];
         if let Some(error) = response.top().get(Field::Error).filter(|error| LOST.contains(&error.int())) {
@@ -80,7 +81,7 @@ impl Fetching {
         }
         if let Some(request) = request {
             self.poll(request, response);
-            self.cross_racks(request, response, cluster);
+            self.cross_racks(request, response, cluster, names);
         }
     }
 
@@ -101,14 +102,21 @@ impl Fetching {
         polls.requests.add(request, Some(if min_bytes.int() > 0 { max_wait } else { min_bytes }));
     }
 
-    fn cross_racks(&mut self, request: &Observation<'_>, response: &Observation<'_>, cluster: &Cluster) {
+    fn cross_racks(
+        &mut self,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        cluster: &Clusters,
+        names: &Symbols,
+    ) {
         let Some((field, rack)) = request.top().get(Field::Rack).and_then(|it| Some((it, it.name()?))) else { return };
         if response.rows_with(Field::PreferredReplica).any(|(_, node)| node.int() >= 0) {
             self.redirected.row(request.instance());
         }
+        let own = shown(names.bytes(rack));
         for (row, place) in response.partitions() {
             if let Some(bytes @ 1..) = row.carried().map(|carried| carried.all.bytes)
-                && let Some(nodes) = cluster.nearer_replica(place, rack)
+                && let Some(nodes) = cluster.nearer_replica(response.cluster, place, &own)
             {
                 let across = self.across_racks.row(Peers::of(request)).1;
                 (across.rack, (across.leader, across.follower), across.connection) =

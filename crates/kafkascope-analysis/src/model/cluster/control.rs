@@ -3,10 +3,10 @@
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
-use super::Cluster;
+use super::Clusters;
 use crate::model::subject::Subject;
 use crate::model::timeline::{EventKind, Timeline};
-use crate::observation::{Field, NodeState, Observation, Statement, Symbols};
+use crate::observation::{EventType, Field, NodeState, Observation, Statement, Symbols};
 
 const CONTROLLED_SHUTDOWN: ApiKey = ApiKey(7);
 const BROKER_REGISTRATION: ApiKey = ApiKey(62);
@@ -17,7 +17,7 @@ const MAX_AGE: i64 = 60 * Time::SECOND;
 /// Topics of one request that get an event.
 const MAX_TOPICS: usize = 64;
 
-impl Cluster {
+impl Clusters {
     pub(in crate::model) fn control(
         &mut self,
         message: &Observation<'_>,
@@ -27,33 +27,33 @@ impl Cluster {
         if message.is_replication {
             self.followers.message(message);
         }
-        if message.fault.is_some() {
-            return;
-        }
-        self.quorum.message(message, timeline);
+        let Some(cluster) = self.all.get_mut(&message.cluster).filter(|_| message.fault.is_none()) else { return };
+        cluster.quorum.message(message, timeline);
         if let Some((_, id)) = message.rows_with(Field::Sender).find(|(_, id)| id.int() >= 0) {
-            let node = self.roster.nodes.row(id.int()).1;
+            let node = cluster.roster.nodes.row(id.int()).1;
             node.host = Some(message.client.ip());
             node.is_broker |=
                 message.has(Field::WantsShutdown) || message.key == Some(ApiKey::FETCH) && !message.is_of_metadata_log;
             if message.key == Some(CONTROLLED_SHUTDOWN) || message.top().int(Field::WantsShutdown) == Some(1) {
-                self.roster.set_state(id.int(), NodeState::ShuttingDown, (message.reference(), true), timeline);
+                cluster.roster.set_state(id.int(), NodeState::ShuttingDown, (message.reference(), true), timeline);
             }
         }
-        if message.key == Some(ApiKey::METADATA)
-            && !message.is_request()
-            && message.is_decoded
-            && let Some(before) = self.views.add(message, names)
-            && let Some(view) = self.views.servers.get(&message.broker)
-        {
-            self.roster.roll_call(
-                Some(&before[..]).filter(|it| !it.is_empty()),
-                &view.brokers,
-                message.reference(),
-                timeline,
-            );
+        if message.key == Some(ApiKey::METADATA) && !message.is_request() && message.is_decoded {
+            self.identities.row(message.broker).1.add(message);
+            let before = cluster.views.add(message);
+            if let Some(view) = cluster.views.servers.get(&message.broker) {
+                cluster.roster.note_duties(message, &view.brokers, names);
+                if let Some(before) = before.as_deref() {
+                    cluster.roster.roll_call(
+                        Some(before).filter(|it| !it.is_empty()),
+                        &view.brokers,
+                        message.reference(),
+                        timeline,
+                    );
+                }
+            }
         }
-        if !is_registration(message) {
+        if !message.statements.is_empty() && !is_registration(message) {
             self.apply(message, names, timeline);
         }
     }
@@ -79,11 +79,14 @@ impl Cluster {
         let topics = request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()).take(MAX_TOPICS);
         let topics: Box<[_]> =
             topics.filter(|topic| failed.iter().all(|it| it.is_some_and(|it| it != *topic))).collect();
-        for topic in topics.iter().filter(|_| *kind == "topic-deleted") {
+        for topic in topics.iter().filter(|_| *kind == EventType::TopicDeleted) {
             *self.leaders.deleted.row(*topic).1 = response.time;
         }
+        let mentioned =
+            [Field::Topic, Field::Group, Field::Resource].into_iter().flat_map(|field| request.rows_with(field));
         let kind = EventKind::Command {
-            kind,
+            kind: *kind,
+            resources: mentioned.filter_map(|(_, it)| it.name()).take(MAX_TOPICS).collect(),
             summary: summary.clone(),
             error: response.error(),
             topics,
@@ -93,23 +96,24 @@ impl Cluster {
     }
 
     fn apply(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
+        let Some(cluster) = self.all.get_mut(&message.cluster) else { return };
         // Each node fetches the same records.
-        let applied = self.metadata_offset;
+        let applied = cluster.metadata_offset;
         for (statement, record) in
             message.statements.iter().filter(|(_, it)| it.is_none_or(|(offset, _)| Some(offset) > applied))
         {
-            self.metadata_offset = self.metadata_offset.max(record.map(|(offset, _)| offset));
+            cluster.metadata_offset = cluster.metadata_offset.max(record.map(|(offset, _)| offset));
             let is_news = record.is_none_or(|(_, time)| message.time.since(time) < MAX_AGE);
             let reference = message.reference();
             match statement {
-                Statement::Node(node) => self.roster.register(node, is_news.then_some(reference), timeline),
-                Statement::State(id, state) => self.roster.set_state(*id, *state, (reference, is_news), timeline),
+                Statement::Node(node) => cluster.roster.register(node, is_news.then_some(reference), timeline),
+                Statement::State(id, state) => cluster.roster.set_state(*id, *state, (reference, is_news), timeline),
                 Statement::Alive(ids) => {
                     let mut ids = ids.clone();
                     ids.sort_unstable();
-                    self.roster.roll_call(None, &ids, reference, timeline);
+                    cluster.roster.roll_call(None, &ids, reference, timeline);
                 }
-                Statement::Voters(voters) => self.quorum.set_voters(voters),
+                Statement::Voters(voters) => cluster.quorum.set_voters(voters),
                 Statement::Partition(topic, change) => {
                     let mut unseen = Timeline::default();
                     self.leaders.change(
@@ -121,11 +125,11 @@ impl Cluster {
                 }
                 Statement::Change(kind, topic, text) => {
                     let subject = Subject { topic: topic.as_ref().map(|topic| names.add_topic(topic)), ..Subject::ALL };
-                    if let Some(topic) = subject.topic.filter(|_| *kind == "topic-deleted") {
+                    if let Some(topic) = subject.topic.filter(|_| *kind == EventType::TopicDeleted) {
                         *self.leaders.deleted.row(topic).1 = message.time;
                     }
                     if is_news {
-                        timeline.change(kind, subject, format!("{} {text}", subject.name(names)), reference);
+                        timeline.change(*kind, subject, format!("{} {text}", subject.name(names)), reference);
                     }
                 }
             }

@@ -12,8 +12,6 @@ pub struct Duty {
     pub relieved: Periods,
     /// When responses didn't list it at all.
     pub absent: Periods,
-    /// When it said that it no longer leads a partition.
-    pub declining: Periods,
 }
 
 impl Duty {
@@ -21,7 +19,7 @@ impl Duty {
     pub const SHUTDOWN: i64 = 15 * Time::SECOND;
 
     pub(super) fn has_forgotten(&self) -> bool {
-        [&self.leading, &self.relieved, &self.absent, &self.declining].iter().any(|periods| periods.has_forgotten)
+        [&self.leading, &self.relieved, &self.absent].iter().any(|periods| periods.has_forgotten)
     }
 
     pub(super) fn lead(&mut self, time: Time) {
@@ -38,10 +36,6 @@ impl Duty {
         self.absent.add(time, |last| self.leading.last() < Some(last));
         self.relieve(time);
     }
-
-    pub(super) fn decline(&mut self, time: Time) {
-        self.declining.add(time, |last| time.since(last) < Self::SHUTDOWN);
-    }
 }
 
 const MAX_PERIODS: usize = 1 << 12;
@@ -50,7 +44,7 @@ const MAX_PERIODS: usize = 1 << 12;
 #[derive(Debug, Default)]
 pub struct Periods {
     latest: VecDeque<(Time, Time)>,
-    has_forgotten: bool,
+    pub(super) has_forgotten: bool,
 }
 
 impl Periods {
@@ -72,7 +66,7 @@ impl Periods {
         self.latest.iter().filter(move |(first, last)| *last >= from && *first <= to)
     }
 
-    fn add(&mut self, time: Time, continues: impl FnOnce(Time) -> bool) {
+    pub(super) fn add(&mut self, time: Time, continues: impl FnOnce(Time) -> bool) {
         match self.latest.back_mut() {
             Some((_, last)) if continues(*last) => *last = time,
             _ => self.latest.push_back((time, time)),

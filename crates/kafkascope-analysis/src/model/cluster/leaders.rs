@@ -10,7 +10,7 @@ use crate::bounded::{Recent, Table};
 use crate::codes::{LISTENER_NOT_FOUND, NOT_LEADER_OR_FOLLOWER};
 use crate::model::subject::Subject;
 use crate::model::timeline::{EventKind, Timeline};
-use crate::observation::{Field, Led, Observation, PartitionChange, Place, Reference, Symbol, Symbols};
+use crate::observation::{EventType, Field, Led, Observation, PartitionChange, Place, Reference, Symbol, Symbols};
 
 #[derive(Debug, Default)]
 pub struct Leaders {
@@ -24,7 +24,6 @@ pub struct Leaders {
 }
 
 #[derive(Debug)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Leadership {
     leader: Option<i64>,
     /// The lowest leader epoch that it can have.
@@ -45,9 +44,6 @@ pub struct Leadership {
     server: SocketAddr,
     /// The broker has said since then that it isn't the leader.
     is_disowned: bool,
-    /// The id of its cluster, and whether another cluster has an indistinguishable topic.
-    cluster: Option<Symbol>,
-    is_ambiguous: bool,
 }
 
 #[derive(Debug)]
@@ -71,13 +67,11 @@ impl Leadership {
             since: message.reference(),
             server: message.broker,
             is_disowned: false,
-            cluster: None,
-            is_ambiguous: false,
         }
     }
 
     pub fn is_offline(&self) -> bool {
-        self.is_known && self.leader.is_none() && !self.is_ambiguous
+        self.is_known && self.leader.is_none()
     }
 
     /// Replicas that a reassignment is adding don't count.
@@ -97,7 +91,7 @@ impl Leadership {
         }
         if !before.is_empty() {
             timeline.change(
-                "replicas",
+                EventType::Replicas,
                 Subject::ALL.place(place),
                 format!("replicas {replicas:?} instead of {before:?}"),
                 message,
@@ -108,7 +102,7 @@ impl Leadership {
 
     /// `None` if the partition has no leader, or has one that the capture doesn't show.
     pub fn leader(&self) -> Option<i64> {
-        self.leader.filter(|_| !self.is_disowned && !self.is_ambiguous)
+        self.leader.filter(|_| !self.is_disowned)
     }
 
     /// Also if that may be outdated.
@@ -119,7 +113,7 @@ impl Leadership {
     /// Returns whether anything has changed.
     fn update(&mut self, place: Place, led: &Led, message: &Observation<'_>, timeline: &mut Timeline) -> bool {
         // Brokers learn of a change one after the other. If the same one goes back, the topic was created again.
-        if self.is_ambiguous || led.epoch.is_some() && led.epoch < self.epoch && message.broker != self.server {
+        if led.epoch.is_some() && led.epoch < self.epoch && message.broker != self.server {
             return false;
         }
         let has_moved = self.set_replicas(place, &led.replicas, message.reference(), timeline);
@@ -185,7 +179,7 @@ impl Leaders {
         if key.and_then(|key| self.applied.get(&key)) == Some(&self.revision) {
             return;
         }
-        let cluster = message.top().name(Field::Cluster);
+
         for (topic, partitions) in &list.topics {
             let topic = names.add_topic(topic);
             for led in partitions {
@@ -196,7 +190,6 @@ impl Leaders {
                     key = None;
                     continue;
                 }
-                known.is_ambiguous |= cluster.is_some_and(|id| *known.cluster.get_or_insert(id) != id);
                 self.revision += u64::from(known.update(place, led, message, timeline));
             }
         }
@@ -226,7 +219,7 @@ impl Leaders {
                 timeline.add(subject, EventKind::Leader { before, after }, reference);
             } else if !known.is_known && is_change {
                 timeline.change(
-                    "leader",
+                    EventType::Leader,
                     subject,
                     after.map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}")),
                     reference,
@@ -238,14 +231,14 @@ impl Leaders {
                 (after, true, false, reference, message.broker);
             known.was_offline |= after.is_none() || change.is_unclean;
             if change.is_unclean {
-                timeline.change("election", subject, format!("unclean election of {leader}"), reference);
+                timeline.change(EventType::Election, subject, format!("unclean election of {leader}"), reference);
             }
         }
         if let Some(mut after) = change.in_sync.clone() {
             after.sort_unstable();
             match std::mem::replace(&mut known.in_sync, after.clone()) {
                 before if before.is_empty() && is_change => {
-                    timeline.change("in-sync", subject, format!("in sync {after:?}"), reference);
+                    timeline.change(EventType::InSync, subject, format!("in sync {after:?}"), reference);
                 }
                 before if before.is_empty() || before == after => {}
                 before => timeline.add(subject, EventKind::InSync { before, after }, reference),
@@ -257,14 +250,14 @@ impl Leaders {
         let is_moving = adding.len() + removing.len() > 0;
         if is_moving && !is_running {
             timeline.change(
-                "reassignment",
+                EventType::Reassignment,
                 subject,
                 format!("reassignment adds {adding:?} and removes {removing:?}"),
                 reference,
             );
             known.reassignment = Some(Box::new(Reassignment { adding, removing, is_finished: false }));
         } else if !is_moving && (change.adding.is_some() || change.removing.is_some()) && (is_running || is_change) {
-            timeline.change("reassignment", subject, "reassignment has ended".to_owned(), reference);
+            timeline.change(EventType::Reassignment, subject, "reassignment has ended".to_owned(), reference);
             known.reassignment.iter_mut().for_each(|it| it.is_finished = true);
         }
     }

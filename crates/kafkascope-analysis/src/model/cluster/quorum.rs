@@ -11,7 +11,7 @@ use crate::codes::INVALID_VOTER_KEY;
 use crate::model::subject::Subject;
 use crate::model::tally::Tally;
 use crate::model::timeline::Timeline;
-use crate::observation::{Field, Observation};
+use crate::observation::{EventType, Field, Observation};
 
 const VOTE: ApiKey = ApiKey(52);
 const BEGIN_QUORUM_EPOCH: ApiKey = ApiKey(53);
@@ -67,7 +67,7 @@ impl Quorum {
             && (self.leader.replace((leader, epoch)).is_some() || self.campaign.count > 0)
         {
             timeline.change(
-                "election",
+                EventType::Election,
                 Subject::ALL,
                 format!("controller {leader} is active in epoch {epoch}"),
                 message.reference(),

@@ -4,54 +4,97 @@ use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::time::Time;
 
-use super::{MAX_BROKERS, address_of};
+use super::node::{Absence, ClusterNode, MAX_LISTENERS};
+use super::{MAX_BROKERS, address_of, only};
 use crate::bounded::Table;
 use crate::model::subject::Subject;
+use crate::model::tally::Tally;
 use crate::model::timeline::Timeline;
-use crate::observation::{Listener, NodeState, Reference, Registration};
+use crate::observation::{EventType, Listener, NodeState, Observation, Reference, Registration, Symbols};
 
 #[derive(Debug, Default)]
-pub struct Roster {
+pub(super) struct Roster {
     /// By id.
     pub nodes: Table<i64, ClusterNode, MAX_BROKERS>,
     /// A message has listed all brokers.
-    has_list: bool,
-}
-
-#[derive(Debug, Default)]
-pub struct ClusterNode {
-    pub is_broker: bool,
-    pub is_controller: bool,
-    pub listeners: Vec<Listener>,
-    /// Escaped.
-    pub rack: Option<String>,
-    /// Where its own requests come from.
-    pub host: Option<IpAddr>,
-    /// As a broker, and since when.
-    pub state: Option<(NodeState, Time)>,
-    /// When it began its latest controlled shutdowns.
-    pub shutdowns: Vec<Time>,
-    /// As a broker, and as a controller.
-    incarnations: [Option<[u8; 16]>; 2],
+    pub has_list: bool,
 }
 
 const MAX_SHUTDOWNS: usize = 64;
-const MAX_LISTENERS: usize = 32;
+
 /// Brokers learn of a change one after the other.
 pub(super) const PROPAGATION: i64 = 2 * Time::SECOND;
 
 impl Roster {
-    /// The only node with a listener at this address, or else the only one on its host.
-    pub(super) fn node_at(&self, address: SocketAddr) -> Option<i64> {
-        let only = |is_there: &dyn Fn(&ClusterNode) -> bool| {
-            let mut ids = self.nodes.rows().filter(|(_, node)| is_there(node)).map(|(id, _)| *id);
-            ids.next().filter(|_| ids.next().is_none())
-        };
+    /// The only node that can be advertised at this address. Names aren't resolved, but their ports may differ. If an
+    /// address has passed from one node to another, the last list counts.
+    pub(super) fn advertiser(&self, address: SocketAddr) -> Option<i64> {
+        let (ip, port) = (address.ip().to_canonical(), i64::from(address.port()));
+        let all = || self.nodes.rows().flat_map(|(id, node)| node.advertised.iter().map(|it| (*id, it)));
+        let exact = || all().filter(|(_, it)| (it.ip, it.port) == (Some(ip), port));
+        match exact().map(|(_, it)| it.listed).max() {
+            Some(last) => only(exact().filter(|(_, it)| it.listed == last)).map(|(id, _)| id),
+            None => self
+                .only(|node| node.advertised.iter().any(|it| (it.ip, it.port) == (None, port) && it.listed.is_some())),
+        }
+    }
+
+    /// The only node that has registered a listener at this address.
+    pub(super) fn listener(&self, address: SocketAddr) -> Option<i64> {
         let is_at = |it: &Listener| {
             it.port == i64::from(address.port()) && address_of(it.host.as_bytes()) == Some(address.ip())
         };
-        only(&|node| node.listeners.iter().any(is_at))
-            .or_else(|| only(&|node| node.host == Some(address.ip()) && !address.ip().is_loopback()))
+        self.only(|node| node.listeners.iter().any(is_at))
+    }
+
+    /// The only node that sends requests from a host , or is advertised on it.
+    pub(super) fn on_host(&self, host: IpAddr) -> Option<i64> {
+        let is_advertised =
+            |node: &ClusterNode| node.advertised.iter().any(|it| it.ip == Some(host) && it.listed.is_some());
+        self.only(|node| node.host == Some(host) || is_advertised(node)).filter(|_| !host.is_loopback())
+    }
+
+    fn only(&self, fits: impl Fn(&ClusterNode) -> bool) -> Option<i64> {
+        only(self.nodes.rows().filter(|(_, node)| fits(node))).map(|(id, _)| *id)
+    }
+
+    /// Notes for each broker whether a Metadata response lists it, names it as a leader, or only as a replica. `listed` is
+    /// sorted.
+    pub(super) fn note_duties(&mut self, response: &Observation<'_>, listed: &[i64], names: &mut Symbols) {
+        let leaders = response.leaders.as_ref().map_or(&[][..], |list| &list.nodes);
+        for (id, node) in self.nodes.rows_mut().filter(|(_, node)| !node.advertised.is_empty()) {
+            if listed.binary_search(id).is_err() {
+                node.duty.miss(response.time);
+                continue;
+            }
+            node.absence = None;
+            if leaders.binary_search(id).is_ok() {
+                node.duty.lead(response.time);
+            } else if !leaders.is_empty() {
+                node.duty.relieve(response.time);
+            }
+        }
+        let examples = response.leaders.iter().filter(|_| listed.len() < MAX_BROKERS).flat_map(|list| list.examples());
+        for (id, topic, led) in examples.filter(|(id, ..)| listed.binary_search(id).is_err()) {
+            let known = &mut self.nodes.row(id).1.absence;
+            let is_offline = led.leader.is_none();
+            let mut absence = Absence {
+                responses: Tally::default(),
+                place: (names.add_topic(topic), led.partition),
+                error: led.error.into(),
+                is_offline,
+                server: response.broker,
+            };
+            // Clients ask for different topics.
+            match known.take() {
+                Some(earlier) if earlier.is_offline && !is_offline && earlier.place.0 != absence.place.0 => {
+                    absence = earlier;
+                }
+                Some(earlier) => absence.responses = earlier.responses,
+                None => {}
+            }
+            known.insert(absence).responses.add(response, None);
+        }
     }
 
     /// `message` is `None` for what happened before the capture.
@@ -73,7 +116,7 @@ impl Roster {
         {
             let address = it.listeners.first().map(|it| format!(" at {}:{}", it.host, it.port)).unwrap_or_default();
             timeline.change(
-                "registered",
+                EventType::Registered,
                 Subject::ALL,
                 format!("{role} {} has started and registered{address}", it.id),
                 message,
@@ -99,20 +142,23 @@ impl Roster {
             (Some(NodeState::Fenced | NodeState::Gone), NodeState::ShuttingDown) if !node.shutdowns.is_empty() => {
                 return;
             }
-            (_, NodeState::ShuttingDown) => ("shutdown", "began a controlled shutdown"),
+            (_, NodeState::ShuttingDown) => (EventType::Shutdown, "began a controlled shutdown"),
             (Some(NodeState::ShuttingDown), NodeState::Fenced | NodeState::Gone) => {
-                ("stopped", "has handed over its partitions")
+                (EventType::Stopped, "has handed over its partitions")
             }
-            (_, NodeState::Fenced) => ("fenced", "was fenced"),
-            (_, NodeState::Gone) => ("unlisted", "is no longer listed"),
-            (_, NodeState::Active) => ("active", "is active"),
+            (_, NodeState::Fenced) => (EventType::Fenced, "was fenced"),
+            (_, NodeState::Gone) => (EventType::Unlisted, "is no longer listed"),
+            (_, NodeState::Active) => (EventType::Active, "is active"),
         };
         (node.is_broker, node.state) = (true, Some((state, message.time)));
+        if let Some((_, back @ None)) = node.shutdowns.first_mut().filter(|_| state == NodeState::Active) {
+            *back = Some(message.time);
+        }
         if is_news {
             timeline.change(kind, Subject::ALL, format!("broker {id} {text}"), message);
             if state == NodeState::ShuttingDown {
                 node.shutdowns.truncate(MAX_SHUTDOWNS - 1);
-                node.shutdowns.insert(0, message.time);
+                node.shutdowns.insert(0, (message.time, None));
             }
         }
     }

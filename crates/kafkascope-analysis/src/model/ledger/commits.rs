@@ -3,6 +3,7 @@
 use foldhash::HashSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::bounded::{Recent, Table};
@@ -16,9 +17,11 @@ pub struct Commits {
     /// By group.
     pub all: Table<(Symbol, Place), Committed, { 1 << 18 }>,
     /// Offsets that were sent to a transaction, by producer id.
-    pending: Recent<i64, IndexMap<(Symbol, Place), Commit, RandomState>, { 1 << 9 }>,
+    pending: Recent<(ClusterKey, i64), Pending, { 1 << 9 }>,
     is_limited: bool,
 }
+
+type Pending = IndexMap<(Symbol, Place), Commit, RandomState>;
 
 /// How far a group has got in a partition.
 #[derive(Debug, Default)]
@@ -79,7 +82,7 @@ impl Commits {
         let Some(request) = request.filter(|_| response.is_decoded) else { return };
         let failed: HashSet<Place> = response.rows_with(Field::Error).filter_map(|(row, _)| row.place()).collect();
         let mut offsets = offsets(request, None).filter(|((_, place), _)| !failed.contains(place));
-        let Some(producer) = request.top().int(Field::ProducerId) else {
+        let Some(producer) = request.top().int(Field::ProducerId).map(|id| (request.cluster, id)) else {
             return offsets.for_each(|(key, commit)| self.add(key, commit, &mut select));
         };
         let mut known = self.pending.remove(&producer).unwrap_or_default();
@@ -96,7 +99,7 @@ impl Commits {
     pub(super) fn end_transaction(&mut self, ending: Ending, mut select: impl FnMut(Place)) {
         // By the time that a marker is fetched, the offsets may be those of the next one.
         if ending.sign != Sign::FetchedMarker
-            && let Some(offsets) = self.pending.remove(&ending.producer).filter(|_| ending.is_commit)
+            && let Some(offsets) = self.pending.remove(&(ending.cluster, ending.producer)).filter(|_| ending.is_commit)
         {
             for (key, commit) in offsets {
                 self.add(key, commit, &mut select);

@@ -1,5 +1,6 @@
 //! How exchanges show the end of a transaction. Transactions, their offsets and their records all go by this.
 
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::exchange::Exchange;
@@ -8,6 +9,8 @@ use crate::observation::{Field, Observation, Row};
 /// A transaction of a producer has ended, if it had one.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ending {
+    /// Each cluster numbers its producers from 0.
+    pub cluster: ClusterKey,
     pub producer: i64,
     /// As in the message.
     pub epoch: i64,
@@ -29,9 +32,10 @@ pub(crate) enum Sign {
 }
 
 pub(crate) fn endings(exchange: &Exchange<Observation<'_>>) -> Vec<Ending> {
+    let cluster = exchange.halves().next().map(|half| half.data.cluster).unwrap_or_default();
     let ending = |row: Row<'_, '_>, sign| {
         let (producer, epoch) = row.int(Field::ProducerId).zip(row.int(Field::ProducerEpoch))?;
-        Some(Ending { producer, epoch, is_commit: row.int(Field::Committed) == Some(1), sign })
+        Some(Ending { cluster, producer, epoch, is_commit: row.int(Field::Committed) == Some(1), sign })
     };
     let (request, response) = (exchange.request(), exchange.response());
     let accepted = || request.zip(response).filter(|(_, response)| response.is_decoded && response.error().is_none());
@@ -53,7 +57,13 @@ pub(crate) fn endings(exchange: &Exchange<Observation<'_>>) -> Vec<Ending> {
                 batches.filter_map(|batch| batch.control.filter(|kind| matches!(kind, 0 | 1)).zip(batch.transaction));
             let sign = Sign::FetchedMarker;
             markers
-                .map(|(kind, (producer, epoch))| Ending { producer, epoch: epoch.into(), is_commit: kind == 1, sign })
+                .map(|(kind, (producer, epoch))| Ending {
+                    cluster,
+                    producer,
+                    epoch: epoch.into(),
+                    is_commit: kind == 1,
+                    sign,
+                })
                 .collect()
         }
         _ => Vec::new(),

@@ -3,16 +3,20 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashSet;
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::bounded::Table;
 use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
+/// A cluster, and the id and epoch of a producer in it.
+type Producer = (ClusterKey, (i64, i64));
+
 #[derive(Debug, Default)]
 pub struct Journal {
     entries: Vec<JournalEntry>,
     /// With `transaction.version=2` (KIP-890), leaders add partitions, and each transaction has an epoch of its own.
-    added: Table<(i64, i64), (Option<Reference>, BTreeSet<Place>)>,
+    added: Table<Producer, (Option<Reference>, BTreeSet<Place>)>,
     pub(in crate::model) is_kept: bool,
     /// Number of partitions in all entries.
     places: usize,
@@ -61,7 +65,9 @@ impl Journal {
     /// The entries, completed with what leaders have added.
     pub fn entries(&self, names: &Symbols) -> impl Iterator<Item = JournalEntry> {
         self.entries.iter().cloned().map(|mut entry| {
-            if let Some((Some(first), places)) = entry.producer.and_then(|producer| self.added.get(&producer)) {
+            if let Some((Some(first), places)) =
+                entry.producer.and_then(|producer| self.added.get(&(entry.first.cluster, producer)))
+            {
                 // Leaders have the names of topics that are only known by their ids.
                 entry.places.retain(|(topic, _)| names.generation(*topic).is_some());
                 entry.places.extend(places);
@@ -87,7 +93,7 @@ impl Journal {
                 && !failed.contains(&row.name(Field::Transaction))
                 && let Some(producer) = row.int(Field::ProducerId).zip(row.int(Field::ProducerEpoch))
             {
-                let (first, places) = self.added.row(producer).1;
+                let (first, places) = self.added.row((request.cluster, producer)).1;
                 first.get_or_insert(request.reference());
                 for place in row.all(Field::AddedPartition).filter_map(|number| Some((topic.name()?, number.int()))) {
                     self.places += usize::from(self.places < MAX_PLACES && places.insert(place));

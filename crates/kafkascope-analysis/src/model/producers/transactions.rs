@@ -3,6 +3,7 @@
 use arrayvec::ArrayVec;
 use foldhash::HashSet;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
@@ -25,7 +26,7 @@ pub struct Transactions {
     pub ids: SmallTable<Symbol, TransactionalId>,
     pub fenced: SmallTable<(Instance, Symbol), Fenced>,
     pub journal: Journal,
-    by_producer: Recent<i64, Symbol>,
+    by_producer: Recent<(ClusterKey, i64), Symbol>,
     by_connection: Recent<u64, Symbol>,
 }
 
@@ -199,7 +200,7 @@ impl Transactions {
 
     /// Ends a transaction by a marker in `message`.
     pub(in crate::model) fn end(&mut self, ending: Ending, message: &Observation<'_>, timeline: &mut Timeline) {
-        let Some(name) = self.by_producer.get(&ending.producer).copied() else { return };
+        let Some(name) = self.by_producer.get(&(ending.cluster, ending.producer)).copied() else { return };
         let Some(id) = self.ids.find(&name) else { return };
         let own = id.open.as_ref().and_then(|open| open.producer);
         // A marker with its own epoch may be that of the transaction before, but a leader takes no records until it has
@@ -293,7 +294,7 @@ impl Transactions {
             (_, None) => {
                 id.extend(request, response, producer, journal);
                 if let Some((producer, _)) = producer {
-                    self.by_producer.insert(producer, name);
+                    self.by_producer.insert((request.cluster, producer), name);
                 }
             }
             (_, Some(NOT_COORDINATOR)) if is_to_coordinator => {

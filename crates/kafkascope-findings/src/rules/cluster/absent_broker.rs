@@ -3,9 +3,10 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let views = &cx.cluster.views;
-    for (id, absence) in views.absent.rows().filter_map(|(id, absence)| Some((*id, absence.as_ref()?))) {
-        let is_planned = cx.cluster.roster.nodes.get(&id).is_some_and(|node| !node.shutdowns.is_empty());
+    let nodes = cx.cluster.all().flat_map(|cluster| cluster.nodes().map(move |(id, node)| (&cluster.views, id, node)));
+    for (views, id, node) in nodes {
+        let Some(absence) = &node.absence else { continue };
+        let is_planned = absence.responses.times.is_some_and(|(first, last)| node.was_shut_down(first, last));
         if absence.responses.duration() < cx.seconds() || is_planned && !absence.is_offline {
             continue;
         }

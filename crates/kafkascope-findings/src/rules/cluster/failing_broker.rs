@@ -17,7 +17,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some((broker, (first, last))) = broker.zip(tally.times) else { continue };
         if let Some((_, lost)) = outages.range((broker, first)..=(broker, first.after(MAX_DELAY))).next()
             && last <= *lost
-            && !cx.is_stopping(cx.cluster.owner(broker), *lost)
+            && !cx.cluster.is_shutting_down(broker, *lost)
         {
             let case = cases.add(Subject::ALL.broker(broker), tally).filter(format!("error={}", cx.error(*code)));
             case.variant(cx.error(*code)).with("error", cx.error(*code)).with("delay", Duration(lost.since(first)));

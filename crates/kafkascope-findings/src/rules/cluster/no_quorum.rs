@@ -3,8 +3,9 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let campaign = &cx.cluster.quorum.campaign;
-    if campaign.count > 0 && campaign.duration() >= cx.seconds() {
-        cases.add(Subject::ALL, campaign).filter("api=Vote");
+    for campaign in cx.cluster.all().map(|cluster| &cluster.quorum.campaign) {
+        if campaign.count > 0 && campaign.duration() >= cx.seconds() {
+            cases.add(Subject::ALL, campaign).filter("api=Vote");
+        }
     }
 }

@@ -3,14 +3,16 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let refusals = cx
-        .clients
-        .errors
-        .counts
-        .rows()
-        .filter(|((_, code), _)| matches!(*code, NOT_LEADER_OR_FOLLOWER | NOT_COORDINATOR));
-    let refusals: u64 = refusals.map(|(_, errors)| errors.responses.count).sum();
-    for ((host, port), (responses, ids)) in cx.cluster.views.shared.rows() {
+    let mut refusals = HashMap::<_, u64>::default();
+    for ((subject, code), errors) in cx.clients.errors.counts.rows() {
+        if matches!(*code, NOT_LEADER_OR_FOLLOWER | NOT_COORDINATOR) {
+            let cluster = subject.cluster(&cx.names).or_else(|| errors.responses.common(|it| cx.cluster_at(it.broker)));
+            *refusals.entry(cluster).or_default() += errors.responses.count;
+        }
+    }
+    let shared = cx.cluster.all().flat_map(|cluster| cluster.views.shared.rows().map(|it| (cluster.key, it)));
+    for (cluster, ((host, port), (responses, ids))) in shared {
+        let refusals = refusals.get(&Some(cluster)).copied().unwrap_or(0);
         let case = cases.add(Subject::ALL, responses).filter("api=Metadata type=response").with("ids", numbers(ids));
         case.with("address", format!("{}:{port}", cx.names.text(*host))).with("refusals", some(refusals));
         case.severity_if(refusals == 0, Severity::Note).tally.extend_to(cx.survey.end);

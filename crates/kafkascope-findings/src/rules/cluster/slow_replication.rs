@@ -16,7 +16,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let delay = writes.map(|slow| slow.delay).max();
         let case =
             cases.add(Subject::of(it.peers.instance).broker(it.leader), &it.slow).filter("api=Fetch").with("id", it.id);
-        case.with("partitions", moves.get(&it.id).copied()).with("bytes", units::text(units::bytes, bytes));
+        case.with("partitions", moves.get(&(cx.cluster_at(it.leader), it.id)).copied())
+            .with("bytes", units::text(units::bytes, bytes));
         case.with("time", Duration(time))
             .with("delay", delay.map(Duration))
             .severity_if(delay.is_none(), Severity::Note);

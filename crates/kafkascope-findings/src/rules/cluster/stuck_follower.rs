@@ -24,8 +24,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.filter("api=Fetch").with("id", it.id).with("other", healthy.map(|it| it.id));
             case.with("bytes", healthy.map(|it| units::text(units::bytes, it.bytes)));
             // That is what a throttled reassignment and a shutdown look like.
-            let is_stopping = case.tally.first().is_some_and(|time| cx.is_stopping(Some(it.id), time));
-            case.severity_if(moves.contains_key(&it.id) || is_stopping, Severity::Note);
+            let node = cx.cluster.at(it.leader).and_then(|cluster| cluster.node(it.id));
+            let is_stopping = node.zip(case.tally.first()).is_some_and(|(node, time)| node.was_shut_down(time, time));
+            case.severity_if(moves.contains_key(&(cx.cluster_at(it.leader), it.id)) || is_stopping, Severity::Note);
         }
     }
 }

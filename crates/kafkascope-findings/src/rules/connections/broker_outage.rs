@@ -1,15 +1,12 @@
 //! `broker-outage`: a broker goes away without handing over its partitions.
 
-use kafkascope_analysis::model::Duty;
+use kafkascope_analysis::model::Departure;
 
 use crate::prelude::*;
 
-/// Metadata lags this much, even after a shutdown.
-const LAG: i64 = Time::SECOND / 2;
-
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     // The attempts of all hosts, by broker and by the time when it was back.
-    let (mut outages, unknown, min) = (Ordered::default(), Duty::default(), cx.seconds());
+    let (mut outages, min) = (Ordered::default(), cx.seconds());
     // A machine whose broker has stopped answers with a RST, and a router without it with "host unreachable".
     let errors = cx.survey.connections().filter_map(|it| Some((it.broker, cx.survey.icmp_error(it)?)));
     let rejections: HashMap<_, _> =
@@ -22,24 +19,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         tally.append(&attempts.connections);
     }
     for ((broker, back), (lost, mut tally, is_refused)) in outages {
-        let duty = cx.cluster.servers.get(&broker).map_or(&unknown, |server| &server.duty);
         let (end, last_attempt) = (back.unwrap_or(cx.survey.end), tally.last().unwrap_or(lost));
-        // It may lead again before this client connects to it.
-        let named = duty.leading.last_in(lost.after(LAG), duty.absent.first_in(lost, end).unwrap_or(end));
-        let (relieved, shutdown) = (|from| duty.relieved.first_in(from, end), lost.after(-Duty::SHUTDOWN));
-        let is_idle =
-            relieved(Time::from_nanoseconds(i64::MIN)).is_some() && duty.leading.last() < duty.relieved.last();
-        let is_orderly = named.is_none() && cx.is_stopping(cx.cluster.owner(broker), lost)
-            || duty.declining.first_in(shutdown, lost).is_some()
-            || named.is_none() && (is_idle || relieved(shutdown).is_some_and(|time| time.since(lost) < min));
-        let moved = named.and_then(relieved);
-        let back = back.filter(|_| named.is_some() || last_attempt.since(lost) >= min);
+        let Departure { is_controlled, was_leader, moved } = cx.cluster.departure(broker, (lost, end), min);
+        let back = back.filter(|_| was_leader || last_attempt.since(lost) >= min);
         let until = moved.or(back).unwrap_or(last_attempt);
         // Without Metadata, a shutdown looks the same at first.
-        if !is_orderly && until.since(lost) >= min.saturating_mul(if named.is_some() { 1 } else { 2 }) {
+        if !is_controlled && until.since(lost) >= min.saturating_mul(if was_leader { 1 } else { 2 }) {
             tally.extend_to(lost);
             tally.extend_to(until);
-            let case = cases.add(Subject::ALL.broker(broker), &tally).variant_if(named.is_some(), "leader");
+            let case = cases.add(Subject::ALL.broker(broker), &tally).variant_if(was_leader, "leader");
             case.with("outage", Duration(until.since(lost))).with("is_refused", is_refused);
             case.with("have_moved", moved.is_some()).with("is_back", back.is_some());
             if let Some(error) = rejections.get(&broker).filter(|_| !is_refused) {

@@ -3,12 +3,9 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    // Clients ask some brokers only for versions. If there is just one cluster, they belong to it.
-    let mut ids = cx.cluster.servers.rows().filter_map(|(_, server)| server.cluster_id);
-    let only = ids.next().filter(|first| ids.all(|id| id == *first));
     let (mut firsts, mut reported) = (HashMap::default(), HashSet::default());
     for (address, server) in cx.cluster.servers.rows().filter(|(_, server)| !server.versions.is_empty()) {
-        let Some(cluster) = server.cluster_id.or(only) else { continue };
+        let Some(cluster) = cx.names.cluster_id(server.cluster).map(|_| server.cluster) else { continue };
         let (first_address, first) = *firsts.entry(cluster).or_insert((address, server));
         let mut both = server.versions.iter().filter_map(|(api, own)| Some((*api, first.max_version(*api)?, *own)));
         if let Some((api, one, other)) = both.find(|(_, one, other)| one != other)

@@ -1,12 +1,18 @@
 //! `slow-broker`: a broker takes long to answer, although the network is fine.
 
-use kafkascope_analysis::model::{Delays, Spread};
+use kafkascope_analysis::model::{Cluster, Delays, Spread};
 
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let (min, all) =
-        (cx.milliseconds(), || cx.cluster.servers.rows().map(|(broker, server)| (*broker, &server.delays)));
+    for cluster in cx.cluster.all() {
+        find_in(cx, cluster, cases);
+    }
+}
+
+fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
+    let servers = || cx.cluster.servers.rows().filter(|(_, server)| server.cluster == cluster.key);
+    let (min, all) = (cx.milliseconds(), || servers().map(|(broker, server)| (*broker, &server.delays)));
     let fastest_produce = all().filter_map(|(_, delays)| percentile(&delays.produce, 95)).min();
     let fastest_other = all().filter_map(|(_, delays)| percentile(&delays.other, 95)).min();
     for (broker, delays) in all() {

@@ -1,24 +1,28 @@
 //! `unknown-topic`: a client keeps asking for a topic that doesn't exist.
 
 use kafkascope_analysis::model::EventKind;
+use kafkascope_analysis::observation::EventType;
 
 use super::repeated_errors::add;
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut deleted = HashMap::default();
-    for event in cx.timeline.events().iter().filter(|event| event.kind.name() == "topic-deleted") {
+    for event in cx.timeline.events().iter().filter(|event| event.kind.event_type() == EventType::TopicDeleted) {
         let topics =
             if let EventKind::Command { topics, .. } = &event.kind { topics } else { event.subject.topic.as_slice() };
         for topic in topics {
-            let (_, by) = deleted.entry(cx.bytes(*topic)).or_insert((event.message.time, None));
+            let (_, by) =
+                deleted.entry((Some(event.message.cluster), cx.bytes(*topic))).or_insert((event.message.time, None));
             *by = by.or(event.subject.client);
         }
     }
     for (key @ (subject, code), errors) in cx.clients.errors.counts.rows() {
         let (tally, is_unknown) = (&errors.responses, matches!(*code, UNKNOWN_TOPIC_OR_PARTITION | UNKNOWN_TOPIC_ID));
         if is_unknown && tally.count >= cx.threshold("count") && tally.duration() >= cx.seconds() {
-            let deletion = deleted.get(cx.bytes(subject.topic)).filter(|(time, _)| Some(*time) <= tally.last());
+            let deletion = deleted
+                .get(&(subject.cluster(&cx.names), cx.bytes(subject.topic)))
+                .filter(|(time, _)| Some(*time) <= tally.last());
             add(cx, cases, *key, errors, tally)
                 .variant_if(deletion.is_some(), "deleted")
                 .with("by", deletion.and_then(|(_, by)| *by));

@@ -15,13 +15,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let is_new = greeting
             .is_some_and(|it| it.key == Some(ApiKey::API_VERSIONS) && Some(it.time.after(-Time::SECOND)) > start);
         let is_leader =
-            is_new || across.requests.duration() >= MAX_AGE || cx.cluster.node_at(peers.broker) == Some(across.leader);
+            is_new || across.requests.duration() >= MAX_AGE || cx.cluster.owner(peers.broker) == Some(across.leader);
         if is_leader && fetching.redirected.get(&peers.instance).is_none() {
             let mut bytes = String::new();
             units::bytes(&mut bytes, across.bytes);
             let case = cases.add(Subject::of(peers.instance), &across.requests).with("bytes", bytes);
             case.filter(format!("api=Fetch broker={}", peers.broker)).with("rack", across.rack);
-            case.with("leader", across.leader).with("leader_rack", cx.cluster.rack(across.leader));
+            case.with("leader", across.leader)
+                .with("leader_rack", cx.cluster.at(peers.broker).and_then(|it| it.rack(across.leader)));
             case.with("follower", across.follower);
         }
     }

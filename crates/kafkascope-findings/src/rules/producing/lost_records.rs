@@ -1,5 +1,7 @@
 //! `lost-records`: the log of a partition was truncated below acknowledged records.
 
+use kafkascope_analysis::model::Duty;
+
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
@@ -13,8 +15,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.with("before", before).with("after", (after != before).then_some(after));
     }
     for (place, it) in cx.cluster.followers.divergences.rows() {
+        // A broker truncates its logs as it comes back.
+        let node = cx.cluster.get(cx.names.cluster(place.0)).and_then(|cluster| cluster.node(it.follower));
         let is_handover = !it.was_committed
-            && cx.cluster.roster.nodes.get(&it.follower).is_some_and(|node| !node.shutdowns.is_empty());
+            && node
+                .zip(it.responses.last())
+                .is_some_and(|(node, time)| node.was_shut_down(time.after(-Duty::SHUTDOWN), time));
         if cx.description.partitions.get(place).is_some_and(|account| account.truncation.is_some()) || is_handover {
             continue;
         }

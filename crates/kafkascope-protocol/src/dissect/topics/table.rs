@@ -5,13 +5,18 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 
+use super::clusters::{ClusterKey, Clusters};
 use super::{Contradiction, Evidence, MAX_TOPICS, NO_TOPIC, Report, Topic, TopicId};
+
+/// A name in a cluster.
+type Scoped<'n> = (ClusterKey, &'n str);
 
 /// Each change makes a version. Earlier versions can still be read.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Table {
     ids: HashMap<TopicId, Entry>,
-    names: HashMap<Arc<str>, Name>,
+    names: HashMap<ClusterKey, HashMap<Arc<str>, Name>>,
+    pub(super) clusters: Clusters,
     /// The id that each version has changed, or [`NO_TOPIC`].
     changes: Vec<TopicId>,
     /// Ids that were used and have no name.
@@ -24,6 +29,7 @@ pub(super) struct Table {
 struct Entry {
     since: u64,
     topic: Topic,
+    cluster: ClusterKey,
     /// Supplied by the user and not confirmed by the capture.
     is_given: bool,
     /// Not stated by any message or record.
@@ -32,6 +38,8 @@ struct Entry {
     is_used: bool,
     /// Messages with the name mean this topic, or did so for certain.
     was_current: bool,
+    /// A broker of `cluster` has named it. Otherwise, the cluster is a guess.
+    is_at_home: bool,
     /// What earlier versions see.
     before: Option<Box<Entry>>,
 }
@@ -66,21 +74,38 @@ impl Table {
         self.changes.get(after as usize..until as usize).unwrap_or_default()
     }
 
-    pub(super) fn topic(&self, id: TopicId, version: u64) -> Option<&Topic> {
-        let mut entries = std::iter::successors(self.ids.get(&id), |entry| entry.before.as_deref());
-        entries.find(|entry| entry.since <= version).map(|entry| &entry.topic)
+    /// Makes a version in which no id has changed.
+    pub(super) fn next_version(&mut self) -> u64 {
+        self.changes.push(NO_TOPIC);
+        self.version()
     }
 
-    pub(super) fn generation(&self, name: &str, time: Time, version: u64) -> u32 {
-        let successors = self.names.get(name).map_or(&[][..], |name| &name.successors);
+    fn entry(&self, id: TopicId, version: u64) -> Option<&Entry> {
+        std::iter::successors(self.ids.get(&id), |entry| entry.before.as_deref()).find(|entry| entry.since <= version)
+    }
+
+    fn name(&self, (cluster, name): Scoped<'_>) -> Option<&Name> {
+        self.names.get(&cluster)?.get(name)
+    }
+
+    pub(super) fn topic(&self, id: TopicId, version: u64) -> Option<&Topic> {
+        self.entry(id, version).map(|entry| &entry.topic)
+    }
+
+    pub(super) fn home(&self, id: TopicId, version: u64) -> Option<ClusterKey> {
+        self.entry(id, version).filter(|entry| entry.is_at_home).map(|entry| entry.cluster)
+    }
+
+    pub(super) fn generation(&self, name: Scoped<'_>, time: Time, version: u64) -> u32 {
+        let successors = self.name(name).map_or(&[][..], |name| &name.successors);
         let count = successors.partition_point(|next| next.since <= version && next.from <= time);
         count.checked_sub(1).and_then(|last| successors.get(last)).map_or(0, |next| next.generation)
     }
 
-    pub(super) fn id(&self, name: &str, generation: u32, version: u64) -> Option<TopicId> {
-        let id = (*self.names.get(name)?.ids.get(generation as usize)?)?;
-        self.topic(id, version)
-            .is_some_and(|topic| *topic.name == *name && topic.generation == generation)
+    pub(super) fn id(&self, name: Scoped<'_>, generation: u32, version: u64) -> Option<TopicId> {
+        let id = self.name(name)?.id(generation)?;
+        self.entry(id, version)
+            .is_some_and(|entry| entry.has(name) && entry.topic.generation == generation)
             .then_some(id)
     }
 
@@ -99,10 +124,11 @@ impl Table {
         !self.unnamed.is_empty()
     }
 
-    pub(super) fn learn(&mut self, id: TopicId, name: &str, evidence: Evidence, report: &mut Report) {
+    pub(super) fn learn(&mut self, id: TopicId, scoped: Scoped<'_>, evidence: Evidence, report: &mut Report) {
+        let ((cluster, name), is_at_home) = (scoped, matches!(evidence, Evidence::Current(_)));
         let is_inferred = matches!(evidence, Evidence::Inferred(_));
-        let is_current = is_inferred || matches!(evidence, Evidence::Current(_));
-        if is_inferred && self.stated_id(name).is_some_and(|stated| stated != id) {
+        let is_current = is_inferred || is_at_home;
+        if is_inferred && self.stated_id(scoped).is_some_and(|stated| stated != id) {
             return;
         }
         match self.ids.get_mut(&id) {
@@ -116,7 +142,8 @@ impl Table {
                 entry.is_given = false;
                 entry.is_inferred &= is_inferred;
                 // Brokers that lag behind may still name a topic that has a successor.
-                if !is_current || entry.was_current {
+                let has_moved = is_at_home && !entry.is_at_home && entry.cluster != cluster;
+                if !is_current || entry.was_current && !has_moved {
                     return;
                 }
             }
@@ -130,28 +157,40 @@ impl Table {
         }
         let was_unnamed = self.unnamed.remove(&id);
         report.unnamed.remove(&id);
-        let (name, generation) = self.place(id, name, evidence, report);
+        let (name, generation) = self.place(id, scoped, evidence, report);
         let is_used = is_current || was_unnamed || self.ids.get(&id).is_some_and(|entry| entry.is_used);
         let (topic, is_given) = (Topic { name, generation }, evidence == Evidence::Given);
-        self.set(id, Entry { since: 0, topic, is_given, is_inferred, is_used, was_current: is_current, before: None });
+        self.set(
+            id,
+            Entry {
+                since: 0,
+                topic,
+                cluster,
+                is_at_home,
+                is_given,
+                is_inferred,
+                is_used,
+                was_current: is_current,
+                before: None,
+            },
+        );
     }
 
     /// The id that a broker has given for a name, unless the topic was deleted since.
-    fn stated_id(&self, name: &str) -> Option<TopicId> {
-        let topics = self.names.get(name).filter(|topics| !topics.is_deleted)?;
-        let is_stated = |entry: &Entry| entry.was_current && !entry.is_inferred && *entry.topic.name == *name;
+    fn stated_id(&self, name: Scoped<'_>) -> Option<TopicId> {
+        let topics = self.name(name).filter(|topics| !topics.is_deleted)?;
+        let is_stated = |entry: &Entry| entry.was_current && !entry.is_inferred && entry.has(name);
         topics.id(topics.current()).filter(|id| self.ids.get(id).is_some_and(is_stated))
     }
 
     /// Chooses the generation of an id, and makes the name mean it if the evidence is current.
-    fn place(&mut self, id: TopicId, name: &str, evidence: Evidence, report: &mut Report) -> (Arc<str>, u32) {
-        let (name, mut topics) = self.names.remove_entry(name).unwrap_or_else(|| (name.into(), Name::new()));
+    fn place(&mut self, id: TopicId, scoped: Scoped<'_>, evidence: Evidence, report: &mut Report) -> (Arc<str>, u32) {
+        let (name, mut topics) = self.take(scoped);
         let current = topics.current();
         // An id that was given for this name may have turned out to be that of another.
         let holder = topics.id(current).filter(|holder| *holder != id);
-        let holder =
-            holder.and_then(|holder| Some((holder, self.ids.get(&holder).filter(|it| it.topic.name == name)?)));
-        let own = self.ids.get(&id).filter(|entry| entry.topic.name == name).map(|entry| entry.topic.generation);
+        let holder = holder.and_then(|holder| Some((holder, self.ids.get(&holder).filter(|it| it.has(scoped))?)));
+        let own = self.ids.get(&id).filter(|entry| entry.has(scoped)).map(|entry| entry.topic.generation);
         let generation = match (holder, evidence) {
             (_, Evidence::Current(time) | Evidence::Inferred(time)) if topics.is_deleted && own != Some(current) => {
                 self.succeed(&mut topics, own, time)
@@ -174,7 +213,7 @@ impl Table {
         if let Some(slot) = topics.ids.get_mut(generation as usize) {
             *slot = Some(id);
         }
-        self.names.insert(name.clone(), topics);
+        self.names.entry(scoped.0).or_default().insert(name.clone(), topics);
         (name, generation)
     }
 
@@ -193,21 +232,29 @@ impl Table {
         self.ids.insert(id, Entry { since: self.version(), before, ..entry });
     }
 
-    pub(super) fn deleted(&mut self, name: &str) {
-        if self.names.len() < MAX_TOPICS || self.names.contains_key(name) {
-            self.names.entry(name.into()).or_insert_with(Name::new).is_deleted = true;
+    fn take(&mut self, (cluster, name): Scoped<'_>) -> (Arc<str>, Name) {
+        self.names.entry(cluster).or_default().remove_entry(name).unwrap_or_else(|| (name.into(), Name::new()))
+    }
+
+    pub(super) fn deleted(&mut self, scoped @ (cluster, name): Scoped<'_>) {
+        if self.names.values().map(HashMap::len).sum::<usize>() < MAX_TOPICS || self.name(scoped).is_some() {
+            self.names.entry(cluster).or_default().entry(name.into()).or_insert_with(Name::new).is_deleted = true;
         }
     }
 
-    pub(super) fn created(&mut self, name: &str, time: Time) {
-        if self.changes.len() < MAX_CHANGES
-            && self.names.get(name).is_some_and(|topics| topics.is_deleted)
-            && let Some((name, mut topics)) = self.names.remove_entry(name)
-        {
+    pub(super) fn created(&mut self, scoped: Scoped<'_>, time: Time) {
+        if self.changes.len() < MAX_CHANGES && self.name(scoped).is_some_and(|topics| topics.is_deleted) {
+            let (name, mut topics) = self.take(scoped);
             self.succeed(&mut topics, None, time);
-            self.changes.push(NO_TOPIC);
-            self.names.insert(name, topics);
+            self.next_version();
+            self.names.entry(scoped.0).or_default().insert(name, topics);
         }
+    }
+}
+
+impl Entry {
+    fn has(&self, (cluster, name): Scoped<'_>) -> bool {
+        self.cluster == cluster && *self.topic.name == *name
     }
 }
 

@@ -1,0 +1,110 @@
+//! Servers are assigned to clusters, and addresses to nodes.
+
+use kafkascope_analysis::description::nodes;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::produce::{produce, rejected};
+use super::scenario::{Link, Scenario, int, summaries, text};
+
+/// Lists the brokers 1, 2, … at these hosts. Broker 1 leads `orders[0]`.
+fn metadata(scenario: &mut Scenario, link: Link, cluster: &str, hosts: &[&str]) {
+    let mut values = vec![
+        ("clusterId".to_owned(), text(cluster)),
+        ("brokers[0].port".to_owned(), int(9092)),
+        ("topics[0].name".to_owned(), text("orders")),
+        ("topics[0].partitions[0].leaderId".to_owned(), int(1)),
+        ("topics[0].partitions[0].replicaNodes[0]".to_owned(), int(1)),
+    ];
+    for (at, host) in (0..).zip(hosts) {
+        values.extend([(format!("brokers[{at}].nodeId"), int(at + 1)), (format!("brokers[{at}].host"), text(host))]);
+    }
+    let values: Vec<_> = values.iter().map(|(path, value)| (&**path, value.clone())).collect();
+    scenario.exchange(link, ApiKey::METADATA, 9, &[], &values);
+}
+
+fn write(scenario: &mut Scenario, link: Link) {
+    scenario.exchange(link, ApiKey::PRODUCE, 9, &produce(0), &rejected(0));
+}
+
+/// Cluster, id and addresses of each node, with `-` for what is unknown.
+fn described(scenario: &Scenario) -> Vec<String> {
+    scenario.analyze(|analysis| {
+        let models = analysis.models();
+        let all = models.cluster.all().flat_map(|cluster| nodes(models, cluster, analysis.catalog()));
+        all.map(|node| {
+            let [cluster, id] = [models.names.cluster_id(node.cluster), node.id.map(|id| id.to_string())]
+                .map(|known| known.unwrap_or("-".to_owned()));
+            let role = if node.is_broker { "broker" } else { "other" };
+            format!("{cluster} {role} {id} {}", node.addresses.join(" ").replace(":9092", ""))
+        })
+        .collect()
+    })
+}
+
+#[test]
+fn brokers_with_names_follow_the_client_that_was_sent_there() {
+    let mut scenario = Scenario::new();
+    metadata(&mut scenario, Link("source", 1, 100), "a", &["a-1", "a-2"]);
+    metadata(&mut scenario, Link("target", 2, 101), "b", &["b-1", "b-2"]);
+    write(&mut scenario, Link("target", 3, 21));
+    write(&mut scenario, Link("source", 4, 11));
+    write(&mut scenario, Link("stranger", 5, 31));
+    let expected = [
+        "a broker 1 a-1 10.0.0.11",
+        "a broker 2 a-2",
+        "a other - 10.0.0.100",
+        "b broker 1 b-1 10.0.0.21",
+        "b broker 2 b-2",
+        "b other - 10.0.0.101",
+        "- broker - 10.0.0.31",
+    ];
+    assert_eq!(described(&scenario), expected);
+    assert_eq!(scenario.analyze(|it| it.models().topics()), 3);
+}
+
+#[test]
+fn one_client_may_use_two_clusters() {
+    let mut scenario = Scenario::new();
+    for _ in 0..3 {
+        metadata(&mut scenario, Link("rdkafka", 1, 1), "a", &["10.0.0.1"]);
+        metadata(&mut scenario, Link("rdkafka", 2, 2), "b", &["10.0.0.2"]);
+    }
+    // Producer id and sequence number are the same in both.
+    write(&mut scenario, Link("rdkafka", 1, 1));
+    write(&mut scenario, Link("rdkafka", 2, 2));
+    assert_eq!(described(&scenario), ["a broker 1 10.0.0.1", "b broker 1 10.0.0.2"]);
+    let found: Vec<_> = scenario.findings().into_iter().map(|it| it.summary).collect();
+    assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn one_address_must_not_lead_a_client_to_two_clusters() {
+    for (second, count) in [("shop", 1), ("mail", 0)] {
+        let mut scenario = Scenario::new();
+        metadata(&mut scenario, Link("shop", 1, 100), "a", &["10.0.0.1"]);
+        metadata(&mut scenario, Link(second, 2, 100), "b", &["10.0.0.2"]);
+        let expected = vec!["shop got both the cluster ids a and b from 10.0.0.100:9092"; count];
+        assert_eq!(summaries(&scenario.findings(), "split-cluster"), expected);
+    }
+}
+
+#[test]
+fn a_list_of_brokers_must_not_lead_to_another_cluster() {
+    let mut scenario = Scenario::new();
+    metadata(&mut scenario, Link("shop", 1, 1), "a", &["10.0.0.1", "10.0.0.2"]);
+    metadata(&mut scenario, Link("shop", 2, 2), "b", &["10.0.0.2"]);
+    assert_eq!(
+        summaries(&scenario.findings(), "split-cluster"),
+        ["cluster a lists 10.0.0.2:9092 as its broker 2, but that address answers for cluster b"]
+    );
+}
+
+#[test]
+fn an_address_belongs_to_the_node_that_had_it_last() {
+    let mut scenario = Scenario::new();
+    metadata(&mut scenario, Link("shop", 1, 100), "a", &["10.0.0.1", "10.0.0.2"]);
+    metadata(&mut scenario, Link("shop", 1, 100), "a", &["10.0.0.3", "10.0.0.1"]);
+    let owners =
+        [1, 3, 100].map(|host| scenario.analyze(|it| it.models().cluster.owner(([10, 0, 0, host], 9092).into())));
+    assert_eq!(owners, [Some(2), Some(1), None]);
+}

@@ -1,0 +1,46 @@
+//! Passes messages to the learners of clusters and topic names.
+
+use kafkascope_protocol::dissect::{ClusterKey, Marks};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+
+use super::{Frame, IdSource, Identity, KafkaConnection};
+use crate::conversation::clusters::Sighting;
+use crate::conversation::in_flight::InFlightRequest;
+use crate::conversation::shared::Shared;
+use crate::conversation::topics::Lesson;
+
+impl KafkaConnection {
+    /// Only messages whose API is certain count, and for names only complete ones.
+    #[inline]
+    pub(super) fn learn<'p, S: ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        frame: &Frame<'_>,
+        identity: &Identity<'_, 'p>,
+        request: Option<&InFlightRequest>,
+    ) {
+        let layout = &identity.fit.layout;
+        let is_certain = layout.side == Side::Request || request.is_some() || layout.marks.has(Marks::EARLIER_REQUEST);
+        let Some(key) = layout.body.and_then(|plan| plan.api_key).filter(|_| is_certain) else { return };
+        let (connection, server) = (self.connection.id, self.connection.sender(self.client.opposite()));
+        let sighting = || Sighting {
+            layout,
+            frame: frame.bytes,
+            connection: connection.0,
+            server,
+            host: self.connection.sender(self.client).ip(),
+            client_id: if let IdSource::Header(id) = identity.client_id { id } else { None },
+        };
+        let Shared { cluster_learner, topic_learner, topics, catalog, .. } = shared;
+        let cluster = cluster_learner.learn(topics, &mut self.attachment, (layout.side, ApiKey(key)), sighting);
+        if frame.gap == 0 {
+            let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
+            let lesson =
+                Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };
+            topics.select_cluster(cluster);
+            topic_learner.learn(topics, catalog, &lesson);
+            // Messages of all connections share these names.
+            topics.select_cluster(ClusterKey::FIRST);
+        }
+    }
+}

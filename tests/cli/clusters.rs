@@ -1,0 +1,52 @@
+//! Several clusters in one capture, and several addresses of one broker. `tests/data/clusters` says what is true.
+
+use serde_json::{Value, json};
+
+use crate::kafkascope;
+use crate::support::project_path;
+
+const LARGE: &str = "c2hvcC1jbHVzdGVyLTAwMQ";
+const SMALL: &str = "MkU3OEVBNTcwNTJENDM2Qk";
+
+/// The result must be the same for a file and for a pipe, in which nothing can be read ahead.
+fn run(name: &str, arguments: &[&str], path: &str, keys: &[&str]) -> Value {
+    let file = project_path(&format!("tests/data/clusters/{name}.pcap.gz"));
+    let [read, piped] = [file.to_str().unwrap(), "-"].map(|input| {
+        let mut command = kafkascope(&[arguments, &["-q", "--format", "json", input]].concat());
+        let all: Value = serde_json::from_slice(&command.pipe_stdin(&file).unwrap().output().unwrap().stdout).unwrap();
+        let rows = all.pointer(path).unwrap().as_array().unwrap().iter();
+        let mut rows: Vec<Value> = rows.map(|row| keys.iter().map(|key| row[key].clone()).collect()).collect();
+        rows.sort_by_key(Value::to_string);
+        Value::from(rows)
+    });
+    assert_eq!(read, piped);
+    read
+}
+
+#[test]
+fn each_cluster_has_its_own_brokers_topics_and_groups() {
+    let topics = run("two", &["stats", "--by", "topic"], "", &["cluster", "records_produced", "records_fetched"]);
+    assert_eq!(topics, json!([[SMALL, 80, 80], [LARGE, 120, 120]]));
+    let groups = run("two", &["stats", "--by", "group"], "", &["cluster", "members", "lag"]);
+    assert_eq!(groups, json!([[SMALL, 1, 0], [LARGE, 1, 0]]));
+    let brokers = run("two", &["describe"], "/cluster/brokers", &["cluster", "id", "leads"]);
+    assert_eq!(brokers, json!([[SMALL, 1, 3], [LARGE, 1, 1], [LARGE, 2, 1], [LARGE, 3, 1]]));
+}
+
+#[test]
+fn filters_select_a_cluster_from_its_first_message_on() {
+    let file = project_path("tests/data/clusters/two.pcap.gz");
+    let list = |filter: &str| crate::stdout(&["list", "-q", "-f", filter, file.to_str().unwrap()]);
+    assert!(list("broker=10.90.0.21").contains("ApiVersions"));
+    assert_eq!(list(&format!("cluster={SMALL}")), list("broker=10.90.0.21"));
+    assert_eq!(list(&format!("cluster={LARGE}")), list("not broker=10.90.0.21"));
+}
+
+#[test]
+fn services_and_node_ports_are_no_further_brokers() {
+    let addresses = |n| [format!("10.90.0.1{n}:9092"), format!("192.168.90.1:3109{n}"), format!("10.96.0.1{n}:9092")];
+    let brokers = run("kubernetes", &["describe"], "/cluster/brokers", &["id", "addresses"]);
+    assert_eq!(brokers, json!([1, 2, 3].map(|id| (id, addresses(id)))));
+    let others = run("kubernetes", &["describe"], "/cluster/other_servers", &["addresses"]);
+    assert_eq!(others, json!([[["10.96.0.10:9092"]], [["192.168.90.1:31090"]]]));
+}
