@@ -1,4 +1,6 @@
 //! The paths by which other programs know the modules of the workspace. They are hidden from the documentation.
+//!
+//! The lists have the names that were released. Don't extend them: new items belong in `api`.
 
 pub use kafkascope_protocol::{encode, paste, protocol, wire};
 pub use kafkascope_traffic::{conversation, stream};
@@ -6,32 +8,59 @@ pub use kafkascope_traffic::{conversation, stream};
 /// An index of all messages in a capture.
 #[cfg(feature = "cli")]
 pub mod index {
-    pub use kafkascope_analysis::index::*;
+    pub use kafkascope_analysis::index::{
+        Entry, IndexError, Indexer, MessageBuffer, MessageIndex, Notifier, Status, Step, Wanted, histogram, matching,
+        records, scan,
+    };
     pub use kafkascope_traffic::conversation::Event;
 }
 
 /// Reads capture files and extracts TCP segments.
 pub mod capture {
     pub use kafkascope_base::time::Time;
-    pub use kafkascope_traffic::capture::*;
+    #[cfg(target_os = "linux")]
+    pub use kafkascope_traffic::capture::enlarge_pipe;
+    pub use kafkascope_traffic::capture::{
+        Alteration, Answer, ByteOrder, CaptureError, CaptureReader, Captures, Comments, CommentsAt, Damage, Interface,
+        InterfaceId, LinkType, Location, Names, Notice, NoticeKind, OpenError, Overlap, Packet, PacketCounters, Reread,
+        Segment, Segments, SkipReason, Source, Spool, segment,
+    };
 
     /// Live capture from network interfaces.
     #[cfg(feature = "cli")]
     pub mod live {
-        pub use kafkascope_io::live::*;
+        #[cfg(unix)]
+        pub use kafkascope_io::live::stop_all;
+        pub use kafkascope_io::live::{
+            DEFAULT_BUFFER, DEFAULT_FILTER, DEFAULT_SNAP_LENGTH, EXIT_FAILED, EXIT_NAMESPACE, EXIT_NOT_PERMITTED,
+            EXIT_UNAVAILABLE, Feed, Keeper, Kept, Live, LiveError, LiveOptions, Process, Recorder, RecordingError,
+            Remote, Ring, Stop, interfaces, is_other_source,
+        };
     }
 }
 
 /// Decodes messages.
 pub mod dissect {
     pub use kafkascope_base::text::{display_bytes, display_text, is_unsafe};
-    pub use kafkascope_protocol::dissect::*;
+    pub use kafkascope_protocol::dissect::{
+        BatchInfo, Children, ClientId, Codec, Contradiction, Corruption, DecodeBudget, DecodeContext, DecodeOptions,
+        DecodeOutcome, Decoded, DecodedValue, DecoderError, Decoders, Evidence, Fault, FaultKind, FaultSummary, Format,
+        InflateError, Inflated, Interest, LayoutMatch, LookAhead, MAX_TOPICS, Marks, Member, MessageLayout, Nesting,
+        Node, NodeKind, NullVisitor, Part, PayloadVersion, PlainRecord, Reading, RecordsOverview, RequestHead,
+        ResponseLayouts, SchemaValue, Scope, ShortName, Span, Topic, TopicId, TopicList, TopicNames, Tree,
+        VALUES_PER_BYTE, Value, ValueFault, ValueProblem, Visitor, WireType, Withheld, check_frame, dissect,
+        dissect_payload, dissect_records, dissect_value, fit_request, fit_response, inflate, is_client_id,
+        is_convincing, jwt_json, leading_ints, newest_matching_plan, payload_plan, payload_version, producer_ids,
+        sasl_name, short_name, topic_name, uuid_of, uuid_text, value_of,
+    };
 }
 
 /// Identifies pasted bytes.
 pub mod explain {
-    pub use kafkascope_protocol::explain::*;
-    pub use kafkascope_traffic::dumps::*;
+    pub use kafkascope_protocol::explain::{
+        Candidate, Explained, Finding, Hint, HintError, Messages, api_and_version, explain,
+    };
+    pub use kafkascope_traffic::dumps::{Conversations, DumpedMessage, conversations};
 }
 
 /// Formats messages and decoded trees as text, JSON and pcapng.
@@ -47,7 +76,7 @@ pub mod output {
 
     /// Tables and wrapped text for terminals.
     pub mod table {
-        pub use kafkascope_base::table::*;
+        pub use kafkascope_base::table::{Align, Table, columns, truncate, wrap};
         pub use kafkascope_base::text::sanitize;
     }
 
@@ -56,7 +85,9 @@ pub mod output {
         use kafkascope_base::width::width;
         use kafkascope_protocol::dissect::NodeKind;
         use kafkascope_protocol::render::tree_formatter::TreeFormatter;
-        pub use kafkascope_protocol::render::tree_text::*;
+        pub use kafkascope_protocol::render::tree_text::{
+            TreeOptions, write_node, write_span, write_tree, write_tree_with,
+        };
 
         #[cfg(feature = "cli")]
         pub use kafkascope_report::tree_text::heading;
