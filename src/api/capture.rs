@@ -9,6 +9,7 @@ use std::time::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
+use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
@@ -29,8 +30,7 @@ use super::{Error, Message, RecordSchemas, SCHEMAS};
 ///
 /// Each damaged part of the file is reported once as [`Error::Damaged`]. Ignore the error to continue after it.
 pub struct Capture {
-    packets: Captures,
-    messages: MessageReader<'static, Queue>,
+    reading: Reading<'static, Queue>,
     /// TLS secrets, until they are passed on before the first packet.
     keys: Option<KeyLog>,
     schemas: Option<RecordSchemas>,
@@ -85,7 +85,8 @@ impl Capture {
 
     fn new(packets: Captures) -> Self {
         let messages = MessageReader::new(&SCHEMAS, Options::default(), Queue::default());
-        Self { packets, messages, keys: Some(KeyLog::default()), schemas: None, has_started: false, is_finished: false }
+        let reading = Reading::new(packets, messages);
+        Self { reading, keys: Some(KeyLog::default()), schemas: None, has_started: false, is_finished: false }
     }
 
     /// Decrypts TLS connections with the secrets in a key log file (`SSLKEYLOGFILE` format). Secrets stored in a
@@ -117,27 +118,18 @@ impl Capture {
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
             if !std::mem::replace(&mut self.has_started, true) {
-                let stored = topic_sources::stored(&self.packets);
-                let topics = topic_sources::looking_ahead(&stored, &self.packets, &SCHEMAS, &Options::default(), &keys);
-                self.messages.use_topics(&topics);
+                let stored = topic_sources::stored(&self.reading.captures);
+                let topics =
+                    topic_sources::looking_ahead(&stored, &self.reading.captures, &SCHEMAS, &Options::default(), &keys);
+                self.reading.messages.use_topics(&topics);
             }
-            self.messages.use_keys(keys);
-            if self.packets.may_have_secrets() {
-                self.messages.expect_keys();
-            }
+            self.reading.messages.use_keys(keys);
         }
-        if self.messages.release_if_stalled(&mut self.packets, false) {
-            return Ok(());
+        match self.reading.step() {
+            Step::Packet | Step::Waiting { .. } => {}
+            Step::Damage(damage) => return Err((*damage).into()),
+            Step::End => self.is_finished = true,
         }
-        if let Some(packet) = self.packets.next()? {
-            self.messages.packet(&packet);
-            return Ok(());
-        }
-        for secrets in self.packets.last_secrets() {
-            self.messages.learn(secrets);
-        }
-        self.messages.finish();
-        self.is_finished = true;
         Ok(())
     }
 }
@@ -147,7 +139,7 @@ impl Iterator for Capture {
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            if let Some(mut message) = self.messages.sink().0.pop_front() {
+            if let Some(mut message) = self.reading.messages.sink().0.pop_front() {
                 message.decoded.schemas.clone_from(&self.schemas);
                 return Some(Ok(message));
             }
@@ -164,6 +156,8 @@ impl Iterator for Capture {
 /// Messages that are complete and not returned yet.
 #[derive(Default)]
 struct Queue(VecDeque<CapturedMessage>);
+
+impl PacketSink<'static> for Queue {}
 
 impl MessageSink<'static> for Queue {
     fn message(&mut self, message: &conversation::Message<'_, 'static>) {

@@ -9,5 +9,6 @@ pub mod conversation;
 pub mod dumps;
 mod holds;
 pub mod pcapng;
+pub mod reading;
 pub mod stream;
 pub mod topic_sources;

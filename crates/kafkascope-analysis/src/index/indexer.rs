@@ -12,6 +12,7 @@ use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
+use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 use kafkascope_traffic::stream::{ConnectionId, KeyLog};
 use kafkascope_traffic::topic_sources;
 
@@ -23,8 +24,7 @@ use crate::pool::{Feeder, Pool};
 
 /// Reads captures and adds their messages to an index.
 pub struct Indexer<'i, 'p> {
-    captures: Captures,
-    session: MessageReader<'p, Writer<'i, 'p>>,
+    reading: Reading<'p, Writer<'i, 'p>>,
 }
 
 impl<'i, 'p> Indexer<'i, 'p> {
@@ -32,7 +32,6 @@ impl<'i, 'p> Indexer<'i, 'p> {
     /// [`Reread::Yes`](kafkascope_traffic::capture::Reread).
     pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
         let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
-        session.use_names(captures.names().clone());
         session.use_topics(&topic_sources::stored(&captures));
         session.watch();
         let mut sources = captures.sources();
@@ -61,80 +60,70 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.status.may_wait = captures.may_wait();
         state.status.opened = true;
         drop(state);
-        Self { captures, session }
+        Self { reading: Reading::new(captures, session) }
     }
 
     /// Decrypts TLS connections with secrets from a key log, which may still be growing.
     #[must_use]
     pub fn with_keys(mut self, keys: KeyLog) -> Self {
-        self.session.use_keys(keys);
+        self.reading.messages.use_keys(keys);
         self
     }
 
     /// Starts with these names of topics, instead of those that are stored in the captures.
     #[must_use]
     pub fn with_topics(mut self, topics: &TopicNames) -> Self {
-        self.session.use_topics(topics);
+        self.reading.messages.use_topics(topics);
         self
     }
 
     /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
     pub fn run(mut self, stop: &AtomicBool) {
-        let index = self.session.sink().index;
+        let index = self.reading.messages.sink().index;
         let pool = Arc::new(PagePool::new(index.jobs(), Feeder::Busy));
         let worker = |_| {
             let mut checker = Checker::new(index);
             move |_, page: &mut UncheckedPage| checker.pack(page)
         };
-        self.session.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
+        self.reading.messages.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
         pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
     }
 
     fn read(&mut self, stop: &AtomicBool) {
-        self.session.use_overlap(self.captures.overlap());
-        if self.captures.may_have_secrets() {
-            self.session.expect_keys();
-        }
-        let is_live = self.captures.length().is_none();
         let mut packets = 0_u64;
-        while !stop.load(Ordering::Relaxed) && !self.session.sink().has_failed() {
-            let is_waiting = is_live && !self.captures.is_ready();
-            if is_waiting {
-                self.session.release_if_stalled(&mut self.captures, false);
+        while !stop.load(Ordering::Relaxed) && !self.reading.messages.sink().has_failed() {
+            let step = self.reading.step();
+            match &step {
+                Step::Packet | Step::Waiting { .. } => {}
+                Step::Damage(damage) => {
+                    self.reading.messages.sink().index.state_mut().status.errors.push(damage.to_string())
+                }
+                Step::End => break,
             }
+            let is_waiting = matches!(step, Step::Waiting { .. });
             if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
-                self.session.sink().publish(is_waiting);
+                self.reading.messages.sink().publish(is_waiting);
                 self.update_status(false);
             }
             packets += 1;
-            match &self.captures.next() {
-                Ok(Some(packet)) => {
-                    self.session.sink().packet(packet);
-                    self.session.packet(packet);
-                }
-                Ok(None) => break,
-                Err(damage) => self.session.sink().index.state_mut().status.errors.push(damage.to_string()),
-            }
         }
-        for secrets in self.captures.last_secrets() {
-            self.session.learn(secrets);
-        }
-        self.session.finish();
-        self.session.sink().publish(true);
+        self.reading.finish();
+        self.reading.messages.sink().publish(true);
         self.update_status(true);
     }
 
     fn update_status(&mut self, finished: bool) {
-        self.session.notices(|writer, notice| writer.index.state_mut().transports.push_notice(notice));
-        self.session.transports(|writer, transport| writer.index.state_mut().transports.push(transport));
-        let topics = self.session.topics().clone();
-        let (packets, streams, tls) = (self.session.packets(), *self.session.streams(), self.session.tls());
-        let conversation = self.session.counters();
-        let mut state = self.session.sink().index.state_mut();
+        let Reading { captures, messages, .. } = &mut self.reading;
+        messages.notices(|writer, notice| writer.index.state_mut().transports.push_notice(notice));
+        messages.transports(|writer, transport| writer.index.state_mut().transports.push(transport));
+        let topics = messages.topics().clone();
+        let (packets, streams, tls) = (messages.packets(), *messages.streams(), messages.tls());
+        let conversation = messages.counters();
+        let mut state = messages.sink().index.state_mut();
         state.topics = topics;
         let status = &mut state.status;
         (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
-        (status.bytes, status.drops) = (self.captures.offset(), self.captures.drops());
+        (status.bytes, status.drops) = (captures.offset(), captures.drops());
         status.finished = finished;
     }
 }
@@ -186,14 +175,6 @@ impl<'i, 'p> Writer<'i, 'p> {
             connections,
             comments: VecDeque::new(),
         }
-    }
-
-    /// Handles a packet before its messages.
-    fn packet(&mut self, packet: &Packet<'_>) {
-        if packet.number == 1 {
-            self.index.state_mut().status.first = Some(packet.time);
-        }
-        self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));
     }
 
     /// Makes messages visible to readers: all so far, or those that need no waiting for other threads.
@@ -261,6 +242,15 @@ impl<'i, 'p> Writer<'i, 'p> {
             self.index.state_mut().types.push(MessageType { layout, assumed: message.assumed_version, is_token });
             next
         })
+    }
+}
+
+impl<'p> PacketSink<'p> for Writer<'_, 'p> {
+    fn packet(&mut self, packet: &Packet<'_>) {
+        if packet.number == 1 {
+            self.index.state_mut().status.first = Some(packet.time);
+        }
+        self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));
     }
 }
 

@@ -28,6 +28,8 @@ pub(super) struct Collector<'q, 'p> {
     /// The buffer that the next frames may be in.
     buffer: Option<SharedBuffer>,
     pub(super) summary: Summary,
+    /// For a report with a period: the time from which on its next tick is due.
+    pub(super) next_tick: Option<Time>,
 }
 
 impl<'q, 'p> Collector<'q, 'p> {
@@ -40,6 +42,7 @@ impl<'q, 'p> Collector<'q, 'p> {
         let demands = destination.demands();
         let needs_history = matches!(demands.unit, Unit::Records | Unit::Partitions { needs_history: true });
         Self {
+            next_tick: None,
             destination,
             demands,
             selection,

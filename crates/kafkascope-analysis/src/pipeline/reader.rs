@@ -3,8 +3,9 @@
 use std::io;
 
 use kafkascope_base::time::Time;
-use kafkascope_traffic::capture::{Captures, Damage};
+use kafkascope_traffic::capture::{Damage, Packet};
 use kafkascope_traffic::conversation::MessageReader;
+use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 
 use super::collector::Collector;
 use super::feed::feed;
@@ -59,13 +60,25 @@ pub(super) fn read<'p>(
     }
 }
 
+impl<'p> PacketSink<'p> for Collector<'_, 'p> {
+    #[inline]
+    fn packet(&mut self, packet: &Packet<'_>) {
+        if self.next_tick.is_some_and(|due| packet.time >= due) {
+            let second = packet.time.period(Time::SECOND).saturating_add(1);
+            self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
+            self.tick(packet.time);
+        }
+    }
+
+    fn holds_results(&self) -> bool {
+        self.is_waiting()
+    }
+}
+
 struct Reader<'q, 'p> {
-    captures: Captures,
-    session: MessageReader<'p, Collector<'q, 'p>>,
+    reading: Reading<'p, Collector<'q, 'p>>,
     on_damage: Box<dyn FnMut(&Damage) + 'p>,
     start: Option<Time>,
-    /// For a report with a period: the time from which on its next tick is due.
-    next_tick: Option<Time>,
 }
 
 impl<'q, 'p> Reader<'q, 'p> {
@@ -75,13 +88,12 @@ impl<'q, 'p> Reader<'q, 'p> {
         filter: Option<Matcher<'p>>,
         destination: &'q mut dyn Destination<'p>,
     ) -> Self {
-        let CaptureInput { mut captures, catalog, options, keys, topics, selection, on_damage, .. } = input;
+        let CaptureInput { captures, catalog, options, keys, topics, selection, on_damage, .. } = input;
         let Demands { needs_transports, period, .. } = destination.demands();
         let mut collector = Collector::new(destination, catalog, selection, filter);
         collector.summary.input_errors = input_errors;
+        collector.next_tick = period.and(start);
         let mut session = MessageReader::new(catalog, options, collector);
-        session.use_names(captures.names().clone());
-        session.use_overlap(captures.overlap());
         session.use_keys(keys);
         session.use_topics(&topics);
         if needs_transports {
@@ -90,55 +102,41 @@ impl<'q, 'p> Reader<'q, 'p> {
         if let Some(period) = period {
             session.forget_after(period);
         }
-        if captures.may_have_secrets() {
-            session.expect_keys();
-        }
-        Self { captures, session, on_damage, start, next_tick: period.and(start) }
+        Self { reading: Reading::new(captures, session), on_damage, start }
     }
 
     fn sink(&mut self) -> &mut Collector<'q, 'p> {
-        self.session.sink()
+        self.reading.messages.sink()
     }
 
     fn run(mut self) -> io::Result<Summary> {
-        let is_live = self.captures.may_wait();
         while self.sink().wants_more() {
-            if is_live && !self.captures.is_ready() {
-                let is_waiting = self.sink().is_waiting();
-                if self.session.release_if_stalled(&mut self.captures, is_waiting) {
-                    self.sink().release(Patience::Live);
-                }
-                // Everything that has arrived is visible before waiting for more.
-                self.sink().settle();
-            }
-            match &self.captures.next() {
-                Ok(Some(packet)) => {
-                    if self.next_tick.is_some_and(|due| packet.time >= due) {
-                        let second = packet.time.period(Time::SECOND).saturating_add(1);
-                        self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));
-                        self.session.sink().tick(packet.time);
+            match self.reading.step() {
+                Step::Packet => {}
+                Step::Waiting { is_stalled } => {
+                    if is_stalled {
+                        self.sink().release(Patience::Live);
                     }
-                    self.session.packet(packet);
+                    // Everything that has arrived is visible before waiting for more.
+                    self.sink().settle();
                 }
-                Ok(None) => break,
-                Err(damage) => {
-                    (self.on_damage)(damage);
-                    self.session.sink().summary.input_errors += 1;
+                Step::Damage(damage) => {
+                    (self.on_damage)(&damage);
+                    self.sink().summary.input_errors += 1;
                 }
+                Step::End => break,
             }
-            self.session.transports(|sink, transport| sink.destination.transport(transport));
-            self.session.notices(|sink, notice| sink.destination.notice(notice));
+            self.reading.messages.transports(|sink, transport| sink.destination.transport(transport));
+            self.reading.messages.notices(|sink, notice| sink.destination.notice(notice));
         }
-        for secrets in self.captures.last_secrets() {
-            self.session.learn(secrets);
-        }
-        self.session.finish();
-        self.session.transports(|sink, transport| sink.destination.transport(transport));
-        let summary = self.sink().finish()?;
-        let (packets, streams, tls) = (self.session.packets(), *self.session.streams(), self.session.tls());
-        let (messages, proxies) = (self.session.counters(), self.session.proxies());
-        let drops = self.captures.drops();
-        let collector = self.session.sink();
+        self.reading.finish();
+        let Reading { captures, messages: session, .. } = &mut self.reading;
+        session.transports(|sink, transport| sink.destination.transport(transport));
+        let summary = session.sink().finish()?;
+        let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
+        let (messages, proxies) = (session.counters(), session.proxies());
+        let drops = captures.drops();
+        let collector = session.sink();
         let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
         let no_match = collector.explain_no_match();
         let no_match = no_match.filter(|_| messages.messages > 0);

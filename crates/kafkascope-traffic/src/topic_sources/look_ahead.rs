@@ -11,6 +11,7 @@ use kafkascope_protocol::protocol::Catalog;
 
 use crate::capture::Captures;
 use crate::conversation::{Message, MessageReader, MessageSink, Options};
+use crate::reading::{PacketSink, Reading, Step};
 use crate::stream::KeyLog;
 
 /// Bytes at the start of the captures that are searched, so that the first line of a huge one doesn't take minutes.
@@ -79,8 +80,7 @@ pub(super) struct Settings {
 
 /// Reads captures for the names of their topics.
 pub(super) struct NameReader {
-    captures: Captures,
-    messages: MessageReader<'static, LastTime>,
+    reading: Reading<'static, LastTime>,
     is_finished: bool,
 }
 
@@ -93,47 +93,32 @@ impl MessageSink<'_> for LastTime {
     }
 }
 
+impl PacketSink<'_> for LastTime {}
+
 impl NameReader {
-    pub(super) fn new(mut captures: Captures, settings: Settings, known: &TopicNames) -> Self {
+    pub(super) fn new(captures: Captures, settings: Settings, known: &TopicNames) -> Self {
         let mut messages = MessageReader::new(settings.catalog, settings.options, LastTime(Time::default()));
         messages.use_topics(known);
-        messages.use_overlap(captures.overlap());
         messages.use_keys(settings.keys);
-        if captures.may_have_secrets() {
-            messages.expect_keys();
-        }
-        Self { captures, messages, is_finished: false }
+        Self { reading: Reading::new(captures, messages), is_finished: false }
     }
 
     /// Reads on until the names are accepted, the captures end, or `limit` bytes of them are read.
     pub(super) fn read(&mut self, limit: u64, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
         let mut tried = None;
         while !self.is_finished {
-            let names = self.messages.topics();
+            let names = self.reading.messages.topics();
             if tried.replace(names.version()) != Some(names.version()) && is_found(names) {
                 break;
             }
-            match &self.captures.next() {
-                Ok(Some(packet)) => self.messages.packet(packet),
-                Ok(None) => self.finish(),
-                // The main reader reports it.
-                Err(_) => {}
-            }
-            self.is_finished |= self.captures.offset() > limit;
+            // The main reader reports damage.
+            self.is_finished = matches!(self.reading.step(), Step::End) || self.reading.captures.offset() > limit;
         }
-        self.messages.topics().clone()
-    }
-
-    fn finish(&mut self) {
-        for secrets in self.captures.last_secrets() {
-            self.messages.learn(secrets);
-        }
-        self.messages.finish();
-        self.is_finished = true;
+        self.reading.messages.topics().clone()
     }
 
     /// The time of the last message so far.
     pub(super) fn time(&mut self) -> Time {
-        self.messages.sink().0
+        self.reading.messages.sink().0
     }
 }
