@@ -58,6 +58,9 @@ pub struct CapturedMessage {
     pub latency: Option<Duration>,
     /// Number of bytes that are missing from the capture. Only the bytes before them are decoded.
     pub missing: u64,
+    /// It is between a proxy and the broker, and the capture also has the client's connection to that proxy. Skip such
+    /// messages to count each exchange once.
+    pub forwarded: bool,
     /// The request or response.
     pub decoded: Message,
 }
@@ -171,6 +174,7 @@ impl MessageSink<'static> for Queue {
             request: message.request.map(|request| request.request),
             latency: latency.map(Duration::from_nanos),
             missing: message.missing,
+            forwarded: message.is_forwarded(),
             decoded: Message {
                 frame: message.frame.to_vec(),
                 layout: message.layout,

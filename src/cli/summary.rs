@@ -93,7 +93,7 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-fn anomalies(summary: &Summary) -> [Count<'static>; 21] {
+fn anomalies(summary: &Summary) -> [Count<'static>; 22] {
     let Summary { packets, streams, messages, proxies, .. } = summary;
     [
         ("dropped_packets", summary.drops, "packet(s) dropped during capture"),
@@ -102,6 +102,7 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 21] {
         ("before_stream_start", streams.before_start, "packet(s) ignored because the stream began with later data"),
         ("nat_connections", streams.translated, "connection(s) captured before and after NAT, counted once"),
         ("nat_recognized_late", streams.translated_late, "of them recognized late, so some messages may appear twice"),
+        ("forwarded", summary.forwarded, "message(s) forwarded by a proxy, counted once"),
         ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
         ("guessed_unconfirmed", messages.unconfirmed, "message start(s) guessed"),
         ("unmatched_responses", messages.unmatched, "unmatched response(s)"),

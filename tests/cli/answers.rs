@@ -127,7 +127,9 @@ fn ask(way: Way<'_>) -> Answers {
         topics
     };
     let counted = |row: &Value, action: &str| row[format!("records_{action}")].as_u64().unwrap() as usize;
-    let listed = |row: &Value, action: &str| usize::from(row["action"] == action && row["control"].is_null());
+    let listed = |row: &Value, action: &str| {
+        usize::from(row["action"] == action && row["control"].is_null() && row["forwarded"] == false)
+    };
     let records = way.json(&["records", "--format", "ndjson"]);
     let resent: BTreeSet<_> =
         records.iter().filter(|row| !row["resends"].is_null()).map(|row| row["message"].as_u64()).collect();
@@ -140,7 +142,7 @@ fn ask(way: Way<'_>) -> Answers {
                 exported.len(),
                 messages.len(),
                 way.lines(&[]).len(),
-                sum(&apis, "requests") + sum(&apis, "responses"),
+                sum(&apis, "requests") + sum(&apis, "responses") + with(&exported, "forwarded"),
                 way.sliced("index").len(),
             ],
         ),
@@ -235,6 +237,28 @@ fn agree_on_connections_without_a_start() {
 fn agree_that_proxies_do_not_resend() {
     let name = "tests/data/defects/proxy.pcap";
     assert_eq!((answers(name).resends, finding(name, "resent-batches")), (0, None));
+}
+
+#[test]
+fn agree_that_forwarded_records_count_once() {
+    let path = project_path("tests/data/defects/load-balancer.pcap.gz");
+    let way = Way { path: &path, is_piped: false, jobs: "2" };
+    let topics = way.stats("topic");
+    assert_eq!([sum(&topics, "records_produced"), sum(&topics, "records_fetched")], [120, 120]);
+    assert_eq!([sum(&way.stats("api,topic"), "records"), sum(&way.stats("forwarded"), "records")], [240, 480]);
+    assert!(!way.text(&["check", "--format", "json"]).contains("refetched-records"));
+
+    let messages = way.json(&["export"]);
+    for message in &messages {
+        let is_from_proxy = message["client"].as_str().unwrap().starts_with("10.90.0.50:");
+        assert_eq!(message["forwarded"] == true, is_from_proxy, "{}", message["index"]);
+    }
+    // The first exchange took 84.489 ms before the proxy, and 41.847 ms behind it.
+    assert_eq!(messages[3]["proxyTimeMs"], 42.642);
+    for filter in ["Produce forwarded", "Produce proxy_time > 10ms"] {
+        let sliced = way.sliced(filter).iter().filter(|it| it["api"] == "Produce" && it["type"] == "request").count();
+        assert!(agreed(way, [sliced, way.lines(&["--exchanges", "-f", filter]).len()]) > 0);
+    }
 }
 
 #[test]

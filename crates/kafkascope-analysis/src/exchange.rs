@@ -109,6 +109,11 @@ impl<T> Exchange<T> {
         self.request.as_deref().into_iter().chain(self.response.as_deref())
     }
 
+    /// Whether it is on the second leg of a proxy.
+    pub fn is_forwarded(&self) -> bool {
+        self.halves().next().is_some_and(|half| half.link.is_forwarded)
+    }
+
     /// The number of its first message.
     pub fn number(&self) -> u64 {
         self.halves().next().map_or(0, |half| half.link.number)
@@ -255,9 +260,6 @@ impl<T> Exchanges<T> {
             let Some(mut copy) = self.take(copy) else { continue };
             copy.is_undecided = false;
             copy.resends.take_if(|_| fate != Fate::Lost);
-            if let (Fate::Accepted | Fate::Rejected, Some(request)) = (fate, &copy.request) {
-                self.resends.note_proxy(request.link.connection);
-            }
             if copy.outcome == Outcome::Pending { self.put(copy) } else { self.complete.push_back(copy) }
         }
     }

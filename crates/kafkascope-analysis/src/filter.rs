@@ -191,6 +191,11 @@ impl Filter {
         self.range() != 0
     }
 
+    /// Whether the user decides about forwarded messages, which counts otherwise leave out.
+    pub(crate) fn names_legs(&self) -> bool {
+        self.bits(|condition| condition.field.tells_legs_apart()) != 0
+    }
+
     fn range(&self) -> u64 {
         self.bits(|condition| matches!(condition.field, Field::Time | Field::Index | Field::Packet))
     }

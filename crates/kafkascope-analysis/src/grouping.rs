@@ -30,6 +30,7 @@ pub struct Grouped<'g, 'p> {
     grouping: &'g Grouping,
     decoding: DecodeOptions<'p>,
     needs_history: bool,
+    counts_forwarded: bool,
     table: Table<'g>,
 }
 
@@ -38,7 +39,8 @@ impl<'g, 'p> Grouped<'g, 'p> {
         // Only its response has the offset and the error of a produced record.
         let needs_history =
             grouping.level == Level::Records || filter.is_some_and(|it| RowBits::new(it).needs_offsets());
-        Self { grouping, decoding, needs_history, table: Table::new(grouping) }
+        let counts_forwarded = grouping.has(|it| it.field.tells_legs_apart()) || filter.is_some_and(Filter::names_legs);
+        Self { grouping, decoding, needs_history, counts_forwarded, table: Table::new(grouping) }
     }
 
     /// The first `top` rows, and the number of all.
@@ -65,7 +67,7 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
     }
 
     fn renderer(&self) -> Self::Renderer {
-        GroupingRenderer::new(self.grouping, self.decoding)
+        GroupingRenderer::new(self.grouping, self.decoding, self.counts_forwarded)
     }
 
     fn merge(&mut self, part: &mut GroupingPart) -> io::Result<()> {

@@ -321,7 +321,11 @@ impl<'p> Follower<'p> {
                     self.has_too_many_values |= half.data.is_limited();
                     let frame = std::mem::take(&mut half.data.frame);
                     half.size -= frame.len();
-                    self.models.message(&half.data, frame, self.needs, listener);
+                    if !half.link.is_forwarded {
+                        self.models.message(&half.data, frame, self.needs, listener);
+                    } else if self.needs.connections {
+                        self.models.connections.forwarded(&half.data);
+                    }
                     listener.message(&half.data, &self.models);
                     self.exchanges.add(half);
                 }
@@ -333,7 +337,11 @@ impl<'p> Follower<'p> {
                 Item::Comment(_) => {}
             }
             while let Some(exchange) = self.exchanges.pop() {
-                self.models.exchange(&exchange, self.needs, listener);
+                if !exchange.is_forwarded() {
+                    self.models.exchange(&exchange, self.needs, listener);
+                } else if self.needs.connections {
+                    self.models.connections.exchange(&exchange);
+                }
                 listener.exchange(&exchange, &self.models);
                 let Exchange { request, response, .. } = exchange;
                 let room = MAX_SPARE.saturating_sub(part.spare.len());

@@ -252,6 +252,8 @@ pub struct Summary {
     pub messages: conversation::Counters,
     pub tls: TlsCounters,
     pub proxies: ProxyCounters,
+    /// Messages on the second leg of a proxy.
+    pub forwarded: u64,
     /// Packets that the capturing program dropped.
     pub drops: u64,
     /// Reports of damaged or truncated captures.

@@ -262,7 +262,14 @@ impl<'p> RowBuilder<'p> {
                 Some(delay) if answered.latency - delay >= MIN_WAIT => Pace::Explained,
                 _ => Pace::Normal,
             };
-            row.push(Cell::Summary, |text| write_times(text, !summary.text.is_empty(), answered, self.catalog));
+            row.push(Cell::Summary, |text| {
+                let start = text.len();
+                write_times(text, !summary.text.is_empty(), answered, self.catalog);
+                if let Some(time) = message.proxy_time().filter(|time| *time >= LONG) {
+                    let separator = if summary.text.is_empty() && text.len() == start { "" } else { ", " };
+                    text.extend([separator, Buffer::new().format(time / Time::MILLISECOND), " ms in the proxy"]);
+                }
+            });
         }
         row.set(Cell::Notes, |text| text.push_str(summary.notes));
         row.is_faulty = summary.is_faulty;

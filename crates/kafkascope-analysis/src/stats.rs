@@ -16,7 +16,7 @@ use kafkascope_traffic::conversation::AnsweredRequest;
 
 pub use intervals::{Intervals, round_lengths};
 pub(crate) use part::Part;
-pub use part::{Interval, Traffic};
+pub use part::{Interval, ProxyTime, Traffic};
 
 use self::part::{Api, FlowKey};
 pub use crate::bounded::{Links, Name, Table};
@@ -53,6 +53,7 @@ pub struct Times {
     pub max_delay: Option<i64>,
     /// Sums of the queued, waited, delay and transfer times.
     pub totals: Option<[i64; 4]>,
+    pub in_proxy: ProxyTime,
     /// The shortest one.
     pub round_trip: Option<i64>,
 }
@@ -113,29 +114,36 @@ impl<'p> Statistics<'p> {
         let mut rows = Vec::with_capacity(part.flows.len());
         for (key, flow) in &part.flows {
             let traffic = flow.traffic;
-            self.total += traffic;
-            let (api, row) = self.apis.row(Self::api_name(catalog, key.api));
-            row.traffic += traffic;
-            let (broker, row) = self.brokers.row(flow.broker);
-            row.traffic += traffic;
+            let totals = (!key.is_copy).then(|| {
+                self.total += traffic;
+                [self.apis.row(Self::api_name(catalog, key.api)), self.brokers.row(flow.broker)].map(|(number, row)| {
+                    row.traffic += traffic;
+                    row.times.in_proxy += flow.proxy_time;
+                    number
+                })
+            });
             let (connection, row) = self.connections.row(key.connection);
-            rows.push((api, broker, connection));
+            rows.push((totals, connection));
             row.traffic += traffic;
             row.client = Some(flow.client);
             row.broker = Some(flow.broker);
             if let Some(client) = key.client {
                 let (client, known) = self.clients.named(part.names.get(client));
-                known.traffic += traffic;
-                known.is_replica |= flow.has_replication;
-                known.add_address(flow.client.ip());
-                known.add_version(catalog, key, traffic.requests > 0);
+                if !key.is_copy {
+                    known.traffic += traffic;
+                    known.is_replica |= flow.has_replication;
+                    known.add_address(flow.client.ip());
+                    known.add_version(catalog, key, traffic.requests > 0);
+                }
                 row.client_ids.add(client);
             }
         }
         for (flow, answered) in &part.answers {
-            if let Some((api, broker, connection)) = rows.get(*flow as usize) {
-                self.apis.at(*api).times.add(answered);
-                self.brokers.at(*broker).times.add(answered);
+            if let Some((totals, connection)) = rows.get(*flow as usize) {
+                if let Some([api, broker]) = totals {
+                    self.apis.at(*api).times.add(answered);
+                    self.brokers.at(*broker).times.add(answered);
+                }
                 self.connections.at(*connection).round_trip = answered.round_trip();
             }
         }
@@ -224,7 +232,7 @@ mod tests {
     #[test]
     fn order_of_apis_is_that_of_their_first_message() {
         let catalog = Catalog::builtin();
-        let flow = |key| FlowKey { connection: 1, client: Some(0), api: Api::Key(key), version: 2 };
+        let flow = |key| FlowKey { connection: 1, client: Some(0), api: Api::Key(key), version: 2, is_copy: false };
         let mut client = Client::default();
         for (key, is_requested) in [(1, false), (3, true), (1, true)] {
             client.add_version(&catalog, &flow(key), is_requested);

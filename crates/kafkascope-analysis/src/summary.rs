@@ -205,6 +205,7 @@ fn remarks(text: &mut String, message: &Message<'_, '_>) {
     }
     let is_earlier = message.answers_earlier_request();
     for (applies, remark) in [
+        (message.is_forwarded(), "forwarded"),
         (is_earlier, "requested before the capture"),
         (is_earlier && message.layout.marks.has(Marks::UNKNOWN_VERSION), "version guessed"),
         (message.inferred && message.follows_gap(), "after a gap"),

@@ -68,7 +68,13 @@ impl<'m> Survey<'m> {
         survey
     }
 
+    /// Without the second legs of proxies, which only repeat what clients do.
     pub fn connections(&self) -> impl Iterator<Item = &'m Connection> {
+        self.all_legs().filter(|known| !known.is_forwarded)
+    }
+
+    /// With them, for questions about the network.
+    pub fn all_legs(&self) -> impl Iterator<Item = &'m Connection> {
         self.all.iter().copied()
     }
 

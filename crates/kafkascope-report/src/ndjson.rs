@@ -176,6 +176,14 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
             out.extend_from_slice(b"\"outOfOrder\":true,");
         }
     }
+    if let Some(time) = message.proxy_time() {
+        out.extend_from_slice(b"\"proxyTimeMs\":");
+        out.extend_from_slice(units::exact_milliseconds(time).as_bytes());
+        out.push(b',');
+    }
+    if message.is_forwarded() {
+        out.extend_from_slice(b"\"forwarded\":true,");
+    }
     if let Some(expected) = message.expected_correlation {
         out.extend_from_slice(b"\"expectedCorrelationId\":");
         integer(out, expected);

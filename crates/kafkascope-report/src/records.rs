@@ -297,6 +297,7 @@ impl RecordLines<'_, '_> {
             text + " later"
         });
         let notes = [
+            message.is_forwarded().then(|| "forwarded".to_owned()),
             later,
             (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
             batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),

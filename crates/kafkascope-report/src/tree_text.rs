@@ -98,6 +98,12 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
             out.push_str(", out of order");
         }
     }
+    if let Some(time) = message.proxy_time() {
+        let _ = write!(out, ", {} ms in the proxy", exact_milliseconds(time));
+    }
+    if message.is_forwarded() {
+        out.push_str(", forwarded");
+    }
     if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
         let _ = write!(out, ", correlation id {correlation}, expected {expected}");
     }

@@ -19,6 +19,7 @@
 //!   the next frame starts, decoding goes on there; otherwise the next frame is searched for and marked as inferred.
 //!   If the bytes after that frame can't be the next one, the search goes on.
 //! - **Order**: messages are passed on in the order of their times, within a window (see `shared::order`).
+//! - **Proxies**: if both legs were captured, the messages of the second one are marked (see `legs`).
 //! - **Cost**: all detection work is paid for by received bytes, so it is linear in the input (see `detect`).
 //! - **Topic ids** get their [names](kafkascope_protocol::dissect::TopicNames) from proof (see `topics`).
 //! - **Opaque bytes** are decoded with facts from earlier messages on the connection
@@ -37,6 +38,7 @@ mod detect;
 mod endpoint;
 mod fetch_sessions;
 mod in_flight;
+mod legs;
 mod message;
 mod pool;
 mod proxy;

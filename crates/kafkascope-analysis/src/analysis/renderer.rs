@@ -127,7 +127,8 @@ impl<'p> AnalysisRenderer<'p> {
         part: &mut AnalysisPart<'p>,
     ) -> FaultSummary {
         if self.has_statistics {
-            part.counts.count(message, observation, &part.observations, self.interval);
+            let is_copy = message.is_forwarded() && !self.filter.as_deref().is_some_and(Filter::names_legs);
+            part.counts.count(message, observation, &part.observations, self.interval, is_copy);
         }
         let faults = FaultSummary::of(observation.fault.as_deref().map(std::slice::from_ref).unwrap_or_default());
         FaultSummary { faulty: faults.faulty || observation.has_corrupt_batch, ..faults }

@@ -203,7 +203,7 @@ impl Story<'_> {
         let selected: HashSet<_> =
             self.models.kafka_connections(true).iter().map(|it| (it.client, it.broker)).collect();
         let hosts: HashSet<_> = selected.iter().map(|(client, _)| client.ip()).collect();
-        for connection in survey.connections() {
+        for connection in survey.all_legs() {
             let (first, broker) = (self.events.len(), connection.broker);
             self.connection(connection);
             if let Some(error) = survey.icmp_error(connection) {

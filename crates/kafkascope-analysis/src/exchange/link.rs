@@ -27,6 +27,8 @@ pub struct Link {
     pub request: Option<u64>,
     /// Brokers don't answer Produce requests with `acks=0`.
     pub expects_response: bool,
+    /// See [`Message::is_forwarded`].
+    pub is_forwarded: bool,
     /// The conditions of the filter that it meets.
     pub conditions: Conditions,
     /// The topics and partitions that match them.
@@ -47,6 +49,7 @@ impl Link {
             broker: message.broker,
             request: message.request.map(|request| request.request),
             expects_response,
+            is_forwarded: message.is_forwarded(),
             conditions: Conditions::default(),
             elements: Elements::default(),
             has_error: false,

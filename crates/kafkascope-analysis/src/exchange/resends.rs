@@ -1,8 +1,8 @@
 //! Recognizes batches that a producer sends again.
 //!
 //! A batch is the same if it has the same producer, epoch, partition and first sequence number or, if the producer
-//! isn't idempotent, the same checksum. But a proxy on the client's host repeats batches too. It does so at once, and
-//! the original is answered afterwards, whereas a client has given up on the original.
+//! isn't idempotent, the same checksum. Forwarded requests are no resends. Nor are the copies of a proxy whose legs
+//! weren't paired: they follow at once, and the original is answered afterwards, whereas a client has given up on it.
 
 use std::net::SocketAddr;
 
@@ -52,14 +52,15 @@ const TIMEOUT: i64 = 500 * Time::MILLISECOND;
 pub(super) struct Resends {
     open: Recent<BatchId, Sent>,
     accepted: Recent<BatchId, Sent, { 1 << 14 }>,
-    /// Connections on which a proxy has forwarded requests.
-    proxies: Recent<ConnectionId, ()>,
 }
 
 impl Resends {
     /// Remembers the batches of a request. Returns the request that it repeats, and whether that is certain. If not, it
     /// is a resend only if the other one is lost.
     pub(super) fn request(&mut self, link: &Link) -> Option<(Resend, bool)> {
+        if link.is_forwarded {
+            return None;
+        }
         let Link { number: request, time, connection, broker, .. } = *link;
         let mut found = None;
         for batch in &link.batches {
@@ -74,7 +75,7 @@ impl Resends {
                 _ if before.connection == connection && !batch.is_numbered() => continue,
                 _ if before.connection == connection => true,
                 Fate::Accepted if batch.is_numbered() || after >= TIMEOUT && before.broker == broker => true,
-                Fate::Pending | Fate::Unknown if after >= TIMEOUT && self.proxies.get(&connection).is_none() => true,
+                Fate::Pending | Fate::Unknown if after >= TIMEOUT => true,
                 Fate::Pending => false,
                 Fate::Accepted | Fate::Unknown => continue,
             };
@@ -96,10 +97,6 @@ impl Resends {
                 self.accepted.insert(*batch, sent);
             }
         }
-    }
-
-    pub(super) fn note_proxy(&mut self, connection: ConnectionId) {
-        self.proxies.insert(connection, ());
     }
 
     pub(super) fn has_forgotten(&self) -> bool {

@@ -19,6 +19,7 @@ fn link(number: u64, side: Side, request: Option<u64>) -> Link {
         broker: (Ipv4Addr::LOCALHOST, 9092).into(),
         request,
         expects_response: true,
+        is_forwarded: false,
         conditions: Conditions::default(),
         elements: Elements::default(),
         has_error: false,
@@ -132,8 +133,8 @@ fn tells_proxies_from_clients_that_give_up() {
         assert_eq!(resends(with(900, || response(902, 1))), [900], "a broker that wakes up");
     }
     let slow_proxy = || {
-        let first = [send(1, 1, 5, 7), send(2, 2, 5, 7), response(3, 2), response(4, 1)];
-        first.into_iter().chain([send(5, 1, 5, 8), send(900, 2, 5, 8), response(901, 900), response(902, 5)]).collect()
+        let Item::Message(copy) = send(900, 2, 5, 8) else { unreachable!() };
+        vec![send(5, 1, 5, 8), item(Link { is_forwarded: true, ..copy.link }), response(901, 900), response(902, 5)]
     };
     assert!(resends(slow_proxy).is_empty());
 }

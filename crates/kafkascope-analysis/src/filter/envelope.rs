@@ -6,6 +6,10 @@ use kafkascope_traffic::conversation::Message;
 use super::Field;
 
 impl Field {
+    pub(crate) fn tells_legs_apart(&self) -> bool {
+        matches!(self, Self::Forwarded | Self::Connection)
+    }
+
     /// Durations are in nanoseconds.
     #[inline]
     pub(crate) fn number_in(&self, message: &Message<'_, '_>) -> Option<i64> {
@@ -24,6 +28,7 @@ impl Field {
             Self::Delay => request?.delay(),
             Self::Transfer => request?.transfer(),
             Self::RoundTrip => request?.round_trip(),
+            Self::ProxyTime => message.proxy_time(),
             _ => None,
         }
     }
@@ -33,6 +38,7 @@ impl Field {
         Some(match self {
             Self::Tls => message.tls.is_some(),
             Self::Replicated => message.is_replication(),
+            Self::Forwarded => message.is_forwarded(),
             Self::Gap => message.missing > 0 || message.follows_gap(),
             Self::Guessed => message.inferred,
             Self::Assumed => message.assumed_version.is_some(),

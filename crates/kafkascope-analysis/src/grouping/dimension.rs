@@ -171,7 +171,10 @@ impl Dimension {
     }
 
     fn is_of_connection(&self) -> bool {
-        use Field::{Address, Broker, Client, ClientId, Cluster, Connection, Software, Tls, User};
-        matches!(self.field, Address | Broker | Client | ClientId | Cluster | Connection | Software | Tls | User)
+        use Field::{Address, Broker, Client, ClientId, Cluster, Connection, Forwarded, Software, Tls, User};
+        matches!(
+            self.field,
+            Address | Broker | Client | ClientId | Cluster | Connection | Forwarded | Software | Tls | User
+        )
     }
 }

@@ -28,12 +28,13 @@ const MAX_WAITING: usize = 1 << 18;
 pub struct GroupingRenderer<'g, 'p> {
     grouping: &'g Grouping,
     decoding: DecodeOptions<'p>,
+    counts_forwarded: bool,
     nest: Nest,
 }
 
 impl<'g, 'p> GroupingRenderer<'g, 'p> {
-    pub(super) fn new(grouping: &'g Grouping, decoding: DecodeOptions<'p>) -> Self {
-        Self { grouping, decoding, nest: Nest::default() }
+    pub(super) fn new(grouping: &'g Grouping, decoding: DecodeOptions<'p>, counts_forwarded: bool) -> Self {
+        Self { grouping, decoding, counts_forwarded, nest: Nest::default() }
     }
 }
 
@@ -53,6 +54,9 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
         part: &mut GroupingPart,
         flush: Flush<'_>,
     ) -> FaultSummary {
+        if message.is_forwarded() && !self.counts_forwarded {
+            return FaultSummary::default();
+        }
         let (grouping, is_request) = (self.grouping, message.side() == Side::Request);
         let head = Head {
             index: message.index,

@@ -71,6 +71,8 @@ pub(super) struct Record {
     pub(super) stream_offset: u64,
     /// Number of bytes before the first missing one.
     pub(super) frame_length: u64,
+    /// It differs for each message, so the marks of the type don't have it.
+    pub(super) proxy_time: Option<i64>,
     /// Where its chunks end among those of the page.
     pub(super) chunks_end: u32,
 }

@@ -92,15 +92,15 @@ impl<'i, 'p> Indexer<'i, 'p> {
     fn read(&mut self, stop: &AtomicBool) {
         let mut packets = 0_u64;
         while !stop.load(Ordering::Relaxed) && !self.reading.messages.sink().has_failed() {
-            let step = self.reading.step();
-            match &step {
+            let done = self.reading.step();
+            match &done {
                 Step::Packet | Step::Waiting { .. } => {}
                 Step::Damage(damage) => {
-                    self.reading.messages.sink().index.state_mut().status.errors.push(damage.to_string())
+                    self.reading.messages.sink().index.state_mut().status.errors.push(damage.to_string());
                 }
                 Step::End => break,
             }
-            let is_waiting = matches!(step, Step::Waiting { .. });
+            let is_waiting = matches!(done, Step::Waiting { .. });
             if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
                 self.reading.messages.sink().publish(is_waiting);
                 self.update_status(false);
@@ -230,6 +230,7 @@ impl<'i, 'p> Writer<'i, 'p> {
 
     fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
         let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context, marks } = message.layout;
+        let marks = marks.with_proxy_time(None);
         let context = Some(context).filter(|context| !context.is_empty() && self.types.len() < MAX_TYPES);
         let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
         let is_token = message.kind == MessageKind::SaslToken;
@@ -238,7 +239,7 @@ impl<'i, 'p> Writer<'i, 'p> {
         let next = self.types.len() as u32;
         *self.types.entry(key).or_insert_with(|| {
             let layout =
-                MessageLayout { truncated: 0, context: context.copied().unwrap_or_default(), ..message.layout };
+                MessageLayout { truncated: 0, context: context.copied().unwrap_or_default(), marks, ..message.layout };
             self.index.state_mut().types.push(MessageType { layout, assumed: message.assumed_version, is_token });
             next
         })
@@ -286,8 +287,15 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             has_errors: false,
         };
         let message_type = self.message_type(message);
-        let frame_length = message.frame.len() as u64;
-        let record = Record { entry, message_type, stream_offset: message.stream_offset, frame_length, chunks_end: 0 };
+        let (frame_length, proxy_time) = (message.frame.len() as u64, message.proxy_time());
+        let record = Record {
+            entry,
+            message_type,
+            stream_offset: message.stream_offset,
+            frame_length,
+            proxy_time,
+            chunks_end: 0,
+        };
         self.current.push(record, message, &mut self.checker);
         if self.current.page.is_full() {
             self.finish_page();

@@ -194,6 +194,7 @@ const EMPTY_RECORD: Record = Record {
     message_type: 0,
     stream_offset: 0,
     frame_length: 0,
+    proxy_time: None,
     chunks_end: 0,
 };
 
@@ -333,7 +334,7 @@ impl Page {
 
 fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
     let mut round_trips = HashMap::new();
-    for Record { entry, .. } in records.iter_mut().filter(|record| record.entry.request.is_some()) {
+    for Record { entry, proxy_time, .. } in records.iter_mut().filter(|record| record.entry.request.is_some()) {
         let timing = &mut entry.timing;
         let last = round_trips.entry(entry.connection).or_insert(0);
         let round_trip = timing.round_trip.map_or(0, |time| time.get().cast_unsigned());
@@ -345,6 +346,7 @@ fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
             timing.waited != 0,
             timing.transfer != 0,
             round_trip != *last,
+            proxy_time.is_some(),
         ];
         let flags = codec.number(flags.into_iter().rev().fold(0, |flags, flag| flags << 1 | u64::from(flag)), 0);
         let mut number = |bit: u8, value: u64, expected| {
@@ -360,6 +362,8 @@ fn code_timings(codec: &mut impl Codec, records: &mut [Record]) {
         timing.transfer = number(4, timing.transfer.cast_unsigned(), 0).cast_signed();
         *last = number(5, round_trip, *last);
         timing.round_trip = NonZeroI64::new(last.cast_signed());
+        let microseconds = number(6, proxy_time.map_or(0, |time| time.cast_unsigned() / 1000 + 1), 0);
+        *proxy_time = microseconds.checked_sub(1).map(|time| time.cast_signed() * 1000);
     }
 }
 

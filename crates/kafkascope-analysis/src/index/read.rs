@@ -82,6 +82,7 @@ impl<'p> IndexedMessage<'p> {
         buffer.packets.sort_unstable();
         buffer.packets.dedup();
         (buffer.chunks, buffer.topics, buffer.names) = (self.chunks, self.topics, self.names);
+        let marks = self.message_type.layout.marks.with_proxy_time(self.record.proxy_time);
         Ok(Message {
             envelope: Envelope {
                 index: entry.index,
@@ -90,7 +91,7 @@ impl<'p> IndexedMessage<'p> {
                 client,
                 broker,
                 kind,
-                layout: MessageLayout { truncated: self.record.truncated(), ..self.message_type.layout },
+                layout: MessageLayout { truncated: self.record.truncated(), marks, ..self.message_type.layout },
                 assumed_version: self.message_type.assumed,
                 inferred: entry.inferred,
                 missing: entry.missing,

@@ -120,7 +120,7 @@ proptest! {
             };
             let frame_length = chunks.first().map_or(0, |chunk| chunk.end - chunk.start);
             let message_type = u32::from(is_response);
-            page.push(Record { entry, message_type, stream_offset, frame_length, chunks_end: 0 }, &chunks);
+            page.push(Record { entry, message_type, stream_offset, frame_length, proxy_time: None, chunks_end: 0 }, &chunks);
         }
         let packed = Packer::new().pack(&mut page.clone());
         prop_assert_eq!(packed.unpack(&types()), page);
@@ -160,7 +160,10 @@ fn small_messages_take_few_bytes() {
         let (start, end) = (stream_offset, stream_offset + 90);
         let chunk =
             Chunk { start, end, packet: 500 + index, time: entry.time, place, tls_record: 0, follows_gap: false };
-        page.push(Record { entry, message_type, stream_offset, frame_length: 90, chunks_end: 0 }, &[chunk]);
+        page.push(
+            Record { entry, message_type, stream_offset, frame_length: 90, proxy_time: None, chunks_end: 0 },
+            &[chunk],
+        );
         stream_offset += if is_response { 90 } else { 0 };
         offset += 90 + 82;
     }

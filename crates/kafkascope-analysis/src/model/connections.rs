@@ -36,6 +36,8 @@ pub struct Connection {
     pub other_protocol: Option<&'static str>,
     /// The server closed it without an answer to that protocol, as brokers do.
     pub is_turned_away: bool,
+    /// It is the second leg of a proxy. No other model gets its messages.
+    pub is_forwarded: bool,
     /// The protocol in which the server answered a Kafka request.
     pub other_server: Option<&'static str>,
     pub client_id: Option<Symbol>,
@@ -104,6 +106,7 @@ impl Connection {
             transport: None,
             other_protocol: None,
             is_turned_away: false,
+            is_forwarded: false,
             other_server: None,
             client_id: None,
             software: None,
@@ -464,6 +467,13 @@ impl Connections {
         }
         if is_first {
             self.speakers.row(message.broker);
+        }
+    }
+
+    pub(super) fn forwarded(&mut self, message: &Observation<'_>) {
+        self.message(message);
+        if let Some(known) = self.entry(message.connection, message.client, message.broker) {
+            known.is_forwarded = true;
         }
     }
 

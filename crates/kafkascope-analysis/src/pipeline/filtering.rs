@@ -56,7 +56,7 @@ impl<'p> Tracker<'p> {
         let is_shared = |field: &Field| {
             use Field::{Address, Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
             matches!(field, Address | Api | Broker | Client | ClientId | Connection | CorrelationId | Tls | Version)
-                || *field == Field::Replicated
+                || matches!(field, Field::Replicated | Field::Forwarded)
         };
         let connections = ConnectionConditions::new(filter);
         Self {

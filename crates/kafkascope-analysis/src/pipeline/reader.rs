@@ -135,7 +135,7 @@ impl<'q, 'p> Reader<'q, 'p> {
         let summary = session.sink().finish()?;
         let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
         let (messages, proxies) = (session.counters(), session.proxies());
-        let drops = captures.drops();
+        let (drops, forwarded) = (captures.drops(), session.forwarded());
         let collector = session.sink();
         let (stopped_early, unavailable) = (!collector.wants_more(), collector.selection.missing());
         let no_match = collector.explain_no_match();
@@ -148,6 +148,7 @@ impl<'q, 'p> Reader<'q, 'p> {
             messages,
             tls,
             proxies,
+            forwarded,
             drops,
             stopped_early,
             unavailable,

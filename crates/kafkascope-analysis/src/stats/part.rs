@@ -41,6 +41,28 @@ impl AddAssign for Traffic {
     }
 }
 
+/// The time that exchanges have spent in a proxy, in nanoseconds.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct ProxyTime {
+    count: i64,
+    sum: i64,
+    pub max: Option<i64>,
+}
+
+impl ProxyTime {
+    pub fn mean(&self) -> Option<i64> {
+        self.sum.checked_div(self.count)
+    }
+}
+
+impl AddAssign for ProxyTime {
+    fn add_assign(&mut self, other: Self) {
+        self.count += other.count;
+        self.sum = self.sum.saturating_add(other.sum);
+        self.max = self.max.max(other.max);
+    }
+}
+
 /// Key for counting messages. Other tables are derived from these counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct FlowKey {
@@ -49,6 +71,8 @@ pub(super) struct FlowKey {
     pub(super) client: Option<u32>,
     pub(super) api: Api,
     pub(super) version: i16,
+    /// The messages are forwarded, and only count for their connection.
+    pub(super) is_copy: bool,
 }
 
 /// An API key, or why there is none.
@@ -65,6 +89,7 @@ pub(super) struct Flow {
     pub(super) broker: SocketAddr,
     pub(super) traffic: Traffic,
     pub(super) has_replication: bool,
+    pub(super) proxy_time: ProxyTime,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -130,6 +155,7 @@ impl Part {
         observation: &Observation<'_>,
         observations: &Observations<'_>,
         interval: Option<i64>,
+        is_copy: bool,
     ) {
         let (api, id) = (Api::of(message), self.names.add(message.client_id().map(ClientId::for_storage)));
         let client = (!message.has_unknown_client()).then_some(id);
@@ -137,7 +163,7 @@ impl Part {
         let mut codes: Vec<(i64, bool)> = errors.map(|(_, error)| (error.int(), error.is_routine())).collect();
         codes.sort_unstable();
         codes.dedup();
-        for (code, is_routine) in codes.iter().copied() {
+        for (code, is_routine) in codes.iter().copied().filter(|_| !is_copy) {
             *self.errors.entry(ErrorKey { code, is_routine, client, api }).or_default() += 1;
         }
         if message.key() == Some(ApiKey::API_VERSIONS) {
@@ -160,8 +186,8 @@ impl Part {
             bytes: message.size(),
         };
         let version = message.version().unwrap_or(-1);
-        self.add(message, FlowKey { connection: message.connection.0, client, api, version }, traffic);
-        if let Some(length) = interval {
+        self.add(message, FlowKey { connection: message.connection.0, client, api, version, is_copy }, traffic);
+        if let Some(length) = interval.filter(|_| !is_copy) {
             let interval = self.intervals.entry(message.time.nanoseconds().div_euclid(length)).or_default();
             interval.traffic += traffic;
             let delay = message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0);
@@ -186,9 +212,18 @@ impl Part {
         let flow = self.flows.entry(key);
         let number = flow.index() as u32;
         let (client, broker) = (message.client, message.broker);
-        let flow = flow.or_insert_with(|| Flow { client, broker, traffic: Traffic::default(), has_replication: false });
+        let flow = flow.or_insert_with(|| Flow {
+            client,
+            broker,
+            traffic: Traffic::default(),
+            has_replication: false,
+            proxy_time: ProxyTime::default(),
+        });
         flow.traffic += traffic;
         flow.has_replication |= message.is_replication();
+        if let Some(time) = message.proxy_time() {
+            flow.proxy_time += ProxyTime { count: 1, sum: time, max: Some(time) };
+        }
         self.answers.extend(message.request.map(|answered| (number, answered)));
     }
 }

@@ -41,8 +41,7 @@ pub(super) fn all<'m>(survey: &Survey<'m>) -> Vec<Lookup<'m>> {
     let advertised = models.cluster.advertised.rows().map(|((host, _), _)| models.names.bytes(*host)).chain(listeners);
     let advertised: HashSet<Vec<u8>> =
         advertised.map(|it| it.strip_suffix(b".").unwrap_or(it).to_ascii_lowercase()).collect();
-    let opened: BTreeSet<(IpAddr, Time)> =
-        survey.connections().map(|known| (known.broker.ip(), known.opened())).collect();
+    let opened: BTreeSet<(IpAddr, Time)> = survey.all_legs().map(|known| (known.broker.ip(), known.opened())).collect();
     let leads_to_broker = |run: &Run| {
         let until = run.first.time.after(SOON);
         run.answer.iter().flatten().any(|it| opened.range((*it, run.first.time)..=(*it, until)).next().is_some())

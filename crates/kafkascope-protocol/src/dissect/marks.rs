@@ -2,36 +2,59 @@
 
 /// A set of facts about a message that don't affect how it is decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub struct Marks(u8);
+pub struct Marks {
+    flags: u8,
+    /// In microseconds, plus one; 0 if there is none.
+    proxy_time: u32,
+}
 
 impl Marks {
     /// The empty set.
-    pub const NONE: Self = Self(0);
+    pub const NONE: Self = Self::of(0);
     /// A request of a broker or controller that follows another one's log, or the response to it.
-    pub const REPLICATION: Self = Self(1);
+    pub const REPLICATION: Self = Self::of(1);
     /// The start of the message had to be searched for, but its neighbors or its request confirm it.
-    pub const CONFIRMED: Self = Self(1 << 1);
+    pub const CONFIRMED: Self = Self::of(1 << 1);
     /// A response to a request that was sent before the capture began.
-    pub const EARLIER_REQUEST: Self = Self(1 << 2);
+    pub const EARLIER_REQUEST: Self = Self::of(1 << 2);
     /// A response without a request, on a connection that doesn't show which client id it is for.
-    pub const UNKNOWN_CLIENT: Self = Self(1 << 3);
+    pub const UNKNOWN_CLIENT: Self = Self::of(1 << 3);
     /// A response without a request that several versions of its API encode alike.
-    pub const UNKNOWN_VERSION: Self = Self(1 << 4);
+    pub const UNKNOWN_VERSION: Self = Self::of(1 << 4);
     /// The stream ends within the message. None of the bytes before that are missing.
-    pub const UNFINISHED: Self = Self(1 << 5);
+    pub const UNFINISHED: Self = Self::of(1 << 5);
     /// The message was still being sent when a capture of running connections ended.
-    pub const CUT_BY_END: Self = Self(1 << 6);
+    pub const CUT_BY_END: Self = Self::of(1 << 6);
+    /// A proxy's copy of a request that is also in the capture, or the response to that copy.
+    pub const FORWARDED: Self = Self::of(1 << 7);
+
+    const fn of(flags: u8) -> Self {
+        Self { flags, proxy_time: 0 }
+    }
 
     /// Whether any of these marks is set.
     #[inline]
     pub fn has(self, marks: Self) -> bool {
-        self.0 & marks.0 != 0
+        self.flags & marks.flags != 0
     }
 
     /// Adds marks if a condition holds.
     #[inline]
     #[must_use]
     pub fn with(self, marks: Self, condition: bool) -> Self {
-        if condition { Self(self.0 | marks.0) } else { self }
+        if condition { Self { flags: self.flags | marks.flags, ..self } } else { self }
+    }
+
+    /// For a response that a proxy has passed on: the nanoseconds that the exchange spent in it.
+    #[inline]
+    pub fn proxy_time(self) -> Option<i64> {
+        self.proxy_time.checked_sub(1).map(|microseconds| i64::from(microseconds) * 1000)
+    }
+
+    /// Sets [`Marks::proxy_time`], in whole microseconds. More than 71 minutes count as unknown.
+    #[inline]
+    #[must_use]
+    pub fn with_proxy_time(self, nanoseconds: Option<i64>) -> Self {
+        Self { proxy_time: nanoseconds.and_then(|time| u32::try_from(time / 1000 + 1).ok()).unwrap_or(0), ..self }
     }
 }

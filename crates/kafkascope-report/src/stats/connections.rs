@@ -47,11 +47,12 @@ pub(super) static COLUMNS: &[Column] = &[
     column("certificate_expires", "Certificate expires", 13),
     column("library", "Library", 15),
     column("user", "User", 14),
+    column("leg", "Leg", 3),
 ];
 
 /// The details of a connection, in groups that belong together.
 static DETAILS: [&[&str]; 6] = [
-    &["client", "broker", "client_id", "library", "user"],
+    &["client", "broker", "client_id", "library", "user", "leg"],
     &["requests", "responses", "errors", "bytes"],
     &["opened", "start", "syns", "duration_ms", "longest_idle_ms", "end", "closed_by"],
     &["client_bytes", "broker_bytes", "rtt_ms", "client_rtt_ms"],
@@ -231,6 +232,7 @@ impl Tables<'_, '_> {
         row.extend(or_null(tls.map(|tls| self.handshake(tls))));
         row.push(text(connection.client_library(&self.models.names).map(Library::name)));
         row.push(connection.user.map_or(Cell::Null, |user| self.name(user)));
+        row.push(text(connection.is_forwarded.then_some("forwarded")));
         row
     }
 

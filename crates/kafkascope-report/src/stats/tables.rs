@@ -62,6 +62,8 @@ macro_rules! traffic_columns {
             column("delay_total_ms", "Total delay", DETAIL + 2),
             column("transfer_total_ms", "Total transfer", DETAIL + 3),
             column("rtt_ms", "RTT", DETAIL + 4),
+            column("proxy_mean_ms", "In proxy", 5),
+            column("proxy_max_ms", "Max in proxy", DETAIL + 5),
             $($last,)?
         ]
     };
@@ -307,6 +309,7 @@ fn by_traffic<K, const LIMIT: usize>(
         row.push(duration(times.max_delay));
         row.extend(times.totals.map_or([None; 4], |totals| totals.map(Some)).map(duration));
         row.push(duration(times.round_trip));
+        row.extend([times.in_proxy.mean(), times.in_proxy.max].map(duration));
         row.extend(last(name));
         row
     };

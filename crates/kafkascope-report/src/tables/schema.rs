@@ -181,6 +181,10 @@ const DELAY: Column = of(Side::Response, "delay_ms", ColumnType::Float, |row| ti
 const TRANSFER: Column =
     of(Side::Response, "transfer_ms", ColumnType::Float, |row| time(row, AnsweredRequest::transfer));
 const RTT: Column = of(Side::Response, "rtt_ms", ColumnType::Float, |row| time(row, AnsweredRequest::round_trip));
+const FORWARDED: Column = column("forwarded", ColumnType::Flag, |row| CellRef::Flag(row.message.is_forwarded()));
+const PROXY_TIME: Column = of(Side::Response, "proxy_time_ms", ColumnType::Float, |row| {
+    row.message.proxy_time().map_or(CellRef::Null, milliseconds)
+});
 const ABORTED: Column = column("aborted", ColumnType::Flag, |row| CellRef::flag(row.batch.history.is_aborted));
 
 fn code<'r>(row: &Row<'r, '_>, enumeration: &str, code: Option<i64>) -> CellRef<'r> {
@@ -258,6 +262,8 @@ static MESSAGES: &[Column] = &[
     DELAY,
     TRANSFER,
     RTT,
+    FORWARDED,
+    PROXY_TIME,
 ];
 
 static EXCHANGES: &[Column] = &[
@@ -293,6 +299,8 @@ static EXCHANGES: &[Column] = &[
     DELAY,
     TRANSFER,
     RTT,
+    FORWARDED,
+    PROXY_TIME,
 ];
 
 static BATCHES: &[Column] = &[
@@ -325,6 +333,7 @@ static BATCHES: &[Column] = &[
     }),
     column("faults", ColumnType::Int, |row| CellRef::count(row.batch.faults)),
     ABORTED,
+    FORWARDED,
 ];
 
 static RECORDS: &[Column] = &[
@@ -364,6 +373,7 @@ static RECORDS: &[Column] = &[
     unless_plain("value_note", ColumnType::Text, |row| CellRef::text(row.record.value_decoded.note.as_ref())),
     unless_plain("key_readable", ColumnType::Text, |row| readable(&row.record.key_decoded)),
     unless_plain("value_readable", ColumnType::Text, |row| readable(&row.record.value_decoded)),
+    FORWARDED,
 ];
 
 impl Table {

@@ -21,6 +21,7 @@ pub(crate) struct StoredRow {
 #[derive(Debug, Clone, Copy)]
 enum Stored {
     Null,
+    Flag(bool),
     Int(i64),
     Float(f64),
     Time(i64),
@@ -42,6 +43,7 @@ impl StoredRow {
         let body_length = if start.is_some() { 0 } else { body.len() };
         let (mut text, mut topics) = (String::with_capacity(TYPICAL_TEXT + body_length), Vec::new());
         let store = |cell| match cell {
+            CellRef::Flag(flag) => Stored::Flag(flag),
             CellRef::Int(number) => Stored::Int(number),
             CellRef::Float(number) => Stored::Float(number),
             CellRef::Time(time) => Stored::Time(time),
@@ -74,6 +76,7 @@ impl StoredRow {
     pub(crate) fn get(&self, column: usize) -> CellRef<'_> {
         match self.cells.get(column).copied().unwrap_or(Stored::Null) {
             Stored::Null => CellRef::Null,
+            Stored::Flag(flag) => CellRef::Flag(flag),
             Stored::Int(number) => CellRef::Int(number),
             Stored::Float(number) => CellRef::Float(number),
             Stored::Time(time) => CellRef::Time(time),

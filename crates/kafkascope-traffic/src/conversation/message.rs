@@ -309,6 +309,18 @@ impl<'a> Message<'a, '_> {
         self.layout.marks.has(Marks::REPLICATION)
     }
 
+    /// Whether it is between a proxy and the broker, and the capture also has the client's connection to that proxy.
+    #[inline]
+    pub fn is_forwarded(&self) -> bool {
+        self.layout.marks.has(Marks::FORWARDED)
+    }
+
+    /// For a response from a proxy: by how many nanoseconds its latency exceeds that of the forwarded exchange.
+    #[inline]
+    pub fn proxy_time(&self) -> Option<i64> {
+        self.layout.marks.proxy_time()
+    }
+
     /// Whether its start or API was inferred, and nothing has confirmed that.
     #[inline]
     pub fn is_doubtful(&self) -> bool {

@@ -4,6 +4,7 @@ use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::assembler::MessageAssembler;
+use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{Captures, LinkType, Names, Notice, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool};
@@ -205,6 +206,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.streams.counters()
     }
 
+    /// Number of [forwarded](super::Message::is_forwarded) messages.
+    pub fn forwarded(&self) -> u64 {
+        self.streams.sink().sink().shared.order.legs.forwarded
+    }
+
     /// TLS counts.
     pub fn tls(&self) -> TlsCounters {
         self.streams.sink().counters()
@@ -242,14 +248,14 @@ impl DynamicReader<'_, '_> {
 
     fn release(&mut self) {
         self.reassembler.start_streams(&mut self.streams);
-        self.shared().release_all();
+        self.shared().release_all(Urgency::Stalled);
     }
 
     fn process_rest(&mut self) {
         self.segments.finish();
         self.reassembler.finish(&mut self.streams);
         self.tls_stage().finish();
-        self.shared().release_all();
+        self.shared().release_all(Urgency::Now);
         let Shared { cluster_learner, topics, .. } = self.shared();
         cluster_learner.finish(topics);
     }

@@ -8,7 +8,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     // The attempts of all hosts, by broker and by the time when it was back.
     let (mut outages, min) = (Ordered::default(), cx.seconds());
     // A machine whose broker has stopped answers with a RST, and a router without it with "host unreachable".
-    let errors = cx.survey.connections().filter_map(|it| Some((it.broker, cx.survey.icmp_error(it)?)));
+    let errors = cx.survey.all_legs().filter_map(|it| Some((it.broker, cx.survey.icmp_error(it)?)));
     let rejections: HashMap<_, _> =
         errors.filter(|(_, it)| matches!(it.reason, "port unreachable" | "administratively prohibited")).collect();
     for attempts in &cx.survey.attempts {

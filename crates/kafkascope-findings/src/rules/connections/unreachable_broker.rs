@@ -12,16 +12,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let (name, _) = listed.entry((address_of(cx.bytes(*host)), *port)).or_insert((Some(*host), responses));
         name.take_if(|name| name != host);
     }
-    let reached = cx.survey.connections().filter(|known| !known.has_failed());
+    let reached = cx.survey.all_legs().filter(|known| !known.has_failed());
     let reached: HashSet<_> = reached.map(|known| (known.client.is_ipv6(), known.broker.port())).collect();
     let working =
-        cx.survey.connections().filter(|known| progress(known) > Progress::None && known.closed_by_broker().is_none());
+        cx.survey.all_legs().filter(|known| progress(known) > Progress::None && known.closed_by_broker().is_none());
     let ports: HashMap<_, _> = working.map(|known| (known.broker.ip(), known.broker.port())).collect();
-    let errors: HashMap<_, _> = cx
-        .survey
-        .connections()
-        .filter_map(|it| Some(((it.client.ip(), it.broker), cx.survey.icmp_error(it)?)))
-        .collect();
+    let errors: HashMap<_, _> =
+        cx.survey.all_legs().filter_map(|it| Some(((it.client.ip(), it.broker), cx.survey.icmp_error(it)?))).collect();
     for attempts in &cx.survey.attempts {
         let Attempts { path: (host, broker), lost, back, syns, is_blocked, is_refused, .. } = *attempts;
         let by_address = listed.get(&(Some(broker.ip()), broker.port().into()));

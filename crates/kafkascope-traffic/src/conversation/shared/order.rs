@@ -5,8 +5,10 @@
 //! Otherwise they pass through. Messages get their final numbers here.
 //!
 //! The messages of a stream keep their order, and a response never comes before its request.
+//!
+//! Once in order, messages wait in a second queue while [`Legs`] can't tell yet whether a proxy has forwarded one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU64;
 
 use foldhash::HashMap;
@@ -15,6 +17,7 @@ use kafkascope_protocol::protocol::Side;
 
 use super::{MessageSink, Shared};
 use crate::conversation::connection_event::ConnectionEvent;
+use crate::conversation::legs::{Examined, Legs, Urgency};
 use crate::conversation::message::{Envelope, Message, OwnedMessage, Unanswered};
 use crate::holds::Holds;
 use crate::stream::ConnectionId;
@@ -44,10 +47,14 @@ pub(in crate::conversation) struct Order<'p> {
     jitter: i64,
     /// By time and arrival.
     held: BTreeMap<(Time, u64), Held<'p>>,
+    /// What is in order, from the first message of a connection that may be the second leg of a proxy.
+    undecided: VecDeque<(Time, Held<'p>, Option<Examined>)>,
+    pub(in crate::conversation) legs: Legs,
     arrivals: u64,
+    /// Of both queues.
     size: usize,
-    /// The key of the last message, if it was held back.
-    last: Option<(Time, u64)>,
+    /// The position of the last message, if it was held back.
+    last: Option<Time>,
     /// Number of messages that were passed on, and their latest time.
     passed: u64,
     latest: Option<Time>,
@@ -97,7 +104,7 @@ impl Held<'_> {
 
 impl<'p> Order<'p> {
     pub(in crate::conversation) fn is_empty(&self) -> bool {
-        self.held.is_empty()
+        self.held.is_empty() && self.undecided.is_empty()
     }
 
     /// Messages that are found from now on are not older than this.
@@ -111,11 +118,10 @@ impl<'p> Order<'p> {
             .filter(|_| self.is_enabled)
     }
 
-    fn hold(&mut self, position: Time, item: Held<'p>) -> (Time, u64) {
+    fn hold(&mut self, position: Time, item: Held<'p>) {
         self.arrivals += 1;
         self.size += item.size();
         self.held.insert((position, self.arrivals), item);
-        (position, self.arrivals)
     }
 
     /// Passes a message on, or holds it back. Its number is provisional. Returns whether it is out of order.
@@ -127,11 +133,24 @@ impl<'p> Order<'p> {
     ) -> bool {
         self.last = None;
         if !self.held.is_empty() || self.watermark().is_some_and(|watermark| watermark < message.time) {
-            self.hold_message(message);
+            let (position, item) = self.copy(message);
+            self.hold(position, item);
             return false;
         }
-        if message.side() == Side::Response && !self.connections.is_empty() {
+        let examined = if self.is_enabled { self.legs.examine(message) } else { None };
+        if !self.undecided.is_empty()
+            || examined.is_some() && self.legs.is_undecided(message.connection, message.time, Urgency::None)
+        {
+            let (position, item) = self.copy(message);
+            self.size += item.size();
+            self.undecided.push_back((position, item, examined));
+            return false;
+        }
+        if examined.is_some() || message.side() == Side::Response && !self.connections.is_empty() {
             let mut message = *message;
+            if let Some(examined) = &examined {
+                self.legs.mark(&mut message.envelope, examined);
+            }
             self.renumber(&mut message.envelope);
             let is_over = |moved: &Moved| moved.requests.is_empty() && moved.answered.0 == moved.answered.1;
             if self.connections.get(&message.connection).is_some_and(is_over) {
@@ -144,8 +163,9 @@ impl<'p> Order<'p> {
         self.pass(message.time)
     }
 
+    /// Copies a message that has to wait, and returns its position.
     #[cold]
-    fn hold_message(&mut self, message: &Message<'_, 'p>) {
+    fn copy(&mut self, message: &Message<'_, 'p>) -> (Time, Held<'p>) {
         let moved = self.connections.entry(message.connection).or_default();
         let request = message.request.and_then(|request| moved.requests.get(&request.request));
         let earliest = request.map(|request| request.position);
@@ -155,7 +175,8 @@ impl<'p> Order<'p> {
         };
         let position = earliest.max(*until).map_or(message.time, |earliest| earliest.max(message.time));
         *until = Some(position);
-        self.last = Some(self.hold(position, Held::Message(Box::new(message.into()))));
+        self.last = Some(position);
+        (position, Held::Message(Box::new(message.into())))
     }
 
     /// Counts a message that is passed on. Returns whether it is out of order.
@@ -188,7 +209,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
     /// Notes that the last message awaits a response. Returns its tag, unless it is held back.
     #[inline]
     pub(in crate::conversation) fn await_response(&mut self, connection: ConnectionId, number: u64) -> u64 {
-        let Some((position, _)) = self.order.last else { return self.sink.request_tag() };
+        let Some(position) = self.order.last else { return self.sink.request_tag() };
         let requests = &mut self.order.connections.entry(connection).or_default().requests;
         requests.insert(number, MovedRequest { position, number, tag: 0 });
         0
@@ -219,7 +240,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
     /// Adds something that follows all messages so far.
     fn add(&mut self, item: Held<'p>) {
         let position = self.order.newest;
-        if self.order.held.is_empty() && self.order.watermark().is_none() {
+        if self.order.is_empty() && self.order.watermark().is_none() {
             self.release_one(position, item);
         } else {
             self.order.hold(position, item);
@@ -237,7 +258,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
         } else if age <= MAX_JITTER {
             self.order.jitter = self.order.jitter.max(2 * age);
         } else {
-            self.release_all();
+            self.release_all(Urgency::Now);
             self.counters.out_of_order += u64::from(self.order.latest.take().is_some());
             (self.order.newest, self.order.floor) = (time, None);
         }
@@ -247,29 +268,56 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
     #[inline]
     pub(in crate::conversation) fn release(&mut self, reassembly: Option<Time>) {
         self.order.reassembly = reassembly;
-        if !self.order.held.is_empty() {
+        if !self.order.is_empty() {
             let watermark = self.order.watermark();
-            self.release_while(|_, position| watermark.is_none_or(|watermark| position <= watermark));
+            self.release_while(Urgency::None, |_, position| watermark.is_none_or(|watermark| position <= watermark));
         }
     }
 
-    pub(in crate::conversation) fn release_all(&mut self) {
-        self.release_while(|_, _| true);
+    pub(in crate::conversation) fn release_all(&mut self, urgency: Urgency) {
+        self.release_while(urgency, |_, _| true);
     }
 
     /// Gives up waiting for the oldest data if the window is full.
     #[inline]
     pub(in crate::conversation) fn make_room(&mut self) {
         if self.order.size > WINDOW {
-            self.release_while(|size, _| size > WINDOW / 2);
+            self.release_decided(Urgency::Now);
+        }
+        if self.order.size > WINDOW {
+            self.release_while(Urgency::None, |size, _| size > WINDOW / 2);
             self.order.floor =
                 self.order.held.first_key_value().map(|((time, _), _)| *time).or(Some(self.order.newest));
         }
     }
 
-    fn release_while(&mut self, is_due: impl Fn(usize, Time) -> bool) {
+    fn release_while(&mut self, urgency: Urgency, is_due: impl Fn(usize, Time) -> bool) {
         while let Some(first) = self.order.held.first_entry().filter(|first| is_due(self.order.size, first.key().0)) {
             let ((position, _), item) = first.remove_entry();
+            let examined = match &item {
+                Held::Message(message) => self.order.legs.examine(&message.borrow(&self.topics, &self.names)),
+                Held::End(connection) => {
+                    self.order.legs.close(*connection);
+                    None
+                }
+                _ => None,
+            };
+            self.order.undecided.push_back((position, item, examined));
+            self.release_decided(Urgency::None);
+        }
+        self.release_decided(urgency);
+    }
+
+    fn release_decided(&mut self, urgency: Urgency) {
+        // Proof may be among the messages that still wait for their order.
+        let now = self.order.held.first_key_value().map_or(self.order.newest, |((time, _), _)| *time);
+        while let Some((position, mut item, examined)) = self.order.undecided.pop_front() {
+            if let (Held::Message(message), Some(found)) = (&mut item, &examined) {
+                if self.order.legs.is_undecided(message.envelope.connection, now, urgency) {
+                    return self.order.undecided.push_front((position, item, examined));
+                }
+                self.order.legs.mark(&mut message.envelope, found);
+            }
             self.order.size -= item.size();
             self.release_one(position, item);
         }
@@ -288,7 +336,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
                 let Some(moved) = order.connections.get_mut(&connection) else { return };
                 if let Some(request) = moved.requests.get_mut(&provisional) {
                     (request.number, request.tag) = (order.passed, sink.request_tag());
-                    if moved.requests.len() > MAX_REQUESTS && order.held.is_empty() {
+                    if moved.requests.len() > MAX_REQUESTS && order.held.is_empty() && order.undecided.is_empty() {
                         moved.requests.pop_first();
                     }
                 }
@@ -299,7 +347,10 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
             }
             Held::Connection(event) => sink.connection(&event),
             Held::Comment(packet, text) => sink.comment(packet, &text),
-            Held::End(connection) => drop(order.connections.remove(&connection)),
+            Held::End(connection) => {
+                order.connections.remove(&connection);
+                order.legs.forget(connection);
+            }
         }
     }
 }
