@@ -168,3 +168,42 @@ fn gaps_and_equal_records_are_no_losses_or_duplicates() {
         assert_eq!(described(&[], name)["partitions"][0]["duplicates"], 0);
     }
 }
+
+fn words(arguments: &[&str], name: &str) -> String {
+    run(arguments, name).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn two_groups_with_one_client_id_are_two_readers() {
+    let found = described(&[], "describe/two-groups");
+    for group in ["billing", "audit"] {
+        let readers =
+            || rows(&found["partitions"]).flat_map(|it| rows(&it["readers"])).filter(|it| it["group"] == group);
+        let sum = |key: &str| readers().map(|it| it[key].as_u64().unwrap()).sum::<u64>();
+        assert_eq!((sum("fetched"), sum("fetched_again")), (300, 0), "{group}");
+    }
+}
+
+#[test]
+fn an_inferred_name_is_marked_and_not_exported() {
+    let name = "describe/fetch-by-id";
+    let text = words(&["describe", "--topic", "reviews"], name);
+    assert!(text.contains("reads reviews (name inferred, ") && text.contains("review-service: 87 fetched"), "{text}");
+    let found = described(&["--topic", "reviews"], name);
+    let id = found["partitions"][0]["inferred_topic_id"].as_str().unwrap();
+    assert_eq!(described(&[&format!("--topic={id}")], name), found);
+    for command in [&["check"][..], &["stats"], &["stats", "--by", "group"]] {
+        assert!(words(command, name).contains(&format!("Inferred from fetches and commits: topic {id} is reviews")));
+    }
+    let fetches = run(&["export", "-f", &format!("topic in {{reviews, {id}}} api=Fetch type=request")], name);
+    assert!(fetches.contains(id) && !fetches.contains("reviews"));
+}
+
+#[test]
+fn failed_connections_belong_to_their_host_and_count_once() {
+    let text = words(&["describe", "--client", "search"], "describe/bystander");
+    let (own, of_host) = text.split_once(" host ").unwrap();
+    assert!(!own.contains("couldn't") && of_host.contains("couldn't connect to 10.82.0.61"), "{text}");
+    let text = words(&["check"], "describe/repeated-syns");
+    assert!(text.contains("tried 3 times") && text.contains("with 24 SYN packets"), "{text}");
+}

@@ -134,6 +134,7 @@ impl<'p> Report<'p> for Analysis<'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
+        self.follower.infer_topics();
         self.follower.unite_topics();
         Ok(())
     }

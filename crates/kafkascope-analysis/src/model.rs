@@ -208,9 +208,6 @@ impl Models {
                 self.memberships.change(event);
                 self.clients.change(event);
             }
-            if needs.details {
-                self.memberships.assign(event);
-            }
             listener.group(event);
         };
         let Some(response) = response else { return self.groups.request(request, &mut notify) };
@@ -224,7 +221,7 @@ impl Models {
             self.memberships.response(request, response);
         }
         if needs.details {
-            self.memberships.commit(request, response);
+            self.memberships.commit(request, response, &mut self.ledger.owners);
         }
     }
 
@@ -353,13 +350,19 @@ impl<'p> Follower<'p> {
         part.size = 0;
     }
 
+    /// Names the topic ids for which the fetches and commits of a client leave only one possibility.
+    pub fn infer_topics(&mut self) {
+        for (id, name) in self.models.ledger.infer_topics(&self.models.names) {
+            self.models.names.infer(id, name);
+        }
+    }
+
     /// Adds what was counted under the id of a topic before its name was known to the rest of that topic.
     pub fn unite_topics(&mut self) {
         let successors = self.models.names.successors();
         if !successors.is_empty() {
             let united = |topic| successors.get(&topic).copied().unwrap_or(topic);
             self.models.ledger.unite(united);
-            self.models.memberships.unite(united);
             self.models.cluster.leaders.unite(united);
         }
     }

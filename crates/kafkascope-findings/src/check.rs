@@ -91,7 +91,10 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
     let mut cases = Cases { info: &rule.info, all: Vec::new() };
     (rule.find)(&Context { rule: rule.info.name, ..*cx }, &mut cases);
     let mut kept = Ordered::<_, Case>::default();
-    for (position, case) in cases.all.into_iter().enumerate() {
+    for (position, mut case) in cases.all.into_iter().enumerate() {
+        for topic in case.subject.topic.iter_mut().chain(&mut case.also.topic).chain(&mut case.topics) {
+            *topic = cx.names.united(*topic);
+        }
         let rank = |case: &Case| (case.tally.is_selected, case.rank);
         match kept.entry(case.rank.map(|_| (case.subject, cx.cluster_of(&case))).ok_or(position)) {
             Entry::Occupied(known) if rank(known.get()) >= rank(&case) => {}

@@ -115,6 +115,15 @@ impl Finding {
             let place = names.in_cluster(cx.cluster_of(case));
             summary.extend(place.strip_prefix(' ').map(|place| format!(" ({place})")));
         }
+        let inferred = case.subject.topic.or(case.also.topic).and_then(|topic| names.inferred_conditions(topic));
+        if inferred.is_some() {
+            summary.push_str(" (the topic's id and name are joined by inference)");
+        }
+        // The capture of a baseline may have shown only the name, or only the id.
+        let forms = |filter: String| match &inferred {
+            Some(all @ [both, ..]) => all.iter().map(|form| filter.replace(both, form)).collect(),
+            None => vec![filter],
+        };
         let mut tally = case.tally.clone();
         for other in others {
             tally.append(&other.tally);
@@ -133,6 +142,7 @@ impl Finding {
             filters: signs
                 .iter()
                 .flat_map(|sign| [filter(case.subject, sign, names), filter_of(family, sign)])
+                .flat_map(forms)
                 .collect(),
             have_list: !case.listed.items.is_empty(),
             severity: case.severity,

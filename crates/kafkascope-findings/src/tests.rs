@@ -2,6 +2,7 @@
 
 mod cluster;
 mod clusters;
+mod consumers;
 mod damage;
 mod examples;
 mod instances;

@@ -19,7 +19,7 @@ use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::description::{Description, Profile, StoryEvent, story};
 use kafkascope_analysis::filter::{Matcher, literal, pattern_of};
 use kafkascope_analysis::model::{Subject, without_number};
-use kafkascope_analysis::observation::{Client, Needs, Symbol, Symbols};
+use kafkascope_analysis::observation::{Client, Instance, Needs, Symbol, Symbols};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_analysis::survey::Survey;
 use kafkascope_base::sort::ColdSort;
@@ -226,7 +226,9 @@ impl Facts<'_> {
         let applications = clients.iter().filter(|(client, _)| !client.is_broker).count();
         let shown =
             if scope.is_all() || scope.is_broker_only() { applications.clamp(1, MAX_CLIENTS) } else { MAX_CHOSEN };
-        let rest = clients.split_off(clients.len().min(shown));
+        let busiest = busiest(clients.iter().map(|(client, _)| *client));
+        let mut rest = clients.split_off(clients.len().min(shown));
+        clients.extend(rest.extract_if(.., |(client, _)| busiest.contains(&Some(client.instance))));
         page.sections.extend(clients.into_iter().map(|(_, section)| section));
         if scope.is_all() {
             page.sections.extend(self.notable_others());
@@ -243,6 +245,7 @@ impl Facts<'_> {
         if page.sections.is_empty() {
             page.closing.push(self.why_empty(summary));
         }
+        page.closing.extend(self.names.inference_note());
         let missing = self.missing(summary);
         page.closing
             .extend((!missing.is_empty()).then(|| format!("Incomplete, so counts may be off: {}", missing.join(", "))));
@@ -298,6 +301,19 @@ impl Facts<'_> {
         }
         Section { title, filter, lines: Vec::new(), cluster }
     }
+}
+
+/// The producer and the consumer with the most bytes of records. They are shown even if nothing about them stands out.
+fn busiest<'a>(clients: impl Iterator<Item = &'a Profile<'a>>) -> [Option<Instance>; 2] {
+    let mut most = [(0, None); 2];
+    for client in clients.filter(|client| !client.is_broker) {
+        for (most, role) in most.iter_mut().zip([&client.producer, &client.consumer]) {
+            if let Some(role) = role.as_ref().filter(|role| role.pace.data.bytes > most.0) {
+                *most = (role.pace.data.bytes, Some(client.instance));
+            }
+        }
+    }
+    most.map(|(_, instance)| instance)
 }
 
 /// Reads messages and describes them.

@@ -140,6 +140,7 @@ impl Results<'_, '_> {
         if !missing.is_empty() {
             lines.push(format!("Incomplete: {}", missing.join(", ")));
         }
+        lines.extend(self.analysis.models().names.inference_note());
         if !self.summary.limits.is_empty() {
             let text = "There may be more: to examine less at a time, use --from and --to, or a slice";
             lines.push(text.to_owned());

@@ -158,6 +158,11 @@ pub fn write<'p>(
         sheet.others = None;
     }
     printer.sheet(sheet, Some(count), rows)?;
+    match (tables.models.names.inference_note(), format) {
+        (Some(note), StatsFormat::Text) => writeln!(printer.out, "\n{note}")?,
+        (Some(note), StatsFormat::Markdown) => writeln!(printer.out, "\n{}", escape::markdown(&note))?,
+        _ => {}
+    }
     Ok(summary)
 }
 
@@ -185,7 +190,7 @@ fn overview(
         text.extend_from_slice(b"}\n");
         return out.write_all(&text);
     }
-    for line in totals(tables, summary) {
+    for line in totals(tables, summary).into_iter().chain(tables.models.names.inference_note()) {
         writeln!(out, "{}", if format == StatsFormat::Markdown { escape::markdown(&line) } else { line })?;
     }
     for ((_, rows), sheet) in ROWS.iter().zip(&sheets).filter(|(_, sheet)| !sheet.rows.is_empty()) {
@@ -278,7 +283,8 @@ pub fn overview_tables<'p>(
     ];
     let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
     let summary = Summary { limits: analysis.limits(), ..status.summary() };
-    (totals(tables, &summary), sheets.map(|(sheet, field)| OverviewTable { sheet: brief(&sheet), field }).collect())
+    let lines = totals(tables, &summary).into_iter().chain(tables.models.names.inference_note()).collect();
+    (lines, sheets.map(|(sheet, field)| OverviewTable { sheet: brief(&sheet), field }).collect())
 }
 
 /// The connections of an index.

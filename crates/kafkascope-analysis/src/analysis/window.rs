@@ -120,6 +120,11 @@ impl<'p> Report<'p> for Window<'p> {
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.current.finish()
+        if self.period.is_none() {
+            return self.current.finish();
+        }
+        // Under an inferred name, the findings that were reported by id would look new.
+        self.current.follower.unite_topics();
+        Ok(())
     }
 }

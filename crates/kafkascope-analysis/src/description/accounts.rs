@@ -92,8 +92,10 @@ impl<'m> Account<'m> {
         self.writers.get(self.writers.binary_search_by_key(&client, |written| written.instance).ok()?)
     }
 
-    pub fn reader(&self, client: Instance) -> Option<&Reader<'m>> {
-        self.readers.get(self.by_client.get(self.by_client.binary_search_by_key(&client, |(it, _)| *it).ok()?)?.1)
+    /// One for each of its groups.
+    pub fn readers_of(&self, client: Instance) -> impl Iterator<Item = &Reader<'m>> {
+        let own = self.by_client.iter().skip(self.by_client.partition_point(|(it, _)| *it < client));
+        own.take_while(move |(it, _)| *it == client).filter_map(|(_, at)| self.readers.get(*at))
     }
 
     /// Whether nobody in the capture has asked for its records by this time. A fetch session from before the capture

@@ -1,8 +1,8 @@
 //! Who has read a partition. Fetches don't name a group, so commits and assignments decide whose they are.
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::sort::ColdSort;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Ordered, Profile};
 use crate::model::{Committed, Models, Ranges, SessionReading, Tally, Tenure};
@@ -91,15 +91,14 @@ pub(super) fn of<'m>(
     clients: &mut Ordered<Instance, Profile<'m>>,
 ) -> Vec<Reader<'m>> {
     let Sources { mut sessions, commits, tenures } = sources;
-    // `None` if a client has the partition in several groups.
-    let mut groups = HashMap::<Instance, Option<Symbol>>::default();
+    let mut groups = HashMap::<Instance, Ordered<Symbol, Vec<&Tenure>>>::default();
     let mut readers = Ordered::<Result<Symbol, Instance>, Vec<SessionReading<'m>>>::default();
     readers.extend(commits.keys().map(|group| (Ok(*group), Vec::new())));
     let committers =
         || commits.iter().flat_map(|(group, it)| it.committers.iter().map(|committer| (*group, committer)));
-    let owners = tenures.iter().map(|tenure| (tenure.group, tenure.instance));
-    for (group, instance) in committers().map(|(group, it)| (group, it.peers.instance)).chain(owners) {
-        groups.entry(instance).or_insert(Some(group)).take_if(|known| *known != group);
+    let owners = tenures.iter().map(|tenure| (tenure.group, tenure.instance, Some(*tenure)));
+    for (group, instance, tenure) in committers().map(|(group, it)| (group, it.peers.instance, None)).chain(owners) {
+        groups.entry(instance).or_default().entry(group).or_default().extend(tenure);
         readers.entry(Ok(group)).or_default();
         if let Some(consumer) = clients.get_mut(&instance).and_then(|client| client.consumer.as_mut()) {
             consumer.places.insert(place);
@@ -112,19 +111,26 @@ pub(super) fn of<'m>(
         }
     }
     sessions.cold_sort_by_key(|session| session.reading.responses.map_or(u64::MAX, |(first, _)| first.message));
+    // Clients with fetches that may be those of several groups.
+    let mut mixed = HashSet::default();
     for session in sessions {
         let instance = session.peers.instance;
         let Some(Profile { consumer: Some(consumer), groups: own, .. }) = clients.get_mut(&instance) else { continue };
         consumer.places.insert(place);
         consumer.brokers.extend(session.reading.responses.map(|_| session.peers.broker));
-        let group = groups.get(&instance).copied().unwrap_or(own.first().copied().filter(|_| own.len() == 1));
+        let group = match groups.get(&instance) {
+            Some(groups) => group_of(models, &session, groups),
+            None => own.first().copied().filter(|_| own.len() == 1),
+        };
+        mixed.extend((group.is_none() && !own.is_empty()).then_some(instance));
         readers.entry(group.ok_or(instance)).or_default().push(session);
     }
     let has_strangers = readers.keys().any(Result::is_err);
     let readers = readers.into_iter().map(|(key, sessions)| {
         let (group, committed) = (key.ok(), key.ok().and_then(|group| commits.get(&group).copied()));
         let mut reader = Reader { group, committed, ..Reader::default() };
-        reader.count(models, &sessions);
+        reader.count(models, &sessions, key.is_err_and(|instance| mixed.contains(&instance)));
+        reader.has_gap |= group.is_some() && reader.shares.keys().any(|instance| mixed.contains(instance));
         reader.began = reader.origin(models, place, &sessions);
         let partition = models.ledger.get(place);
         let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
@@ -142,13 +148,32 @@ pub(super) fn of<'m>(
     readers.collect()
 }
 
+/// Beyond this, the groups of one client in one partition aren't told apart.
+const MAX_GROUPS: usize = 256;
+
+/// Consumers on one host often have their library's default id. Their fetches belong to the only group that had the
+/// partition when they began.
+fn group_of(models: &Models, session: &SessionReading<'_>, groups: &Ordered<Symbol, Vec<&Tenure>>) -> Option<Symbol> {
+    let holds = |tenure: &&Tenure| {
+        let closed = models.connections.get(tenure.connection).and_then(|connection| connection.closed);
+        session.reading.start.is_none_or(|(_, fetch)| {
+            // A member that has crashed doesn't give up its partitions.
+            let is_gone = closed.is_some_and(|(time, by)| time <= fetch.time && by == Some(Side::Request));
+            tenure.from.message < fetch.message && tenure.until.is_none_or(|it| fetch.message < it.message) && !is_gone
+        })
+    };
+    let all = Some(groups).filter(|groups| groups.len() <= MAX_GROUPS)?.iter();
+    let mut holders = all.filter(|(_, tenures)| groups.len() == 1 || tenures.is_empty() || tenures.iter().any(holds));
+    holders.next().filter(|_| holders.next().is_none()).map(|(group, _)| *group)
+}
+
 impl Reader<'_> {
     pub fn again(&self) -> Again {
         self.shares.values().fold(Again::default(), |sum, share| sum.plus(share.again))
     }
 
-    /// The sessions are in the order of their first records.
-    fn count(&mut self, models: &Models, sessions: &[SessionReading<'_>]) {
+    /// The sessions are in the order of their first records. With `are_mixed`, they may be of different groups.
+    fn count(&mut self, models: &Models, sessions: &[SessionReading<'_>], are_mixed: bool) {
         let (mut all, mut previous) = (Ranges::default(), None::<&SessionReading<'_>>);
         for session in sessions {
             let (reading, share) = (session.reading, self.shares.entry(session.peers.instance).or_default());
@@ -167,7 +192,8 @@ impl Reader<'_> {
                 }
             }
             let overlap = all.absorb(&reading.records);
-            let Some((earlier, (first, _))) = previous.replace(session).zip(reading.responses).filter(|_| overlap > 0)
+            let Some((earlier, (first, _))) =
+                previous.replace(session).zip(reading.responses).filter(|_| overlap > 0 && !are_mixed)
             else {
                 continue;
             };

@@ -1,10 +1,11 @@
 //! Topics and partitions: the offsets that were written, fetched and committed, and by whom.
 
 mod commits;
+mod cursors;
+mod inference;
 mod log;
 mod owners;
 mod positions;
-mod readers;
 mod reading;
 mod sessions;
 mod trend;
@@ -20,18 +21,16 @@ use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 pub use self::commits::{Commits, Committed, Committer};
+pub use self::cursors::{Cursor, Cursors};
 pub use self::log::{Log, Truncation};
 pub use self::owners::{Owners, Tenure};
 pub use self::positions::{Delivery, FirstStart, OutOfRange, Position, Positions, Repeats};
 use self::positions::{EARLIEST, LATEST};
-pub use self::readers::Reader;
-use self::readers::Readers;
-pub(super) use self::reading::Served;
 pub use self::reading::{Moves, Reading};
 pub use self::sessions::{Block, SessionReading, Sessions, Starved};
 pub use self::trend::{Growth, Trend};
 pub use self::writes::{Fate, Fates, Mishaps, Stream, Writes};
-use super::clients::Activity;
+use super::clients::{Activity, Served};
 use super::producers::Ending;
 use super::spread::Spread;
 use super::tally::Tally;
@@ -128,7 +127,6 @@ pub struct Partition {
     pub last_stable_offset: Option<i64>,
     /// The offset after the last record that a broker has acknowledged.
     acknowledged: Option<i64>,
-    readers: Readers,
     /// From producing to fetching, for each record of which both was captured.
     pub end_to_end: Spread,
     /// Batches with their offsets, in order.
@@ -163,7 +161,6 @@ impl Partition {
         self.high_watermark = self.high_watermark.max(later.high_watermark);
         self.last_stable_offset = self.last_stable_offset.max(later.last_stable_offset);
         self.acknowledged = self.acknowledged.max(later.acknowledged);
-        self.readers.absorb(&later.readers);
         self.end_to_end.absorb(&later.end_to_end);
     }
 }
@@ -188,6 +185,7 @@ pub struct Ledger {
     pub partitions: Table<Place, Partition>,
     /// Produce requests and their records, whatever the filter selects.
     pub written: Table<Place, (Tally, u64)>,
+    pub cursors: Cursors,
     pub sessions: Sessions,
     pub positions: Positions,
     /// The records after the committed offset, by connection. Consumers that prefetch have fetched more.
@@ -220,10 +218,14 @@ impl Ledger {
 
     /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
     /// `may_have_left` is set.
-    pub fn slowest_reader(&self, partition: &Partition, may_have_left: bool) -> Option<(Reader, i64)> {
-        let readers = partition.readers.iter();
-        let readers = readers.filter(|reader| may_have_left || self.closed.get(&reader.connection).is_none());
-        readers.filter_map(|reader| Some((*reader, partition.lag(reader.position)?))).max_by_key(|(_, lag)| *lag)
+    pub fn slowest_reader(
+        &self,
+        partition: &Partition,
+        cursors: &[&Cursor],
+        may_have_left: bool,
+    ) -> Option<(Cursor, i64)> {
+        let cursors = cursors.iter().filter(|it| may_have_left || self.closed.get(&it.connection).is_none());
+        cursors.filter_map(|it| Some((**it, partition.lag(it.position)?))).max_by_key(|(_, lag)| *lag)
     }
 
     pub fn group_lags(&self) -> HashMap<Symbol, Lag> {
@@ -261,6 +263,7 @@ impl Ledger {
             (self.partitions.others().is_some() || self.written.has_overflowed(), "partitions"),
             (
                 self.sessions.has_overflowed()
+                    || self.cursors.has_overflowed()
                     || self.positions.all.has_overflowed()
                     || self.commit_lags.has_overflowed(),
                 "consumers of partitions",
@@ -315,7 +318,7 @@ impl Ledger {
                 for (row, place) in request.partitions() {
                     self.count(request, row, place, role);
                     if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
-                        self.advance(request, row, place, offset);
+                        self.cursors.advance(request, row, place, offset);
                     }
                 }
             }
@@ -364,7 +367,7 @@ impl Ledger {
         let (request, response) = (exchange.request(), exchange.response());
         let Some(message) = request.or(response) else { return Served::default() };
         if let Some(response) = response.filter(|it| it.key == Some(ApiKey::FETCH) && !it.is_replication) {
-            self.positions.fetched(response, &self.sessions);
+            self.positions.fetched(response, &self.cursors);
         }
         let is_missing = request.is_none() && !message.is_at_edge
             || matches!(exchange.outcome, Outcome::Unanswered(Unanswered::NotCaptured | Unanswered::Skipped, _));
@@ -376,7 +379,7 @@ impl Ledger {
         match (message.key, request.zip(response)) {
             (Some(ApiKey::PRODUCE), _) => self.writes.exchange(exchange),
             (Some(ApiKey::FETCH), Some((request, response))) => {
-                return self.sessions.response(request, response, client);
+                return self.sessions.response(request, response, &self.cursors, client);
             }
             (Some(ApiKey::FETCH) | None, None) if is_missing => self.sessions.miss(message.connection),
             (_, Some((request, response))) => self.client_response(request, response),
@@ -423,13 +426,6 @@ impl Ledger {
             Role::Produced => topic.producers.add(client),
             Role::Fetched => topic.consumers.add(client),
             Role::Replicated => {}
-        }
-    }
-
-    fn advance(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, position: i64) {
-        if let Some(partition) = self.partitions.find(&place).filter(|_| row.is_selected()) {
-            let Observation { connection, client_id, index, .. } = *message;
-            partition.readers.advance(Reader { connection, client_id, position, message: index });
         }
     }
 
@@ -482,15 +478,15 @@ impl Ledger {
             if let Some(start @ 1..) = offset(Field::LogStartOffset) {
                 self.writes.log_starts(place, start);
             }
-            if role == Role::Replicated || !row.is_selected() {
+            if role == Role::Replicated {
                 continue;
             }
             if let Some((_, last)) = row.carried().and_then(|carried| carried.all.offsets)
                 && response.key == Some(ApiKey::FETCH)
             {
-                self.advance(response, row, place, last.saturating_add(1));
+                self.cursors.advance(response, row, place, last.saturating_add(1));
             }
-            for batch in followed(row, needs).iter().filter(|batch| batch.selected > 0) {
+            for batch in followed(row, needs).iter().filter(|batch| batch.selected > 0 && row.is_selected()) {
                 let produced = self.produced(place, batch);
                 let Some(partition) = self.partitions.find(&place) else { continue };
                 match produced {

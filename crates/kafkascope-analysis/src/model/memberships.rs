@@ -1,20 +1,20 @@
 //! How each member id of a group began and ended, and what it has committed.
 
+use foldhash::HashMap;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::stream::Mark;
 
 use super::connections::Connections;
 use super::groups::{Change, GroupEvent, GroupProtocol, Groups};
+use super::ledger::{Owners, Tenure};
 use crate::bounded::Table;
 use crate::codes::{COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR};
-use crate::observation::{Fact, Field, Instance, Observation, Place, Reference, Symbol};
+use crate::observation::{Fact, Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
 #[derive(Debug, Default)]
 pub struct Memberships {
     /// By group and member id.
     all: Table<(Symbol, Symbol), Option<Membership>>,
-    /// By group: the member that was last assigned a partition or committed it, and the number of that message.
-    holders: Table<(Symbol, Place), Option<(Symbol, u64)>, { 1 << 18 }>,
 }
 
 #[derive(Debug)]
@@ -53,42 +53,23 @@ impl Memberships {
     }
 
     pub(super) fn has_overflowed(&self) -> bool {
-        self.all.has_overflowed() || self.holders.has_overflowed()
+        self.all.has_overflowed()
     }
 
     /// Each partition with the member of a group that had it last. Only with [`Needs::details`](crate::observation::Needs).
-    pub fn partitions(&self) -> impl Iterator<Item = (&Membership, Place)> {
-        self.holders.rows().filter_map(|((group, place), holder)| {
-            let (member, message) = (*holder)?;
-            let known = self.all.get(&(*group, member))?.as_ref()?;
-            known.assigned.is_none_or(|last| last == message).then_some((known, *place))
+    pub fn partitions(&self, owners: &Owners, names: &Symbols) -> impl Iterator<Item = (&Membership, Place)> {
+        let mut latest = HashMap::<(Symbol, Place), &Tenure>::default();
+        for ((topic, number), tenure) in owners.all() {
+            let known = latest.entry((tenure.group, (names.united(topic), number))).or_insert(tenure);
+            *known = std::cmp::max_by_key(*known, tenure, |it| it.confirmed);
+        }
+        latest.into_iter().filter_map(|((group, place), tenure)| {
+            let known = self.all.get(&(group, tenure.member?))?.as_ref()?;
+            known.assigned.is_none_or(|last| last == tenure.confirmed).then_some((known, place))
         })
     }
 
-    pub(super) fn unite(&mut self, united: impl Fn(Symbol) -> Symbol) {
-        self.holders.rekey(|(group, (topic, number))| (group, (united(topic), number)), |first, later| *first = later);
-    }
-
-    pub(super) fn assign(&mut self, event: &GroupEvent<'_, '_>) {
-        let GroupEvent { name, message, participant, .. } = *event;
-        let member = participant.member.filter(|_| matches!(event.change, Change::Assigned));
-        // Kafka Connect and streams groups assign tasks.
-        if (message.has(Field::AssignedPartition) || participant.has_partitions == Some(false))
-            && event.group.protocol != GroupProtocol::Share
-            && let Some(known) = member.and_then(|member| self.entry(name, member, event.request))
-        {
-            known.assigned = Some(message.index);
-            let holder = Some((known.member, message.index));
-            for place in message.places(Field::AssignedTopic, Field::AssignedPartition) {
-                *self.holders.row((name, place)).1 = holder;
-            }
-        } else if let Some(known) = member.and_then(|member| self.entry(name, member, event.request)) {
-            known.assigned = None;
-        }
-    }
-
-    /// Commits show the partitions of a member that was assigned them before the capture.
-    pub(super) fn commit(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
+    pub(super) fn commit(&mut self, request: &Observation<'_>, response: &Observation<'_>, owners: &mut Owners) {
         if matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT))
             && response.error().is_none()
             && let Some((group, member)) = request.top().name(Field::Group).zip(request.top().name(Field::Member))
@@ -96,9 +77,8 @@ impl Memberships {
         {
             known.commits += 1;
             known.is_selected |= request.is_match;
-            let is_assigned = known.assigned.is_some();
-            for (_, place) in request.partitions().filter(|_| !is_assigned) {
-                *self.holders.row((group, place)).1 = Some((member, request.index));
+            if known.assigned.is_none() {
+                owners.commit(group, member, request);
             }
         }
     }
@@ -115,6 +95,12 @@ impl Memberships {
             }
             Change::Left { reason, .. } => known.left = Some((message, reason.and_then(Fact::name))),
             Change::Removed => known.removed = Some(message),
+            Change::Assigned => {
+                // Kafka Connect and streams groups assign tasks.
+                let is_listed =
+                    event.message.has(Field::AssignedPartition) || event.participant.has_partitions == Some(false);
+                known.assigned = (is_listed && event.group.protocol != GroupProtocol::Share).then_some(message.message);
+            }
             _ => {}
         }
     }

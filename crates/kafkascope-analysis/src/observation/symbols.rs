@@ -1,5 +1,7 @@
 //! Names from the capture, by number.
 
+mod inferred;
+
 use std::fmt::Write;
 use std::net::IpAddr;
 
@@ -100,8 +102,8 @@ const OTHERS: Symbol = Symbol(u32::MAX);
 pub(super) const UNNAMED: u32 = (1 << 24) - 1;
 /// Maximum memory for names, in bytes.
 const MAX_SIZE: usize = 32 << 20;
-/// Maximum length of names in messages to the user, in characters.
-const MAX_SHOWN: usize = 48;
+/// Maximum length of names in messages to the user, in characters. Kafka Streams and Spark generate names of about 100.
+const MAX_SHOWN: usize = 128;
 
 /// All names that occurred so far.
 #[derive(Debug, Default)]
@@ -112,6 +114,8 @@ pub struct Symbols {
     late: HashMap<Symbol, Topic>,
     /// Those with messages.
     clusters: Vec<ClusterKey>,
+    /// The id and the name of each topic for which they were joined without proof, under both symbols.
+    inferred: HashMap<Symbol, (Symbol, Symbol)>,
     pub(crate) has_overflowed: bool,
 }
 
@@ -157,11 +161,15 @@ impl Symbols {
 
     /// For each topic id that got its name late: the symbol that the topic has since.
     pub(crate) fn successors(&self) -> HashMap<Symbol, Symbol> {
-        let named = |symbol: Symbol, topic: &Topic| {
-            let tag = Tag { generation: topic.generation, ..self.tag(symbol) };
-            self.names.find(Some(topic.name.as_bytes()), tag.pack()).map(Symbol)
-        };
-        self.late.iter().filter_map(|(symbol, topic)| Some((*symbol, named(*symbol, topic)?))).collect()
+        let all = self.late.keys().chain(self.inferred.keys()).map(|topic| (*topic, self.united(*topic)));
+        all.filter(|(topic, successor)| topic != successor).collect()
+    }
+
+    /// The successor of a topic, or the topic itself.
+    pub fn united(&self, topic: Symbol) -> Symbol {
+        let Some(late) = self.late.get(&topic) else { return self.inferred_name(topic) };
+        let tag = Tag { generation: late.generation, ..self.tag(topic) };
+        self.names.find(Some(late.name.as_bytes()), tag.pack()).map_or(topic, Symbol)
     }
 
     fn tag(&self, symbol: Symbol) -> Tag {
@@ -201,14 +209,18 @@ impl Symbols {
         match self.late.get(&symbol) {
             Some(topic) => topic.name.as_bytes(),
             None if symbol == OTHERS => b"(other)",
-            None => self.names.get(symbol.0).0.unwrap_or_default(),
+            None => self.names.get(self.inferred_name(symbol).0).0.unwrap_or_default(),
         }
     }
 
     /// Tells topics with the same name apart. `None` if only its id is known.
     pub fn generation(&self, topic: Symbol) -> Option<u32> {
-        Some(self.late.get(&topic).map_or_else(|| self.tag(topic).generation, |late| late.generation))
-            .filter(|tag| *tag != UNNAMED)
+        Some(
+            self.late
+                .get(&topic)
+                .map_or_else(|| self.tag(self.inferred_name(topic)).generation, |late| late.generation),
+        )
+        .filter(|tag| *tag != UNNAMED)
     }
 
     /// The id of a topic, if the capture has shown it.
@@ -220,9 +232,16 @@ impl Symbols {
         }
     }
 
-    /// The name for display: escaped, and shortened if it is long.
+    /// The name for display: escaped, and shortened if it is long. A checksum then keeps it apart from others.
     pub fn text(&self, symbol: Symbol) -> String {
-        shortened(self.bytes(symbol), MAX_SHOWN)
+        let name = self.bytes(symbol);
+        let text = shortened(name, MAX_SHOWN);
+        if text.chars().count() <= MAX_SHOWN && name.len() <= 4 * MAX_SHOWN {
+            return text;
+        }
+        // FNV-1a, which is the same in every run.
+        let sum = name.iter().fold(0x811c_9dc5_u32, |sum, byte| (sum ^ u32::from(*byte)).wrapping_mul(0x0100_0193));
+        format!("{text}#{sum:08x}")
     }
 
     /// The first of some partitions, escaped: `orders[0,1], payments[4] and 12 more`.
@@ -248,6 +267,9 @@ impl Symbols {
 
     /// Adds a condition to a filter: `topic=orders`.
     pub fn condition(&self, filter: &mut String, field: &str, name: Symbol) {
+        if let Some([both, ..]) = self.inferred_conditions(name).filter(|_| field == "topic") {
+            return filter.extend([&both, " "]);
+        }
         // Writing to a string can't fail.
         let _ = write!(filter, "{field}={} ", literal(&pattern_of(self.bytes(name))));
     }

@@ -40,7 +40,7 @@ pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
         )
     });
     section.add("differs", Weight::Unusual, listed(differences, 4));
-    events::add(facts, &[subject, Subject::ALL.host(client.instance.host)], &mut section);
+    events::add_of_client(facts, client, &mut section);
     section
 }
 
@@ -77,7 +77,7 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
     } else {
         let volume = format!(
             "{}: {} in {}",
-            places(facts, producer.places.iter()),
+            places(facts, client, producer.places.iter()),
             amount(sent.fates.total(), "record"),
             duration(client.duration())
         );
@@ -102,8 +102,11 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
 
 fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
     let mut read = Read::default();
-    for reader in
-        consumer.places.iter().filter_map(|place| facts.description.partitions.get(place)?.reader(client.instance))
+    for reader in consumer
+        .places
+        .iter()
+        .filter_map(|place| facts.description.partitions.get(place))
+        .flat_map(|it| it.readers_of(client.instance))
     {
         read.add(reader, Some(client.instance));
     }
@@ -112,12 +115,17 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     let is_listed = |place: &&Place| {
         !has_ids
             || read.fetched.is_none()
-            || facts.description.partitions.get(*place).is_some_and(|it| it.reader(client.instance).is_some())
+            || facts
+                .description
+                .partitions
+                .get(*place)
+                .is_some_and(|it| it.readers_of(client.instance).next().is_some())
     };
     let groups = listed(client.groups.iter().map(|group| facts.names.text(*group)), 3);
     let what = joined([
-        Some(places(facts, consumer.places.iter().filter(is_listed))),
-        (!groups.is_empty()).then(|| format!("in group {groups}")),
+        Some(places(facts, client, consumer.places.iter().filter(is_listed))),
+        (!groups.is_empty())
+            .then(|| format!("in {} {groups}", if client.groups.len() == 1 { "group" } else { "groups" })),
     ]);
     let records = client.fetched.unwrap_or(consumer.pace.data.records);
     let volume = format!("{what}: {} in {}", amount(records, "record"), duration(client.duration()));
@@ -162,19 +170,30 @@ fn wanted(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     listed(client.activity.wanted.iter().map(|topic| facts.names.text(*topic)).take(3), 3)
 }
 
-/// `orders (2 of 6 partitions)`.
-fn places<'p>(facts: &Facts<'_>, places: impl Iterator<Item = &'p Place>) -> String {
-    let mut topics = Ordered::<_, u64>::default();
-    places.for_each(|(topic, _)| *topics.entry(*topic).or_default() += 1);
-    let texts = topics.iter().map(|(topic, count)| match facts.sizes.get(topic).filter(|size| *size > count) {
-        Some(size) => format!("{} ({count} of {size} partitions)", facts.names.text(*topic)),
-        None => format!("{} ({})", facts.names.text(*topic), amount(*count, "partition")),
-    });
-    if topics.is_empty() {
-        "no partition in this capture".to_owned()
-    } else {
-        listed(texts, if facts.scope.is_all() { 2 } else { 8 })
+/// `orders (2 of 6 partitions)`. If some topics are left out, they are those with the fewest records.
+fn places<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl Iterator<Item = &'p Place>) -> String {
+    let (mut topics, limit) = (Ordered::<_, (u64, u64)>::default(), if facts.scope.is_all() { 2 } else { 8 });
+    for place in places {
+        let (count, records) = topics.entry(place.0).or_default();
+        *count += 1;
+        let Some(account) = facts.description.partitions.get(place) else { continue };
+        let read =
+            account.readers_of(client.instance).filter_map(|it| Some(it.shares.get(&client.instance)?.records.len()));
+        let written = account.writer(client.instance).map(|it| it.stream.fates.total());
+        *records = read.chain(written).fold(*records, u64::saturating_add);
     }
+    if topics.len() > limit {
+        topics.sort_by_cached_key(|_, (_, records)| Reverse(*records));
+    }
+    let texts = topics.iter().map(|(topic, (count, _))| {
+        let (name, basis) =
+            (facts.names.text(*topic), facts.names.inferred_id(*topic).map_or("", |_| "name inferred, "));
+        match facts.sizes.get(topic).filter(|size| *size > count) {
+            Some(size) => format!("{name} ({basis}{count} of {size} partitions)"),
+            None => format!("{name} ({basis}{})", amount(*count, "partition")),
+        }
+    });
+    if topics.is_empty() { "no partition in this capture".to_owned() } else { listed(texts, limit) }
 }
 
 fn batching(lane: &Lane, noun: &str) -> Option<String> {
@@ -226,7 +245,7 @@ fn ages(role: &Role<'_>, verb: &str, section: &mut Section) {
 fn commits(client: &Profile<'_>, role: &Role<'_>, noun: &str) -> Option<String> {
     let (lane, records) = (&role.pace.commits, role.per_commit(client));
     let each = if records > 0 { format!(" of {}", amount(records, "record")) } else { String::new() };
-    let is_stuck = noun == "commit" && lane.requests.count > 1 && client.advance == 0;
+    let is_stuck = noun == "commit" && lane.requests.count > client.groups.len().max(1) as u64 && client.advance == 0;
     let text =
         format!("{}{each}, {} each (median)", amount(lane.requests.count, noun), brief(lane.latencies.median()?));
     Some(joined([Some(text), is_stuck.then(|| "always of the same offsets".to_owned())]))

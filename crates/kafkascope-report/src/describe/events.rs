@@ -1,8 +1,10 @@
 //! The events of a subject, in one line.
 
-use foldhash::HashMap;
-use kafkascope_analysis::description::StoryEvent;
-use kafkascope_analysis::model::Subject;
+use std::net::SocketAddr;
+
+use foldhash::{HashMap, HashSet};
+use kafkascope_analysis::description::{Profile, StoryEvent};
+use kafkascope_analysis::model::{Subject, address_of};
 use kafkascope_analysis::observation::{Client, EventType};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
@@ -11,7 +13,7 @@ use super::{Facts, Ordered, Section, Weight};
 
 /// Without and with a scope.
 const MAX_SHOWN: [usize; 2] = [5, 24];
-/// The attempts of a host are shown for each of its clients.
+/// The attempts of a host are looked at for each of its clients.
 const MAX_OF_HOST: usize = 64;
 
 /// Each event under its client or host, its group and its topic. Events without a client are also the cluster's.
@@ -41,12 +43,42 @@ pub(super) fn by_subject(events: &[StoryEvent]) -> HashMap<Subject, Vec<&StoryEv
 }
 
 pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section) {
-    let is_of_client = subjects.iter().any(|subject| subject.client.is_some());
+    let is_here = |event: &&StoryEvent| event.cluster.zip(section.cluster).is_none_or(|(one, other)| one == other);
+    let all: Vec<_> =
+        subjects.iter().filter_map(|subject| facts.stories.get(subject)).flatten().copied().filter(is_here).collect();
+    add_line(facts, &all, false, section);
+}
+
+/// A failed connection has no client id, so it is its host's. It only concerns the clients that have used its address or
+/// were sent there.
+pub(super) fn add_of_client(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
+    let peers: HashSet<_> = client.connections.iter().map(|connection| connection.peers()).collect();
+    let concerns = |broker: SocketAddr| {
+        let directions = peers.iter().filter_map(|peers| facts.description.models.clients.directions.get(peers));
+        peers.iter().any(|peers| peers.broker == broker)
+            || directions.flat_map(|it| &it.addresses).any(|(host, port)| {
+                *port == i64::from(broker.port())
+                    && address_of(facts.names.bytes(*host)).is_none_or(|it| it == broker.ip())
+            })
+    };
+    let [own, of_host] = [Subject::of(client.instance), Subject::ALL.host(client.instance.host)]
+        .map(|subject| facts.stories.get(&subject).into_iter().flatten().copied());
+    let (tied, others): (Vec<_>, Vec<_>) = of_host.partition(|event| event.subject.broker.is_none_or(concerns));
+    add_line(facts, &own.chain(tied).collect::<Vec<_>>(), true, section);
+    // Without a scope, the section of the cluster has them.
+    if !facts.scope.is_all() {
+        section.add("host", Weight::Detail, line(facts, &others, false).1);
+    }
+}
+
+fn add_line(facts: &Facts<'_>, all: &[&StoryEvent], is_of_client: bool, section: &mut Section) {
+    let (weight, text) = line(facts, all, is_of_client);
+    section.add("events", weight, text);
+}
+
+fn line(facts: &Facts<'_>, all: &[&StoryEvent], is_of_client: bool) -> (Weight, String) {
     // Events of one kind are folded into the first one if they are routine, or if there is no room for all.
     let mut folded = Ordered::<_, (&StoryEvent, usize)>::default();
-    let is_here = |event: &&StoryEvent| event.cluster.zip(section.cluster).is_none_or(|(one, other)| one == other);
-    let all: Vec<&StoryEvent> =
-        subjects.iter().filter_map(|subject| facts.stories.get(subject)).flatten().copied().filter(is_here).collect();
     let limit = if facts.scope.is_all() { MAX_SHOWN[0] } else { MAX_SHOWN[1] };
     for (position, event) in all.iter().enumerate() {
         let is_single = event.kind == EventType::Error || all.len() <= limit && event.subject.broker.is_none();
@@ -61,7 +93,7 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
             .subject
             .client
             .or(event.subject.host.map(Client::Address))
-            .filter(|_| !is_of_client)
+            .filter(|_| !is_of_client || event.subject.client.is_none())
             .map(|it| facts.names.client(it) + " ")
             .unwrap_or_default();
         let again = if *count > 1 { format!(", {} more like it", count - 1) } else { String::new() };
@@ -70,7 +102,7 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
     let text = texts.chain((more > 0).then(|| format!("{more} more"))).collect::<Vec<_>>().join("; ");
     let is_notable =
         shown.iter().any(|(event, _)| event.is_notable && (is_of_client || event.subject.client.is_none()));
-    section.add("events", Weight::Unusual.only_if(is_notable), text);
+    (Weight::Unusual.only_if(is_notable), text)
 }
 
 pub(super) fn since(start: Time, time: Time) -> String {

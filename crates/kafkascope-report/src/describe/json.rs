@@ -121,6 +121,7 @@ fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> Value {
     let sent = Sent::of([account]);
     json!({
         "topic": name(facts, place.0),
+        "inferred_topic_id": facts.names.inferred_id(place.0),
         "partition": place.1,
         "cluster": facts.names.cluster_id(facts.names.cluster(place.0)),
         "sent": sent.fates.total(),

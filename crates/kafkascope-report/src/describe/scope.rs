@@ -70,7 +70,9 @@ impl Facts<'_> {
     }
 
     pub(super) fn has_topic(&self, topics: impl IntoIterator<Item = Symbol>) -> bool {
-        self.has_name(self.scope.topic.as_ref(), topics)
+        let forms =
+            |topic| [self.names.bytes(topic)].into_iter().chain(self.names.inferred_id(topic).map(str::as_bytes));
+        self.scope.topic.as_ref().is_none_or(|pattern| topics.into_iter().flat_map(forms).any(|it| pattern.matches(it)))
     }
 
     pub(super) fn has_broker(&self, addresses: impl IntoIterator<Item = SocketAddr>) -> bool {

@@ -26,7 +26,7 @@ impl Tables<'_, '_> {
     pub(super) fn members(self) -> Sheet {
         let (models, ledger) = (self.models, &self.models.ledger);
         let mut partitions = HashMap::<(Symbol, Symbol), Vec<Place>>::default();
-        for (holder, place) in models.memberships.partitions() {
+        for (holder, place) in models.memberships.partitions(&ledger.owners, &models.names) {
             partitions.entry((holder.group, holder.member)).or_default().push(place);
         }
         let row = |member: &Membership| {

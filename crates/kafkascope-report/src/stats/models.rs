@@ -28,6 +28,7 @@ pub(super) static TOPICS: &[Column] = &[
     column("bytes_out", "Bytes out", DETAIL + 1),
     column("bytes_replicated", "Bytes replicated", DETAIL + 1),
     column("topic_id", "Id", DETAIL + 2),
+    column("inferred_topic_id", "Inferred id", DETAIL + 3),
     CLUSTER,
 ];
 
@@ -64,6 +65,7 @@ pub(super) static PARTITIONS: &[Column] = &[
     column("broker", "Broker", DETAIL + 1),
     column("lag_client", "Lag of client", DETAIL),
     column("topic_id", "Id", DETAIL + 2),
+    column("inferred_topic_id", "Inferred id", DETAIL + 3),
     CLUSTER,
 ];
 
@@ -112,6 +114,7 @@ impl Tables<'_, '_> {
                 bytes_out,
                 bytes_replicated,
                 self.topic_id(name.copied()),
+                self.inferred_id(name.copied()),
                 self.cluster_of(name.copied()),
             ]
         };
@@ -135,12 +138,15 @@ impl Tables<'_, '_> {
                 *worst = (lag, group);
             }
         }
+        let cursors = model.cursors.current(&models.names);
         let row = |place: Option<Place>, partition: &Partition| {
             let Partition { volume, end_to_end, .. } = partition;
             let committed = place.and_then(|place| lags.get(&place)).and_then(|(lag, group)| Some((*group, (*lag)?)));
+            let cursors = place.and_then(|place| cursors.get(&place)).map_or(&[][..], Vec::as_slice);
             // A consumer that has left is only of interest if nothing else is known.
-            let reader = model.slowest_reader(partition, false);
-            let reader = reader.or_else(|| model.slowest_reader(partition, true).filter(|_| committed.is_none()));
+            let reader = model.slowest_reader(partition, cursors, false);
+            let reader =
+                reader.or_else(|| model.slowest_reader(partition, cursors, true).filter(|_| committed.is_none()));
             let reader = reader.filter(|(_, lag)| committed.is_none_or(|(_, committed)| *lag > committed));
             let committed = committed.filter(|_| reader.is_none());
             let topic = place.and_then(|(topic, _)| model.topics.get(&topic));
@@ -160,8 +166,9 @@ impl Tables<'_, '_> {
                 topic.map_or(Cell::Null, |topic| share(volume, &topic.volume)),
                 committed.map_or(Cell::Null, |(group, _)| self.name(group)),
                 partition.broker.map_or(Cell::Null, |broker| Cell::text(&broker.to_string())),
-                reader.and_then(|(reader, _)| reader.client_id).map_or(Cell::Null, |id| self.name(id)),
+                reader.and_then(|(reader, _)| reader.instance.id).map_or(Cell::Null, |id| self.name(id)),
                 self.topic_id(place.map(|(topic, _)| topic)),
+                self.inferred_id(place.map(|(topic, _)| topic)),
                 self.cluster_of(place.map(|(topic, _)| topic)),
             ]
         };
@@ -244,6 +251,10 @@ impl Tables<'_, '_> {
     fn topic_id(self, topic: Option<Symbol>) -> Cell {
         let id = topic.and_then(|topic| self.models.names.topic_id(topic));
         id.map_or(Cell::Null, |id| Cell::text(&uuid_text(id)))
+    }
+
+    fn inferred_id(self, topic: Option<Symbol>) -> Cell {
+        topic.and_then(|topic| self.models.names.inferred_id(topic)).map_or(Cell::Null, Cell::text)
     }
 
     fn clients_of_topic(self, clients: &Links) -> Cell {

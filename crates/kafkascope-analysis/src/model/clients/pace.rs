@@ -13,7 +13,6 @@ use super::ages::Ages;
 use super::clock::{Clock, State};
 use crate::exchange::{Exchange, Outcome};
 use crate::model::connections::Progress;
-use crate::model::ledger::Served;
 use crate::model::sample::Sample;
 use crate::model::tally::Tally;
 use crate::observation::{Fact, Field, Observation};
@@ -88,6 +87,18 @@ const MAX_CONNECTIONS: usize = 16;
 const MAX_RETRIES: usize = 64;
 /// A client that tries again does so sooner.
 const MAX_BACKOFF: i64 = 30 * Time::SECOND;
+
+/// What a fetch shows about the pace of its consumer.
+#[derive(Debug, Default)]
+pub(in crate::model) struct Served {
+    /// The broker had records that the consumer hadn't got: before the request, and after the response.
+    pub had_backlog: bool,
+    pub has_backlog: bool,
+    /// By the limit of a partition, and by that of the response.
+    pub is_cut: [bool; 2],
+    /// From when on the consumer could have had the records.
+    pub available: Option<Time>,
+}
 
 impl Pace {
     /// `start` is the time of the client's first message, and `state` that of the API.

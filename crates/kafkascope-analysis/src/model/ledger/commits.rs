@@ -40,6 +40,8 @@ pub struct Committed {
 #[derive(Debug, Clone, Copy)]
 pub struct Committer {
     pub peers: Peers,
+    /// Its last one.
+    pub(super) offset: i64,
     /// By how many offsets it has moved the group forward, and how often back.
     pub advance: u64,
     pub retreats: u64,
@@ -123,9 +125,12 @@ impl Commits {
         if known.committers.iter().all(|it| it.peers.instance != peers.instance) {
             known.committers.truncate(MAX_COMMITTERS - 1);
             known.committers.reserve_exact(1);
-            known.committers.insert(0, Committer { peers, advance: 0, retreats: 0, longest: (0, message), is_member });
+            known
+                .committers
+                .insert(0, Committer { peers, offset, advance: 0, retreats: 0, longest: (0, message), is_member });
         }
         if let Some(committer) = known.committers.iter_mut().find(|it| it.peers.instance == peers.instance) {
+            committer.offset = offset;
             committer.advance = committer.advance.saturating_add(length(&step));
             committer.retreats += u64::from(step.end < step.start);
             if length(&step) > committer.longest.0 {

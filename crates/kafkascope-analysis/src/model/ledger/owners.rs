@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 
 use crate::bounded::Table;
 use crate::model::groups::{Change, GroupEvent, GroupProtocol};
-use crate::observation::{Field, Instance, Place, Reference, Symbol};
+use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol};
 
 #[derive(Debug, Default)]
 pub struct Owners {
@@ -25,10 +25,22 @@ pub struct Owners {
 pub struct Tenure {
     pub group: Symbol,
     pub instance: Instance,
-    /// The response with the assignment.
+    /// The response with the assignment or, if that wasn't captured, the first commit.
     pub from: Reference,
     pub until: Option<Reference>,
-    participant: usize,
+    /// The member id, the connection and the number of the last message that shows it.
+    pub member: Option<Symbol>,
+    pub connection: u64,
+    pub(in crate::model) confirmed: u64,
+    /// `None` if only commits show it.
+    participant: Option<usize>,
+}
+
+impl Tenure {
+    fn new(group: Symbol, member: Option<Symbol>, message: &Observation<'_>) -> Self {
+        let (instance, from, connection) = (message.instance(), message.reference(), message.connection);
+        Self { group, instance, from, until: None, member, connection, confirmed: message.index, participant: None }
+    }
 }
 
 /// For one partition, and for all together.
@@ -68,23 +80,32 @@ impl Owners {
             Change::Left { .. } | Change::Removed => Vec::new(),
             _ => return,
         };
-        let (instance, participant) = (participant.instance(), participant.number);
+        let (instance, member, participant) = (participant.instance(), participant.member, participant.number);
+        let next = Tenure { instance, participant: Some(participant), ..Tenure::new(group, member, message) };
         let kept: HashSet<Place> = places.iter().copied().collect();
         for place in self.assignments.remove(&participant).into_iter().flatten().filter(|it| !kept.contains(it)) {
-            if let Some(tenure) = self.current(group, place).filter(|tenure| tenure.participant == participant) {
+            if let Some(tenure) = self.current(group, place).filter(|tenure| tenure.participant == next.participant) {
                 tenure.until = Some(message.reference());
             }
         }
-        places.retain(|place| {
-            self.add(*place, Tenure { group, instance, from: message.reference(), until: None, participant })
-        });
+        places.retain(|place| self.add(*place, next));
         self.assignments.insert(participant, places);
+    }
+
+    /// Commits show the partitions of a member that was assigned them before the capture.
+    pub(in crate::model) fn commit(&mut self, group: Symbol, member: Symbol, request: &Observation<'_>) {
+        for (_, place) in request.partitions() {
+            self.add(place, Tenure::new(group, Some(member), request));
+        }
     }
 
     /// Returns whether there was room for it.
     fn add(&mut self, place: Place, tenure: Tenure) -> bool {
         match self.current(tenure.group, place) {
-            Some(known) if (known.participant, known.instance) == (tenure.participant, tenure.instance) => return true,
+            Some(known) if (known.participant, known.instance) == (tenure.participant, tenure.instance) => {
+                *known = Tenure { from: known.from, ..tenure };
+                return true;
+            }
             // A member that has crashed doesn't give up its partitions.
             Some(known) => known.until = Some(tenure.from),
             None => {}

@@ -4,7 +4,7 @@ use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Codec;
 
-use super::sessions::Sessions;
+use super::cursors::Cursors;
 use crate::bounded::Table;
 use crate::codes::OFFSET_OUT_OF_RANGE;
 use crate::model::tally::Tally;
@@ -30,6 +30,8 @@ pub struct Position {
     /// another partition.
     pub recommits: Repeats,
     committed: Option<i64>,
+    /// The last one whose offset it has looked up.
+    group: Option<Symbol>,
     /// The last delivery had a codec that earlier ones didn't, and nothing of it was committed.
     pub new_codec: Option<Box<(Codec, Tally)>>,
     /// As a bit set.
@@ -114,14 +116,14 @@ impl Positions {
         }
     }
 
-    pub(super) fn fetched(&mut self, response: &Observation<'_>, sessions: &Sessions) {
+    pub(super) fn fetched(&mut self, response: &Observation<'_>, cursors: &Cursors) {
         for (row, place) in response.partitions() {
             let key = (response.instance(), place);
             if let Some(error) = row.get(Field::Error).filter(|error| error.int() == OFFSET_OUT_OF_RANGE) {
                 let out_of_range = self.out_of_range.row(key).1;
                 if out_of_range.responses.count == 0 {
                     out_of_range.connection = response.connection;
-                    out_of_range.requested = sessions.offset(response.connection, place);
+                    out_of_range.requested = cursors.asked(response.connection, place);
                 }
                 out_of_range.responses.add(response, Some(error));
                 out_of_range.is_ahead = false;
@@ -156,14 +158,18 @@ impl Positions {
 
     pub(super) fn offsets_fetched(&mut self, request: &Observation<'_>, response: &Observation<'_>) {
         let group = request.single(Field::Group);
-        for (row, offset) in response.rows_with(Field::CommittedOffset).filter(|(_, offset)| offset.int() < 0) {
-            let Some(position) = row.place().and_then(|place| self.all.entry((response.instance(), place))) else {
-                continue;
-            };
-            position.first_start.get_or_insert_with(|| {
-                let (group, responses) = (row.name(Field::Group).or(group), Tally::of(response, Some(offset)));
-                Box::new(FirstStart { group, responses, ..FirstStart::default() })
-            });
+        for (row, offset) in response.rows_with(Field::CommittedOffset) {
+            let Some(key) = row.place().map(|place| (response.instance(), place)) else { continue };
+            let (group, is_new) = (row.name(Field::Group).or(group), offset.int() < 0);
+            let Some(position) = (if is_new { self.all.entry(key) } else { self.all.find(&key) }) else { continue };
+            // That is another consumer with the same client id, which gets the same records.
+            if std::mem::replace(&mut position.group, group).is_some_and(|known| Some(known) != group) {
+                position.delivered = None;
+            }
+            if is_new && position.first_start.is_none() {
+                let responses = Tally::of(response, Some(offset));
+                position.first_start = Some(Box::new(FirstStart { group, responses, ..FirstStart::default() }));
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
 
-use crate::model::clients::Ages;
+use crate::model::clients::{Ages, Served};
 use crate::model::ranges::{Ranges, length};
 use crate::model::tally::Tally;
 use crate::observation::{Field, Observation, Place, Reference, Row};
@@ -42,18 +42,6 @@ pub struct Moves {
     pub after_seek: u64,
     pub after_rebalance: u64,
     is_reassigned: bool,
-}
-
-/// What a fetch shows about the pace of its consumer.
-#[derive(Debug, Default)]
-pub(in crate::model) struct Served {
-    /// The broker had records that the consumer hadn't got: before the request, and after the response.
-    pub had_backlog: bool,
-    pub has_backlog: bool,
-    /// By the limit of a partition, and by that of the response.
-    pub is_cut: [bool; 2],
-    /// From when on the consumer could have had the records.
-    pub available: Option<Time>,
 }
 
 /// A Fetch response, and what applies to all its partitions.

@@ -5,11 +5,12 @@
 
 use kafkascope_base::time::Time;
 
+use super::cursors::Cursors;
 use super::owners::Owners;
-use super::reading::{Delivery, Reading, Served, aborted};
+use super::reading::{Delivery, Reading, aborted};
 use super::trend::Trend;
 use crate::bounded::Table;
-use crate::model::clients::Activity;
+use crate::model::clients::{Activity, Served};
 use crate::model::tally::{Peers, Tally};
 use crate::observation::{Fact, Field, Instance, Observation, Place};
 
@@ -64,7 +65,6 @@ pub struct SessionReading<'m> {
 struct Fetched {
     /// [`Session::start`] when a request last named it.
     start: Option<u64>,
-    offset: Option<i64>,
     max_bytes: Option<i64>,
     reading: Reading,
     lag: Trend,
@@ -102,10 +102,10 @@ impl Fetched {
         &mut self,
         response: &Observation<'p>,
         stable: &Fact<'p>,
-        watermark: i64,
+        (asked, watermark): (Option<i64>, i64),
         (asked_until, paused): (Time, i64),
     ) {
-        let is_blocked = (0..watermark).contains(&stable.int()) && self.offset.is_none_or(|it| it >= stable.int());
+        let is_blocked = (0..watermark).contains(&stable.int()) && asked.is_none_or(|it| it >= stable.int());
         let sent = response.time.after(response.answers.map_or(0, |request| request.latency.saturating_neg()));
         let continues = |block: &Block| {
             let is_asked = block.is_open || block.responses.last().is_some_and(|last| sent.since(last) <= MAX_PAUSE);
@@ -172,11 +172,6 @@ impl Sessions {
         })
     }
 
-    /// The offset that the fetches on a connection ask for.
-    pub(super) fn offset(&self, connection: u64, place: Place) -> Option<i64> {
-        self.partitions.get(&(connection, place))?.offset
-    }
-
     pub(super) fn has_overflowed(&self) -> bool {
         self.sessions.has_overflowed() || self.partitions.has_overflowed()
     }
@@ -196,9 +191,8 @@ impl Sessions {
         }
         for (row, place) in request.partitions() {
             let Some((number, fetched)) = self.partitions.numbered_entry((request.connection, place)) else { continue };
-            fetched.offset = row.int(Field::FetchOffset).or(fetched.offset);
             fetched.max_bytes = row.int(Field::PartitionMaxBytes);
-            if let Some(offset) = fetched.offset.filter(|_| !request.is_replication) {
+            if let Some(offset) = row.int(Field::FetchOffset).filter(|_| !request.is_replication) {
                 fetched.reading.start.get_or_insert((offset, request.reference()));
             }
             if fetched.start.replace(session.start) != Some(session.start) {
@@ -222,6 +216,7 @@ impl Sessions {
         &mut self,
         request: &Observation<'p>,
         response: &Observation<'p>,
+        cursors: &Cursors,
         consumer: &mut Activity,
     ) -> Served {
         let Some(session) = self.sessions.find(&response.connection) else { return Served::default() };
@@ -244,8 +239,11 @@ impl Sessions {
             served: Served::default(),
         };
         for (row, watermark) in response.rows_with(Field::HighWatermark).filter(|_| !response.is_replication) {
-            let entry = row.place().and_then(|place| self.partitions.numbered_entry((response.connection, place)));
-            let Some((number, fetched)) = entry else { continue };
+            let Some(place) = row.place() else { continue };
+            let Some((number, fetched)) = self.partitions.numbered_entry((response.connection, place)) else {
+                continue;
+            };
+            let asked = cursors.asked(response.connection, place);
             if fetched.start.is_none() {
                 // It was added to the session before the capture began.
                 fetched.start = Some(session.start);
@@ -254,13 +252,13 @@ impl Sessions {
             fetched.reading.has_gap |= session.has_gap;
             // A request that is missing may have moved the offset.
             let first = row.batches().first().filter(|_| session.has_gap).map(|batch| batch.offset);
-            fetched.reading.add(&mut delivery, row, fetched.offset.max(first), fetched.max_bytes);
+            fetched.reading.add(&mut delivery, row, asked.max(first), fetched.max_bytes);
             let stable = row.get(Field::LastStableOffset);
             if let Some(stable) = stable.filter(|_| is_read_committed) {
-                fetched.settle(response, stable, watermark.int(), (asked_until, session.paused));
+                fetched.settle(response, stable, (asked, watermark.int()), (asked_until, session.paused));
             }
             // Errors have no high watermark.
-            if let Some(offset) = fetched.offset.filter(|_| watermark.int() >= 0) {
+            if let Some(offset) = asked.filter(|_| watermark.int() >= 0) {
                 let lag = watermark.int().saturating_sub(offset).saturating_sub(row.int(Field::Records).unwrap_or(0));
                 // Consumers of committed records can't read further than that.
                 let is_blocked = stable.is_some_and(|stable| stable.int() == offset);

@@ -33,7 +33,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             (None, None) => ("bootstrap", progress == Progress::None),
         };
         if applies && reported.insert(attempts.path) {
-            let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections).count(syns);
+            let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections);
+            case.with("syns", (syns > attempts.connections.count).then_some(syns));
             case.also(Subject::ALL.broker(broker)).filter("api=Metadata type=response").variant(variant);
             if let Some((_, responses)) = listing {
                 case.tally.cite_also(responses);
