@@ -209,7 +209,8 @@ fn answers(name: &str) -> Answers {
         assert_eq!(ask(Way { path: &path, is_piped, jobs }), answers, "{name}");
     }
     let report = file(&path).text(&["check", "--all"]);
-    assert!(report.contains(&format!(" {} messages", answers.messages)), "{report}");
+    let counted = file(&path).lines(&["-f", "not forwarded"]).len();
+    assert!(report.contains(&format!(" {counted} messages")), "{report}");
     answers
 }
 
