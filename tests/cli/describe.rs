@@ -160,6 +160,22 @@ fn options_choose_subjects_in_all_formats() {
 }
 
 #[test]
+fn sums_and_absences_say_what_they_cover() {
+    for (options, name, expected) in [
+        (["--group", "ride-board"], "describe/earlier-session", "ridetimes: fetches unknown"),
+        (
+            ["--topic", "alerts"],
+            "describe/unread-partition",
+            "alerts[1]: records were written, but no consumer is known",
+        ),
+        (["--group", "books"], "causes/move-saturates", "lag 3 in 1 of 3 partitions"),
+    ] {
+        let text = run(&[&["describe"], &options[..]].concat(), name).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
 fn gaps_and_equal_records_are_no_losses_or_duplicates() {
     for name in ["describe/fetch-gap", "describe/fetch-tail"] {
         assert_has(&described(&[], name)["partitions"][0]["readers"][0], &json!({ "skipped": null, "has_gap": true }));

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 pub use self::renderer::{AnalysisPart, AnalysisRenderer};
 pub use self::window::Window;
 use crate::filter::{Filter, RowBits};
-use crate::model::{Follower, Models};
+use crate::model::{Coverage, Follower, Models};
 use crate::observation::Needs;
 use crate::pipeline::{Report, Unit};
 use crate::stats::{Intervals, Statistics};
@@ -37,8 +37,7 @@ impl<'p> Analysis<'p> {
         let selects_records = needs.partitions && filter.is_some_and(|filter| RowBits::new(filter).selects_records());
         let needs = Needs { batches: needs.batches || selects_records, ..needs };
         let mut follower = Follower::new(needs);
-        follower.models.coverage.is_filtered = filter.is_some();
-        follower.models.coverage.is_cut = filter.is_some_and(Filter::has_range);
+        follower.models.coverage = Coverage::new(filter.is_some(), filter.is_some_and(Filter::has_range));
         let (filter, statistics) = (filter.cloned().map(Arc::new), Statistics::default());
         Self { decoding, needs, filter, matches: None, follower, statistics, has_statistics: false }
     }
@@ -59,7 +58,7 @@ impl<'p> Analysis<'p> {
     pub fn needed(&self, count: u64) -> Option<Vec<u64>> {
         let matches = self.matches.as_ref()?;
         Some(match matches.first().zip(matches.last()) {
-            Some((first, last)) if self.models().coverage.is_cut => (*first..=*last).collect(),
+            Some((first, last)) if self.models().coverage.has_range() => (*first..=*last).collect(),
             Some(_) => (1..=count).collect(),
             None => Vec::new(),
         })
@@ -120,6 +119,10 @@ impl<'p> Report<'p> for Analysis<'p> {
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         self.follower.transport(transport);
         Ok(())
+    }
+
+    fn spans(&mut self, spans: Arc<Spans>) {
+        self.follower.models.coverage.use_spans(spans);
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {

@@ -87,13 +87,10 @@ impl<'m> Description<'m> {
         let mut clients: Ordered<Instance, Profile<'m>> = profiles.collect();
         for connection in survey.connections().filter(|connection| connection.first.is_some()) {
             if let Some(client) = clients.get_mut(&connection.instance()) {
-                client.add_connection(
-                    connection,
-                    if models.coverage.is_cut { models.coverage.end.unwrap_or_default() } else { survey.end },
-                );
+                client.add_connection(connection, models.coverage.messages(connection).end());
             }
         }
-        let partitions = accounts::all(models, &mut clients);
+        let partitions = accounts::all(survey, &mut clients);
         let resets = settings::offset_resets(models);
         for client in clients.values_mut() {
             client.settings = settings::of(client, resets.get(&client.instance).copied().flatten());

@@ -39,7 +39,7 @@ pub use self::churn::{Churn, Series};
 pub use self::clients::*;
 pub use self::cluster::*;
 pub use self::connections::*;
-pub use self::coverage::{Coverage, Selected};
+pub use self::coverage::{Aspect, Coverage, Moment, Selected, Silence, Watched};
 pub use self::groups::{Cause, Change, Group, GroupEvent, GroupProtocol, Groups, Participant, Rebalance, is_heartbeat};
 pub use self::keys::{Keys, SplitKeys};
 pub use self::ledger::*;
@@ -93,7 +93,8 @@ impl Models {
 
     /// The connections to brokers, in the order in which they were opened: all, or those that the filter selects.
     pub fn kafka_connections(&self, are_selected: bool) -> Vec<&Connection> {
-        let selected = (are_selected && self.coverage.is_filtered).then_some(&self.coverage.selected);
+        let is_in_time: &dyn Fn(Time) -> bool = &|time| self.coverage.selected.overlaps((time, time));
+        let selected = (are_selected && self.coverage.is_filtered).then_some(is_in_time);
         self.connections.of_kafka(&self.connections.brokers(&self.cluster, &self.names), selected)
     }
 
@@ -106,7 +107,7 @@ impl Models {
     ) {
         self.names.add_cluster(message.cluster);
         if needs.connections {
-            self.coverage.message(message);
+            self.coverage.message(message, &self.connections);
             self.connections.message(message);
         }
         if needs.connections || needs.leaders {
@@ -116,6 +117,9 @@ impl Models {
             self.cluster.control(message, &mut self.names, &mut self.timeline);
         }
         if needs.findings {
+            if message.is_replication {
+                self.cluster.followers.message(message, &self.coverage);
+            }
             self.clients.message(message);
         }
         if !message.is_request() {
@@ -129,11 +133,11 @@ impl Models {
         }
         if needs.findings {
             self.ledger.client_request(message);
-            self.producers.transactions.request(message);
+            self.producers.transactions.request(message, &self.coverage);
             if message.key == Some(ApiKey::PRODUCE) {
                 self.producers.request(message);
                 self.keys.request(message);
-                self.clients.send(message, self.ledger.writes.request(message, frame));
+                self.clients.send(message, self.ledger.writes.request(message, frame, &self.coverage));
             }
         }
     }
@@ -143,6 +147,7 @@ impl Models {
             self.response(exchange.request(), response, needs, listener);
         }
         if needs.connections {
+            self.coverage.exchange(exchange);
             self.connections.exchange(exchange);
         }
         if needs.findings {
@@ -153,12 +158,12 @@ impl Models {
                     .instances
                     .find(&message.instance())
                     .unwrap_or_else(|| unknown.insert(Activity::default()));
-                let served = self.ledger.client_exchange(exchange, activity);
+                let served = self.ledger.client_exchange(exchange, activity, &self.coverage);
                 activity.exchange(exchange, &served);
             }
             self.clients.exchange(exchange, &self.connections, &self.cluster, &self.names);
             self.producers.exchange(exchange);
-            self.producers.transactions.exchange(exchange, &mut self.timeline);
+            self.producers.transactions.exchange(exchange, &self.coverage, &mut self.timeline);
             self.values.exchange(exchange, &self.names);
         }
         if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
@@ -210,7 +215,7 @@ impl Models {
             }
             listener.group(event);
         };
-        let Some(response) = response else { return self.groups.request(request, &mut notify) };
+        let Some(response) = response else { return self.groups.request(request, &self.coverage, &mut notify) };
         let next = self.groups.rebalances.len();
         self.groups.response(request, response, &mut notify);
         if let Some(rebalance) = self.groups.rebalances.get(next) {
@@ -299,8 +304,7 @@ impl<'p> Follower<'p> {
         let mut next = Self::new(self.needs);
         let Models { names, connections, coverage, .. } = &self.models;
         next.models.connections = connections.successor(start, |name| next.models.names.adopt(names, name));
-        next.models.coverage =
-            Coverage { is_filtered: coverage.is_filtered, is_cut: coverage.is_cut, ..Coverage::default() };
+        next.models.coverage = coverage.successor(&next.models.connections);
         next
     }
 
@@ -369,6 +373,7 @@ impl<'p> Follower<'p> {
 
     /// Adds the state of a connection. It may come before or after the messages of its time.
     pub fn transport(&mut self, transport: Arc<Transport>) {
+        self.models.coverage.transport(&transport);
         self.models.connections.transport(transport);
     }
 

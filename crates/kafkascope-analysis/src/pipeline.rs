@@ -25,8 +25,8 @@ use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters};
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
-use kafkascope_traffic::stream::Transport;
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use crate::filter::{Matcher, RowFilter};
 use crate::history::History;
@@ -76,6 +76,11 @@ pub trait Report<'p> {
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         let _ = transport;
         Ok(())
+    }
+
+    /// Says after the last packet until when each connection was captured.
+    fn spans(&mut self, spans: Arc<Spans>) {
+        let _ = spans;
     }
 
     /// Adds a DNS or ICMP packet, if it [needs transports](Report::needs_transports).

@@ -2,6 +2,7 @@
 
 mod attempts;
 mod lookups;
+mod sight;
 
 use std::net::IpAddr;
 
@@ -14,6 +15,7 @@ use kafkascope_traffic::stream::{Direction, Stage, Start, Transport};
 
 pub use self::attempts::Attempts;
 pub use self::lookups::Lookup;
+pub use self::sight::{Blind, Sight};
 use crate::model::{Brokers, Connection, IcmpError, Library, Models, Path, Progress, RefusedLogin, Trouble};
 use crate::observation::{Client, Reference, Symbol};
 
@@ -25,8 +27,7 @@ pub struct Survey<'m> {
     all: Vec<&'m Connection>,
     /// The same for each path.
     pub paths: IndexMap<Path, Vec<&'m Connection>, RandomState>,
-    /// Time of the last packet of any connection.
-    pub end: Time,
+    pub sight: Sight,
     pub attempts: Vec<Attempts>,
     pub lookups: Vec<Lookup<'m>>,
     /// The furthest that each client, and any client of each host, has got.
@@ -38,16 +39,15 @@ pub struct Survey<'m> {
 impl<'m> Survey<'m> {
     pub fn new(models: &'m Models) -> Self {
         let Models { connections, names, .. } = models;
-        let last = connections.all().iter().filter_map(|known| Some(known.transport.as_ref()?.last));
         let mut survey = Self {
             models,
             brokers: connections.brokers(&models.cluster, names),
             // Connections whose messages are all outside of the range would look as if they had none.
-            all: models.kafka_connections(models.coverage.is_cut),
+            all: models.kafka_connections(models.coverage.has_range()),
             attempts: Vec::new(),
             lookups: Vec::new(),
             paths: IndexMap::default(),
-            end: last.max().unwrap_or_default(),
+            sight: Sight::default(),
             progress: HashMap::default(),
             libraries: HashMap::default(),
         };
@@ -64,7 +64,8 @@ impl<'m> Survey<'m> {
             }
         }
         survey.lookups = lookups::all(&survey);
-        survey.attempts = attempts::all(&survey.paths, survey.end);
+        survey.attempts = attempts::all(&survey.paths, &models.coverage);
+        survey.sight = Sight::new(models, &survey.all);
         survey
     }
 

@@ -111,7 +111,8 @@ fn select(cx: &Context<'_>, cases: &[Case], links: &[Option<Cause>], connections
     let peers: HashSet<Peers> = connections.iter().map(|known| known.peers()).collect();
     let is_selected = |Case { tally, .. }: &Case| {
         let is_of_connections = !tally.packets.is_empty() || tally.citations.is_empty();
-        let is_in_time = !cx.coverage.is_cut || tally.times.is_none_or(|times| cx.coverage.selected.overlaps(times));
+        let is_in_time =
+            !cx.coverage.has_range() || tally.times.is_none_or(|times| cx.coverage.selected.overlaps(times));
         let has_connection = is_of_connections && is_in_time && tally.peers.iter().any(|(own, _)| peers.contains(own));
         !cx.coverage.is_filtered || tally.is_selected || has_connection
     };

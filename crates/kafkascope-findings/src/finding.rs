@@ -129,7 +129,7 @@ impl Finding {
             tally.append(&other.tally);
         }
         tally.packets.sort_unstable();
-        if cx.coverage.is_cut && info.area == Area::Network && tally.citations.is_empty() {
+        if cx.coverage.has_range() && info.area == Area::Network && tally.citations.is_empty() {
             summary.push_str(" (in whole connections, regardless of the filter)");
         }
         let listed: IndexSet<&str, RandomState> =

@@ -2,7 +2,7 @@
 
 pub(crate) use foldhash::{HashMap, HashSet};
 pub(crate) use kafkascope_analysis::codes::*;
-pub(crate) use kafkascope_analysis::model::{Connection, Progress, Subject, Tally};
+pub(crate) use kafkascope_analysis::model::{Connection, Progress, Subject, Tally, Watched};
 pub(crate) use kafkascope_analysis::observation::{Client, Instance};
 pub(crate) use kafkascope_analysis::survey::{is_generated, progress, transports};
 pub(crate) use kafkascope_base::sort::ColdSort;

@@ -6,6 +6,7 @@ mod consumers;
 mod damage;
 mod examples;
 mod instances;
+mod invariants;
 mod leaders;
 mod members;
 mod pages;

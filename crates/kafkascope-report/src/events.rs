@@ -57,7 +57,7 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
     let colors = Colors { enabled: options.color };
     let (mut printed, mut recent, mut previous) = (HashSet::default(), HashMap::<_, Time>::default(), None);
     let mut view = |update: &Update<'_>, out: &mut dyn Write| {
-        let now = update.analysis.models().coverage.end.unwrap_or_default();
+        let now = update.analysis.models().coverage.last_message().unwrap_or_default();
         let is_new = |event: &StoryEvent| {
             let is_final = update.is_last || event.kind != EventType::LastError || now.since(event.time) >= QUIET;
             // One message can show changes of several nodes. The texts of other events have counts that grow.

@@ -98,7 +98,7 @@ impl Results<'_, '_> {
             })
         } else if self.summary.is_one_way() {
             Some("only one direction was captured")
-        } else if coverage.asked > 0 && coverage.answered == 0 && !coverage.is_cut {
+        } else if coverage.asked > 0 && coverage.answered == 0 && !coverage.has_range() {
             Some("no request has a response")
         } else if self.checked.unexamined.lacks_schemas {
             Some("the schemas of half of the keys and values or more aren't available")

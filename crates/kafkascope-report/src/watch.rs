@@ -10,7 +10,7 @@ use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use crate::format::FormatOptions;
 
@@ -128,6 +128,10 @@ impl<'p> Report<'p> for Watch<'_, 'p> {
         self.window.transport(transport)?;
         self.update(false)?;
         self.out.flush()
+    }
+
+    fn spans(&mut self, spans: Arc<Spans>) {
+        self.window.spans(spans);
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {

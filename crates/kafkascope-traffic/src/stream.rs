@@ -37,6 +37,7 @@ mod half;
 mod limits;
 mod output;
 mod sink;
+mod spans;
 mod table;
 mod tls;
 mod transport;
@@ -45,6 +46,7 @@ pub use limits::{Counters, Limits};
 pub use sink::{
     Close, Connection, ConnectionId, Direction, End, Extent, FirstClose, Gap, GapCause, Mark, Origin, StreamSink,
 };
+pub use spans::Spans;
 pub use table::Reassembler;
 pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, Stage, Suite, Tls, TlsDecryptor, TlsVersion,

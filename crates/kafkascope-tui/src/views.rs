@@ -384,6 +384,7 @@ fn examine<'p>(
             examined.is_limited |= are_limited;
             // Only writing could fail.
             let _ = transports.into_iter().try_for_each(|transport| report.transport(transport));
+            report.spans(index.spans());
             for notice in index.notices_after(last_notice) {
                 last_notice = notice.packet;
                 let _ = report.notice(notice);

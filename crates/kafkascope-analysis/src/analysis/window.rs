@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::{Analysis, AnalysisPart, AnalysisRenderer};
 use crate::pipeline::{Report, Unit};
@@ -103,6 +103,10 @@ impl<'p> Report<'p> for Window<'p> {
             next.transport(transport.clone())?;
         }
         self.current.transport(transport)
+    }
+
+    fn spans(&mut self, spans: Arc<Spans>) {
+        self.current.spans(spans);
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {

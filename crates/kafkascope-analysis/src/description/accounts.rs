@@ -7,8 +7,9 @@ use kafkascope_base::time::Time;
 
 use super::readers::{self, Reader, Sources};
 use super::{Ordered, Profile};
-use crate::model::{Fate, Fates, Log, Mishaps, Models, Ranges, Stream, Truncation};
+use crate::model::{Fate, Fates, Log, Mishaps, Ranges, Stream, Truncation, Watched};
 use crate::observation::{Instance, Place};
+use crate::survey::{Blind, Survey};
 
 #[derive(Debug, Default)]
 pub struct Account<'m> {
@@ -23,6 +24,10 @@ pub struct Account<'m> {
     /// Positions in `readers`, sorted like `writers`.
     by_client: Vec<(Instance, usize)>,
     log: Option<&'m Log>,
+    /// Why a fetch that returned its records may not have been recognized.
+    pub blind: Option<Blind>,
+    /// For as long as its producers were captured.
+    watched: Option<Watched>,
 }
 
 /// The records of one producer.
@@ -42,7 +47,11 @@ impl<'m> Written<'m> {
 }
 
 /// Also adds the parts of each client to its profile.
-pub(super) fn all<'m>(models: &'m Models, clients: &mut Ordered<Instance, Profile<'m>>) -> Ordered<Place, Account<'m>> {
+pub(super) fn all<'m>(
+    survey: &Survey<'m>,
+    clients: &mut Ordered<Instance, Profile<'m>>,
+) -> Ordered<Place, Account<'m>> {
+    let models = survey.models;
     let (ledger, successors) = (&models.ledger, models.names.successors());
     let united = |(topic, number): Place| (successors.get(&topic).copied().unwrap_or(topic), number);
     let mut all = Ordered::<Place, (Account<'m>, Sources<'m>)>::default();
@@ -57,9 +66,7 @@ pub(super) fn all<'m>(models: &'m Models, clients: &mut Ordered<Instance, Profil
             *undelivered += stream.undelivered().iter().sum::<u64>();
         }
     }
-    for (place, mut session) in ledger.sessions.readings() {
-        let transport = models.connections.get(session.connection).and_then(|it| it.transport.as_ref());
-        session.has_gap |= transport.is_some_and(|it| it.total(|sent| sent.not_captured) > 0);
+    for (place, session) in ledger.sessions.readings(&models.coverage, &models.connections) {
         all.entry(united(place)).or_default().1.sessions.push(session);
     }
     for ((group, place), committed) in ledger.commits.all.rows() {
@@ -74,7 +81,10 @@ pub(super) fn all<'m>(models: &'m Models, clients: &mut Ordered<Instance, Profil
     let accounts = all.into_iter().map(|(place, (mut account, sources))| {
         account.find_duplicates();
         account.find_losses(&sources);
-        if has_share_consumers {
+        account.watched =
+            account.writers.iter().filter_map(|it| survey.sight.period(it.instance)).max_by_key(|it| it.end());
+        account.blind = survey.sight.hidden_fetches(&models.names, None, place).find(|it| *it != Blind::EarlierSession);
+        if has_share_consumers || account.blind.is_some() {
             account.deleted = 0;
         }
         account.readers = readers::of(models, place, sources, clients);
@@ -98,9 +108,10 @@ impl<'m> Account<'m> {
         own.take_while(move |(it, _)| *it == client).filter_map(|(_, at)| self.readers.get(*at))
     }
 
-    /// Whether nobody in the capture has asked for its records by this time. A fetch session from before the capture
+    /// Whether no known fetch has asked for its records. A fetch session from before the capture
     /// only names a partition once it has records to return.
-    pub fn is_unread(&self, end: Time) -> bool {
+    pub fn is_unread(&self) -> bool {
+        let Some(end) = self.watched.map(Watched::end) else { return false };
         let is_due =
             self.writers.iter().any(|it| it.stream.began.is_some_and(|began| end.since(began) >= 10 * Time::SECOND));
         is_due

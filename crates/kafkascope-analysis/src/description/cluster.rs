@@ -83,12 +83,12 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
         (it.bytes, it.total) = (it.bytes + fetcher.bytes, it.total.saturating_add(fetcher.responses.duration()));
         (it.waiting, it.busy) = (it.waiting.saturating_add(fetcher.waiting), it.busy.saturating_add(fetcher.busy));
         it.slowest = it.slowest.max(fetcher.slowest);
-        // Captures of several brokers don't end together.
+        // Captures of several brokers don't end together, and another tool may have merged them into one file.
         let end = models.cluster.servers.get(&peers.broker).map(|server| server.last).unwrap_or_default();
         it.silence = it
             .silence
             .into_iter()
-            .chain(fetcher.silence(*connection, &models.connections, end))
+            .chain(fetcher.silence(*connection, &models.connections, &models.coverage, end))
             .max_by_key(|(time, _)| *time);
     }
     for (_, followed) in models.cluster.followers.partitions.rows() {
@@ -96,8 +96,8 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
         let Some((_, it)) = all.get_index_mut(*at) else { continue };
         it.partitions += 1;
         // The last word of a follower that has gone says nothing about the end of the capture.
-        let is_current =
-            models.coverage.end.zip(*last).is_some_and(|(end, last)| end.since(last) < 3 * Follower::NOTABLE);
+        let end = models.connections.get(followed.connection).map(|it| models.coverage.messages(it).end());
+        let is_current = end.zip(*last).is_some_and(|(end, last)| end.since(last) < 3 * Follower::NOTABLE);
         it.lag = it.lag.into_iter().chain(followed.lag().filter(|_| is_current)).reduce(u64::saturating_add);
         if let Some(mut starved) = followed.starved.as_ref().map(|starved| starved.0.clone()) {
             // Responses leave out a partition whose watermark stands still.

@@ -108,6 +108,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
             packets += 1;
         }
         self.reading.finish();
+        let spans = self.reading.messages.take_spans();
+        self.reading.messages.sink().index.state_mut().transports.spans = spans.into();
         self.reading.messages.sink().publish(true);
         self.update_status(true);
     }

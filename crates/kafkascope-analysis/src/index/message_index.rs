@@ -10,8 +10,8 @@ use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::capture::{CommentsAt, Names, Notice, PacketCounters, Source};
 use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
-use kafkascope_traffic::stream::Transport;
 use kafkascope_traffic::stream::{self, ConnectionId};
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::entry::{Endpoints, Entry, MessageType, Problems};
 use super::error::IndexError;
@@ -295,6 +295,11 @@ impl<'p> MessageIndex<'p> {
     pub fn transports(&self, seen: &mut u64) -> (Vec<Arc<Transport>>, bool) {
         let state = self.state();
         (state.transports.get(seen), state.transports.is_limited)
+    }
+
+    /// Until when each connection was captured. It is only known once the index is finished.
+    pub fn spans(&self) -> Arc<Spans> {
+        Arc::clone(&self.state().transports.spans)
     }
 
     /// The DNS and ICMP packets after the packet with this number.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 const MAX_TRANSPORTS: usize = 1 << 17;
 
@@ -17,6 +17,7 @@ pub(super) struct TransportLog {
     updates: HashMap<u64, u64>,
     count: u64,
     notices: VecDeque<Notice>,
+    pub(super) spans: Arc<Spans>,
     pub(super) is_limited: bool,
 }
 

@@ -15,7 +15,6 @@ use kafkascope_traffic::stream::{Handshake, Mark, Stage, Start, Transport};
 
 pub use self::trouble::{RefusedLogin, Requests, Trouble};
 use super::cluster::{Clusters, address_of};
-use super::coverage::Selected;
 use super::library::Library;
 use super::tally::Peers;
 use crate::bounded::Table;
@@ -67,6 +66,8 @@ pub struct Connection {
     pub trouble: Option<Box<Trouble>>,
     /// Number of Produce requests, and the first one.
     pub produced: Option<(u64, Reference)>,
+    /// For requests and responses: the last state of TCP that had more bytes missing from the capture than the one before.
+    missed: [Option<Time>; 2],
 }
 
 /// The furthest that a client has got on a connection.
@@ -125,6 +126,7 @@ impl Connection {
             progress: Progress::None,
             trouble: None,
             produced: None,
+            missed: [None; 2],
         }
     }
 
@@ -172,15 +174,37 @@ impl Connection {
         self.transport.as_ref().is_some_and(|transport| transport.start == Start::Established)
     }
 
+    /// Whether it has carried requests in TLS that couldn't be read.
+    pub fn is_undecrypted(&self) -> bool {
+        let has_requests = |tls: &Handshake| tls.stage == Stage::Answered || tls.is_incomplete;
+        self.first.is_none() && self.tls().map_or(self.other_protocol == Some(TLS), has_requests)
+    }
+
+    /// The time up to which bytes of a side are missing, by the acknowledgments of the other one.
+    pub(super) fn last_missed(&self, side: Side) -> Option<Time> {
+        if side == Side::Request { self.missed[0] } else { self.missed[1] }
+    }
+
+    fn update(&mut self, transport: Arc<Transport>) {
+        let missing = |it: &Arc<Transport>| [&it.client, &it.server].map(|peer| peer.sent.not_captured);
+        let (before, time) = (self.transport.as_ref().map(missing).unwrap_or_default(), transport.last);
+        self.transport = Some(transport);
+        self.orient();
+        let after = self.transport.as_ref().map(missing).unwrap_or_default();
+        for ((missed, before), after) in self.missed.iter_mut().zip(before).zip(after) {
+            *missed = if after > before { Some(time) } else { missed.filter(|_| after > 0) };
+        }
+    }
+
     pub fn client_library(&self, names: &Symbols) -> Option<Library> {
         let by_software = self.software.and_then(|name| Library::of_software(names.bytes(name)));
         by_software.or_else(|| Library::of_client_id(names.bytes(self.client_id?)))
     }
 
-    /// Makes the sides of the transport agree with what the messages, or else the ports, say.
-    fn orient(&mut self) {
+    /// Makes the sides of the transport agree with what the messages, or else the ports, say. Returns whether they changed.
+    fn orient(&mut self) -> bool {
         let Some(transport) = self.transport.as_mut().filter(|transport| transport.start == Start::Missed) else {
-            return;
+            return false;
         };
         let (client, server) = (transport.client.address, transport.server.address);
         if self.first.is_none() {
@@ -190,6 +214,7 @@ impl Connection {
         if client == self.broker {
             Arc::make_mut(transport).reverse();
         }
+        client == self.broker
     }
 
     /// Whether it is over, and no rule would find anything in it alone.
@@ -288,13 +313,13 @@ impl Connections {
     }
 
     /// Connections to brokers, oldest first. With `selected`, only those with selected messages, and
-    /// those that their hosts failed to establish in the time of these messages.
-    pub fn of_kafka(&self, brokers: &Brokers<'_>, selected: Option<&Selected>) -> Vec<&Connection> {
+    /// those that their hosts failed to establish at a time that it accepts.
+    pub fn of_kafka(&self, brokers: &Brokers<'_>, selected: Option<&dyn Fn(Time) -> bool>) -> Vec<&Connection> {
         let hosts: HashSet<IpAddr> =
             self.all.iter().filter(|known| known.is_selected).map(|known| known.client.ip()).collect();
-        let is_related = |known: &Connection, selected: &Selected| {
+        let is_related = |known: &Connection, selected: &dyn Fn(Time) -> bool| {
             let has_failed = known.has_failed() || known.tls().is_some_and(|tls| tls.stage < Stage::Answered);
-            has_failed && hosts.contains(&known.client.ip()) && selected.overlaps((known.opened(), known.opened()))
+            has_failed && hosts.contains(&known.client.ip()) && selected(known.opened())
         };
         let is_wanted = |known: &&Connection| {
             known.is_selected || brokers.serves(known) && selected.is_none_or(|selected| is_related(known, selected))
@@ -403,8 +428,7 @@ impl Connections {
             (None, _) => None,
         };
         if let Some(known) = known {
-            known.transport = Some(transport);
-            known.orient();
+            known.update(transport);
         }
     }
 
@@ -428,7 +452,9 @@ impl Connections {
         let is_first = known.first.is_none();
         if is_first {
             (known.first, known.client, known.broker) = (Some(message.reference()), message.client, message.broker);
-            known.orient();
+            if known.orient() {
+                known.missed.reverse();
+            }
         }
         known.client_id = known.client_id.or(message.client_id);
         (known.last, known.is_selected) = (message.time, known.is_selected || message.is_match);

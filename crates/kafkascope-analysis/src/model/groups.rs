@@ -10,6 +10,7 @@ use kafkascope_traffic::conversation::ConnectionEvent;
 
 pub use self::participants::Participant;
 use self::participants::{Participants, Presence};
+use super::coverage::{Aspect, Coverage, Moment, Silence};
 use crate::bounded::Table;
 use crate::codes::{FENCED_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID};
 use crate::observation::{Client, Fact, Field, Observation, Row, Symbol};
@@ -183,9 +184,9 @@ pub enum Change<'e, 'p> {
     },
     /// The coordinator no longer knows it, or has fenced its epoch.
     Removed,
-    /// It shows that it is alive, this many nanoseconds after the last time.
+    /// It shows that it is alive, for the first time after this silence.
     Heard {
-        silence: i64,
+        silence: Silence,
     },
     /// It got an assignment.
     Assigned,
@@ -267,7 +268,12 @@ impl Groups {
         self.participants.connection(event);
     }
 
-    pub(super) fn request<'p>(&mut self, request: &Observation<'p>, listener: &mut dyn FnMut(&GroupEvent<'_, 'p>)) {
+    pub(super) fn request<'p>(
+        &mut self,
+        request: &Observation<'p>,
+        coverage: &Coverage,
+        listener: &mut dyn FnMut(&GroupEvent<'_, 'p>),
+    ) {
         for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
             let group = self.groups.row(name).1;
             group.is_selected |= request.is_match;
@@ -294,7 +300,7 @@ impl Groups {
                 }
             }
         } else if let Some(mut scene) = self.scene(name, top, (request, request), listener) {
-            scene.request();
+            scene.request(coverage);
         }
     }
 
@@ -415,7 +421,7 @@ impl<'p> Scene<'_, 'p> {
         self.group.present_newer - u64::from(self.participant.newer_since == Some(self.group.restarts))
     }
 
-    fn request(&mut self) {
+    fn request(&mut self, coverage: &Coverage) {
         let (request, top) = (self.request, self.request.top());
         let generation = top.int(Field::Generation);
         let is_member = top.name(Field::Member).is_some_and(|member| self.participant.member == Some(member));
@@ -429,9 +435,10 @@ impl<'p> Scene<'_, 'p> {
         let participant = &mut *self.participant;
         participant.session_timeout = milliseconds(Field::SessionTimeout).or(participant.session_timeout);
         participant.rebalance_timeout = milliseconds(Field::RebalanceTimeout).or(participant.rebalance_timeout);
-        if let Some(heard) = participant.heard.replace(request.time).filter(|_| is_member && !request.is_incomplete) {
-            let silence = request.time.since(heard);
-            participant.longest_silence = participant.longest_silence.max(silence);
+        let heard = participant.heard.replace(Moment::of(request)).filter(|_| is_member);
+        if let Some(silence) = heard.and_then(|heard| coverage.between(heard, request, Aspect::Requests)) {
+            participant.longest_silence =
+                participant.longest_silence.into_iter().chain([silence]).max_by_key(|it| it.duration());
             self.emit(Change::Heard { silence });
         }
         if request.key == Some(ApiKey::JOIN_GROUP) || is_heartbeat(request.key) && generation == Some(0) {
@@ -462,7 +469,7 @@ impl<'p> Scene<'_, 'p> {
         let (request, response) = (self.request, self.message);
         let requested = request.top().int(Field::Generation).unwrap_or(0);
         if self.participant.presence == Presence::Member {
-            self.participant.heard = Some(response.time);
+            self.participant.heard = Some(Moment::of(response));
         }
         match response.error() {
             Some(REBALANCE_IN_PROGRESS) if requested >= self.group.generation => self.trigger(Cause::Unknown, None),
@@ -588,8 +595,8 @@ impl<'p> Scene<'_, 'p> {
         let (presence, time) = (self.participant.presence, self.message.time);
         let is_same = is_classic && presence == Presence::Member && self.participant.member == member;
         let participant = &mut *self.participant;
-        (participant.member, participant.is_joining, participant.longest_silence) = (member, false, 0);
-        (participant.joined, participant.heard) = (Some(time), Some(time));
+        (participant.member, participant.is_joining, participant.longest_silence) = (member, false, None);
+        (participant.joined, participant.heard) = (Some(time), Some(Moment::of(self.message)));
         // If it got the generation that there was, nothing is pending.
         self.group.trigger.take_if(|trigger| {
             is_classic && trigger.client == Some(participant.client) && trigger.cause != Cause::Left

@@ -18,7 +18,7 @@ use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RecordsOverview;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 pub use self::commits::{Commits, Committed, Committer};
 pub use self::cursors::{Cursor, Cursors};
@@ -31,11 +31,12 @@ pub use self::sessions::{Block, SessionReading, Sessions, Starved};
 pub use self::trend::{Growth, Trend};
 pub use self::writes::{Fate, Fates, Mishaps, Stream, Writes};
 use super::clients::{Activity, Served};
+use super::coverage::Coverage;
 use super::producers::Ending;
 use super::spread::Spread;
 use super::tally::Tally;
 use crate::bounded::{Links, Recent, Table};
-use crate::exchange::{Exchange, Outcome};
+use crate::exchange::Exchange;
 use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row, Symbol};
 
 /// Why records were sent.
@@ -363,25 +364,22 @@ impl Ledger {
         }
     }
 
-    pub(super) fn client_exchange(&mut self, exchange: &Exchange<Observation<'_>>, client: &mut Activity) -> Served {
+    pub(super) fn client_exchange(
+        &mut self,
+        exchange: &Exchange<Observation<'_>>,
+        client: &mut Activity,
+        coverage: &Coverage,
+    ) -> Served {
         let (request, response) = (exchange.request(), exchange.response());
         let Some(message) = request.or(response) else { return Served::default() };
         if let Some(response) = response.filter(|it| it.key == Some(ApiKey::FETCH) && !it.is_replication) {
             self.positions.fetched(response, &self.cursors);
         }
-        let is_missing = request.is_none() && !message.is_at_edge
-            || matches!(exchange.outcome, Outcome::Unanswered(Unanswered::NotCaptured | Unanswered::Skipped, _));
-        if message.key != Some(ApiKey::FETCH)
-            && exchange.halves().any(|it| it.data.is_incomplete && !it.data.is_at_edge)
-        {
-            self.sessions.miss(message.connection);
-        }
         match (message.key, request.zip(response)) {
             (Some(ApiKey::PRODUCE), _) => self.writes.exchange(exchange),
             (Some(ApiKey::FETCH), Some((request, response))) => {
-                return self.sessions.response(request, response, &self.cursors, client);
+                return self.sessions.response(request, response, &self.cursors, client, coverage);
             }
-            (Some(ApiKey::FETCH) | None, None) if is_missing => self.sessions.miss(message.connection),
             (_, Some((request, response))) => self.client_response(request, response),
             _ => {}
         }

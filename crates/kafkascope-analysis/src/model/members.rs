@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::clients::Clients;
+use super::coverage::Silence;
 use super::groups::{Change, GroupEvent, GroupProtocol, Groups};
 use super::tally::Tally;
 use crate::bounded::{SmallTable, Table};
@@ -38,7 +39,7 @@ pub struct Members {
 #[derive(Debug, Default)]
 pub struct Silences {
     pub messages: Tally,
-    pub longest: i64,
+    pub longest: Option<Silence>,
     /// Only the broker knows that of the newer protocols, and that of members from before the capture.
     pub timeout: Option<i64>,
     pub is_set_by_broker: bool,
@@ -174,21 +175,23 @@ impl Members {
 
     fn listen(&mut self, event: &GroupEvent<'_, '_>) {
         let GroupEvent { name, participant, message, .. } = *event;
-        let (key, longest) = ((name, participant.instance()), participant.longest_silence);
+        let (key, longest) = ((name, participant.instance()), participant.longest_silence.map_or(0, Silence::duration));
         let overdue = participant.heartbeat_interval.map_or(MIN_TIMEOUT, |interval| interval.saturating_mul(2));
         match (event.change, participant.session_timeout) {
-            (Change::Heard { silence }, Some(timeout)) if silence >= timeout / 2 => {
+            (Change::Heard { silence }, Some(timeout)) if silence.duration() >= timeout / 2 => {
                 let silences = self.silences.row(key).1;
                 silences.messages.add(message, message.top().get(Field::Member));
-                if silence > silences.longest {
-                    (silences.longest, silences.timeout) = (silence, Some(timeout));
+                if Some(silence.duration()) > silences.longest.map(Silence::duration) {
+                    (silences.longest, silences.timeout) = (Some(silence), Some(timeout));
                 }
             }
             (Change::Removed, Some(timeout)) if longest >= timeout => self.silences.row(key).1.removals += 1,
             (Change::Removed, None) if longest >= overdue => {
                 let silences = self.silences.row(key).1;
                 silences.messages.add(message, message.top().get(Field::Error));
-                (silences.longest, silences.removals) = (silences.longest.max(longest), silences.removals + 1);
+                silences.longest =
+                    silences.longest.into_iter().chain(participant.longest_silence).max_by_key(|it| it.duration());
+                silences.removals += 1;
                 silences.is_set_by_broker = event.group.protocol > GroupProtocol::Classic;
             }
             _ => {}

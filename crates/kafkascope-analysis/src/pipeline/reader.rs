@@ -132,6 +132,8 @@ impl<'q, 'p> Reader<'q, 'p> {
         self.reading.finish();
         let Reading { captures, messages: session, .. } = &mut self.reading;
         session.transports(|sink, transport| sink.destination.transport(transport));
+        let spans = session.take_spans();
+        session.sink().destination.spans(spans.into());
         let summary = session.sink().finish()?;
         let (packets, streams, tls) = (session.packets(), *session.streams(), session.tls());
         let (messages, proxies) = (session.counters(), session.proxies());

@@ -6,7 +6,7 @@ use std::{io, mem, panic, thread};
 
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::Notice;
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::{Input, Renderer, Report, Summary, Unit, run};
 
@@ -102,6 +102,10 @@ impl<'p, R: Report<'p>> Report<'p> for Relay<'_, '_, 'p, R> {
     fn transport(&mut self, transport: Arc<Transport>) -> io::Result<()> {
         self.transports.push(transport);
         if self.transports.len() < MAX_TRANSPORTS { Ok(()) } else { self.deliver(self.spare_part()) }
+    }
+
+    fn spans(&mut self, spans: Arc<Spans>) {
+        lock(self.report).spans(spans);
     }
 
     fn notice(&mut self, notice: Notice) -> io::Result<()> {

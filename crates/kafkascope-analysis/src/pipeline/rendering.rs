@@ -8,7 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item, Message};
-use kafkascope_traffic::stream::Transport;
+use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::batch::Batch;
 use super::{LARGE, Part, Renderer, Report, Rows, Summary, Unit};
@@ -28,6 +28,7 @@ pub(super) trait Destination<'p> {
     fn comment(&mut self, text: &str);
     fn transport(&mut self, transport: Transport);
     fn notice(&mut self, notice: Notice);
+    fn spans(&mut self, spans: Arc<Spans>);
     fn tick(&mut self, time: Time);
     /// Merges everything that has arrived so far.
     fn settle(&mut self);
@@ -269,6 +270,10 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
         if self.error.is_none() {
             self.error = self.report.transport(Arc::new(transport)).err();
         }
+    }
+
+    fn spans(&mut self, spans: Arc<Spans>) {
+        self.report.spans(spans);
     }
 
     fn notice(&mut self, notice: Notice) {

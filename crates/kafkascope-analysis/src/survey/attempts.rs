@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::stream::{Direction, Stall, Start};
 
-use crate::model::{Connection, Path, Tally};
+use crate::model::{Connection, Coverage, Path, Tally};
 
 /// Failed attempts of one host between two successful connections to a broker.
 #[derive(Debug)]
@@ -47,8 +47,7 @@ impl History {
     }
 }
 
-/// `end` is the time of the last packet.
-pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, end: Time) -> Vec<Attempts> {
+pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, coverage: &Coverage) -> Vec<Attempts> {
     let mut histories = HashMap::<SocketAddr, History>::default();
     for connection in paths.values().flatten().filter(|known| !known.has_failed()) {
         let history = histories.entry(connection.broker).or_default();
@@ -80,7 +79,7 @@ pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, end: Ti
         for connection in connections {
             let Some(it) = connection.transport.as_ref().filter(|it| it.has_failed()) else { continue };
             let (opened, is_refused) = (it.opened.time, it.start == Start::Refused);
-            if !is_refused && end.since(opened) < SYN_TIMEOUT {
+            if !is_refused && coverage.packets(connection).duration() < SYN_TIMEOUT {
                 continue;
             }
             let before = reached.partition_point(|time| *time <= opened);

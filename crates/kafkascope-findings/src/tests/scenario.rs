@@ -43,22 +43,33 @@ pub(crate) fn analyze<T>(
     filter: Option<&str>,
     read: impl FnOnce(&Analysis<'_>) -> T,
 ) -> T {
+    analyze_files(vec![capture], decoders, filter, read)
+}
+
+pub(crate) fn analyze_files<T>(
+    files: Vec<Vec<u8>>,
+    decoders: &Decoders,
+    filter: Option<&str>,
+    read: impl FnOnce(&Analysis<'_>) -> T,
+) -> T {
     let catalog = Catalog::builtin();
     let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
     let filter = filter.map(|text| Filter::parse(text, &catalog, &Zone::utc()).unwrap());
     let mut analysis = Analysis::new(decoding, Needs::FINDINGS, filter.as_ref());
-    run(capture, &catalog, filter.map(|filter| Matcher::new(filter.into(), decoding)), &mut analysis);
+    run(files, &catalog, filter.map(|filter| Matcher::new(filter.into(), decoding)), &mut analysis);
     read(&analysis)
 }
 
 pub(crate) fn run<'p>(
-    capture: Vec<u8>,
+    files: Vec<Vec<u8>>,
     catalog: &'p Catalog,
     filter: Option<Matcher<'p>>,
     report: &mut impl Report<'p>,
 ) {
     let mut captures = Captures::new();
-    captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
+    for capture in files {
+        captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
+    }
     let input = CaptureInput {
         captures,
         catalog,
@@ -97,7 +108,7 @@ pub(crate) struct Scenario {
     /// The last byte of the client's address in the next messages.
     pub(crate) host: u8,
     /// In microseconds.
-    time: u64,
+    pub(crate) time: u64,
     /// Next sequence numbers by connection.
     connections: HashMap<Link, [u32; 2]>,
     correlation_id: i32,

@@ -16,7 +16,7 @@ const LASTING: Link = Link("billing", 1, 1);
 fn watch<T>(scenario: &Scenario, read: impl FnOnce(&Analysis<'_>) -> T) -> T {
     let catalog = Catalog::builtin();
     let mut window = Window::new(Analysis::new(DecodeOptions::new(&catalog), Needs::FINDINGS, None), Some(PERIOD));
-    run(scenario.capture.clone(), &catalog, None, &mut window);
+    run(vec![scenario.capture.clone()], &catalog, None, &mut window);
     read(window.analysis())
 }
 

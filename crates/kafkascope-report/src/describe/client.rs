@@ -121,6 +121,7 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
                 .get(*place)
                 .is_some_and(|it| it.readers_of(client.instance).next().is_some())
     };
+    read.partitions = consumer.places.iter().filter(is_listed).count() as u64;
     let groups = listed(client.groups.iter().map(|group| facts.names.text(*group)), 3);
     let what = joined([
         Some(places(facts, client, consumer.places.iter().filter(is_listed))),
@@ -159,7 +160,7 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
                 joined([Some(text), back]),
             );
         }
-        None if is_due && !read.has_commits => {
+        None if is_due && !read.has_commits && facts.survey.sight.client(client.instance).is_some() => {
             section.add("commits", Weight::Unusual, "none, although it got records".to_owned());
         }
         None => {}

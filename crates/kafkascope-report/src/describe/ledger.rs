@@ -3,6 +3,7 @@
 use kafkascope_analysis::description::{Account, Again, Reader, Written};
 use kafkascope_analysis::model::{Fate, Fates, Subject};
 use kafkascope_analysis::observation::{Instance, Place, Symbol};
+use kafkascope_analysis::survey::Blind;
 use kafkascope_base::units::amount;
 
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number};
@@ -72,6 +73,13 @@ pub(super) struct Read {
     pub backlog: u64,
     pub has_commits: bool,
     has_gap: bool,
+    /// Why fetches of some partitions may be hidden.
+    blind: Option<Blind>,
+    /// Numbers of partitions: all, and those that each sum covers.
+    pub partitions: u64,
+    with_fetches: u64,
+    with_backlog: u64,
+    with_lag: u64,
     /// Offsets before those at which it began: committed ones, and those of a reset.
     earlier: [u64; 2],
 }
@@ -98,6 +106,31 @@ impl Read {
             *earlier = earlier.saturating_add(offsets);
         }
         self.has_gap |= reader.has_gap;
+        self.partitions += 1;
+        self.with_fetches += u64::from(reader.fetched.is_some());
+        self.with_backlog += u64::from(reader.backlog.is_some());
+        self.with_lag += u64::from(reader.lag.is_some());
+    }
+
+    /// Adds a whole reader, which may have no known fetch.
+    fn add_group(&mut self, facts: &Facts<'_>, place: Place, reader: &Reader<'_>) {
+        self.add(reader, None);
+        if reader.fetched.is_none() {
+            let committers = reader.committed.iter().flat_map(|it| &it.committers);
+            let mut hosts = committers.map(|it| Some(it.peers.instance.host)).peekable();
+            let any = hosts.peek().is_none().then_some(None);
+            let hidden = hosts.chain(any).flat_map(|host| facts.survey.sight.hidden_fetches(facts.names, host, place));
+            self.blind = hidden.chain(self.blind).min();
+        }
+    }
+
+    /// ` in 3 of 10 partitions`, unless a sum covers all.
+    fn extent(&self, known: u64) -> String {
+        if known < self.partitions {
+            format!(" in {} of {} partitions", number(known), number(self.partitions))
+        } else {
+            String::new()
+        }
     }
 
     pub(super) fn weight(&self) -> Weight {
@@ -105,12 +138,22 @@ impl Read {
     }
 
     pub(super) fn text(&self) -> String {
-        let Some(fetched) = self.fetched else { return "no fetch in this capture".to_owned() };
+        let Some(fetched) = self.fetched else {
+            return self.blind.map_or_else(
+                || "no fetch in this capture".to_owned(),
+                |it| format!("fetches unknown ({})", it.text()),
+            );
+        };
         let causes = joined(
             self.again.causes().map(|(cause, count)| (count > 0).then(|| format!("{cause}: {}", number(count)))),
         );
         joined([
-            Some(format!("{}{} fetched", if self.has_gap { "at least " } else { "" }, number(fetched))),
+            Some(format!(
+                "{}{} fetched{}",
+                if self.has_gap { "at least " } else { "" },
+                number(fetched),
+                self.extent(self.with_fetches)
+            )),
             counted(self.again.total(), &format!("again ({causes})"))
                 .or((!self.has_gap).then(|| "none twice".to_owned())),
             counted(self.jumped, "jumped over"),
@@ -131,7 +174,10 @@ impl Read {
     }
 
     pub(super) fn lag_text(&self) -> String {
-        joined([counted(self.backlog, "not yet fetched"), self.lag.map(|lag| format!("lag {}", number(lag)))])
+        joined([
+            counted(self.backlog, &format!("not yet fetched{}", self.extent(self.with_backlog))),
+            self.lag.map(|lag| format!("lag {}{}", number(lag), self.extent(self.with_lag))),
+        ])
     }
 
     fn with_lag(&self, name: &str) -> String {
@@ -183,18 +229,21 @@ fn topic(facts: &Facts<'_>, topic: Symbol, accounts: &[(Place, &Account<'_>)]) -
     ];
     section.add("lost", Weight::Harm, joined(losses));
     let mut readers = Ordered::<String, Read>::default();
-    for reader in all().flat_map(|account| facts.readers(account)) {
-        readers.entry(reader_name(facts, reader)).or_default().add(reader, None);
+    for (place, reader) in accounts.iter().flat_map(|(place, account)| facts.readers(account).map(|it| (*place, it))) {
+        readers.entry(reader_name(facts, reader)).or_default().add_group(facts, place, reader);
     }
     add_lines(facts, &mut section, "read by", readers.iter().map(|(name, read)| read.with_lag(name)));
     let unread: Vec<Place> =
-        accounts.iter().filter(|(_, account)| account.is_unread(facts.survey.end)).map(|(place, _)| *place).collect();
-    if !unread.is_empty() {
-        let text = format!(
-            "{}: records were written, but no consumer in this capture asks for them",
-            facts.names.places(unread)
+        accounts.iter().filter(|(_, account)| account.is_unread()).map(|(place, _)| *place).collect();
+    let blind = all().filter(|account| account.is_unread()).filter_map(|account| account.blind).min();
+    let is_partly_read = readers.values().any(|read| read.fetched.is_some());
+    if !unread.is_empty() && (blind.is_none() || is_partly_read) {
+        let claim = blind.map_or_else(
+            || "no consumer in this capture asks for them".to_owned(),
+            |it| format!("no consumer is known to ask for them ({})", it.text()),
         );
-        section.add("unread", Weight::Unusual.only_if(readers.values().any(|read| read.fetched.is_some())), text);
+        let text = format!("{}: records were written, but {claim}", facts.names.places(unread));
+        section.add("unread", Weight::Unusual.only_if(is_partly_read), text);
     }
     if !facts.scope.is_all() {
         add_lines(
@@ -238,9 +287,9 @@ pub(super) fn groups(facts: &Facts<'_>) -> Vec<Section> {
     for client in facts.clients() {
         client.groups.iter().for_each(|group| all.entry(*group).or_default().clients.push(client.instance));
     }
-    for ((topic, _), account) in facts.partitions() {
+    for (place @ (topic, _), account) in facts.partitions() {
         for (group, reader) in account.readers.iter().filter_map(|reader| Some((reader.group?, reader))) {
-            all.entry(group).or_default().topics.entry(topic).or_default().add(reader, None);
+            all.entry(group).or_default().topics.entry(topic).or_default().add_group(facts, place, reader);
         }
     }
     let sections = all.iter().filter(|(name, _)| facts.has_group([**name])).filter_map(

@@ -119,12 +119,14 @@ impl Client {
         );
         let users = profile.connections.iter().filter_map(|it| Some(models.names.text(it.user?)));
         self.facts.state(Kind::Setting, "user", Value::exactly(users));
-        let is_anonymous = !models.coverage.is_cut
-            && [ApiKey::SASL_HANDSHAKE, ApiKey::SASL_AUTHENTICATE]
-                .iter()
-                .all(|api| profile.activity.calls(*api).is_none())
+        let is_anonymous = [ApiKey::SASL_HANDSHAKE, ApiKey::SASL_AUTHENTICATE]
+            .iter()
+            .all(|api| profile.activity.calls(*api).is_none())
             && profile.connections.iter().any(|it| {
-                it.has_start() && it.software.is_some() && it.progress >= Progress::Informed && it.mechanism.is_none()
+                models.coverage.lifetime(it).is_some()
+                    && it.software.is_some()
+                    && it.progress >= Progress::Informed
+                    && it.mechanism.is_none()
             });
         self.facts.state(Kind::Setting, "sasl.mechanism", unset().filter(|_| is_anonymous));
     }

@@ -77,7 +77,7 @@ pub(super) static GROUPS: &[Column] = &[
     column("rebalances", "Rebalances", 0),
     column("rebalance_max_ms", "Longest", 2),
     column("lag", "Lag", 1),
-    column("partitions_without_lag", "Partitions not in lag", 1),
+    column("partitions_without_lag", "Lag unknown for", 1),
     CLUSTER,
 ];
 

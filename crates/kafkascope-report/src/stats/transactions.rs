@@ -24,12 +24,13 @@ pub(super) static COLUMNS: &[Column] = &[
 
 impl Tables<'_, '_> {
     pub(super) fn transactions(self) -> Sheet {
-        let (all, now) = (&self.models.producers.transactions, self.models.coverage.end.unwrap_or_default());
+        let all = &self.models.producers.transactions;
         let row = |(position, entry): (usize, JournalEntry)| {
             // Without its coordinator, it may have ended unseen.
-            let id = all.ids.get(&entry.id).filter(|id| id.has_coordinator);
+            let id = all.ids.get(&entry.id);
             let open = id.and_then(|id| id.open.as_ref()).filter(|open| open.entry == Some(position));
-            let open = open.map(|open| open.duration(now));
+            let watched = id.and_then(|id| id.watched(&self.models.coverage, &self.models.connections));
+            let open = open.zip(watched).map(|(open, watched)| open.duration(watched.end()));
             let (outcome, by) = match (entry.outcome, open) {
                 (Some(TransactionOutcome::Committed), _) => (Some("committed"), Some(Ender::Producer)),
                 (Some(TransactionOutcome::Unconfirmed), _) => (Some("unconfirmed"), Some(Ender::Producer)),

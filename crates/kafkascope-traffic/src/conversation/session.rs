@@ -8,7 +8,7 @@ use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{Captures, LinkType, Names, Notice, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool};
-use crate::stream::{self, KeyLog, Limits, Reassembler, TlsCounters, TlsDecryptor, Transport};
+use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Transport};
 
 const MAX_ALERTS: usize = 1 << 12;
 /// For programs that never ask for them.
@@ -118,6 +118,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
                 receive(self.sink(), notice);
             }
         }
+    }
+
+    /// Takes the times that the captures cover. Call this after [`MessageReader::finish`].
+    pub fn take_spans(&mut self) -> Spans {
+        std::mem::take(self.reassembler.spans())
     }
 
     /// Stores datagrams reassembled from IP fragments, see [`Segments::keep`].
@@ -232,6 +237,7 @@ impl DynamicReader<'_, '_> {
         if !packet.secrets.is_empty() {
             self.learn(packet.secrets);
         }
+        self.reassembler.spans().packet(packet.place.capture, packet.time);
         let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
@@ -253,6 +259,10 @@ impl DynamicReader<'_, '_> {
 
     fn process_rest(&mut self) {
         self.segments.finish();
+        let now = self.shared().now;
+        self.reassembler
+            .finish_earlier(&mut self.streams, |streams, end| streams.sink_mut().sink_mut().shared.now = end);
+        self.shared().now = now;
         self.reassembler.finish(&mut self.streams);
         self.tls_stage().finish();
         self.shared().release_all(Urgency::Now);

@@ -8,7 +8,8 @@ use kafkascope_base::time::Time;
 
 use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
-use super::transport::Watch;
+use super::spans::Witnesses;
+use super::transport::{MIN_TIMEOUT, Watch};
 use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport};
 use crate::capture::Segment;
 
@@ -72,11 +73,14 @@ pub(super) struct Flow {
     packets: u64,
     /// SYNs of the initiator, until they are known to have failed.
     syns: u64,
+    /// Time of the last one.
+    last_syn: Time,
     reset: Option<Reset>,
     is_waiting: bool,
     is_closed: bool,
     /// There was a packet since the eviction clock last reset this.
     pub(super) is_recent: bool,
+    pub(super) witnesses: Witnesses,
 }
 
 /// Both directions, by sender.
@@ -147,6 +151,8 @@ impl Flow {
             halves: Halves::default(),
             packets: 0,
             syns: 0,
+            last_syn: segment.time,
+            witnesses: [u16::MAX; 2],
             reset: None,
             is_waiting: false,
             is_closed: false,
@@ -248,6 +254,9 @@ impl Flow {
     ) {
         self.packets += 1;
         self.is_recent = true;
+        if self.witnesses[0] != segment.place.capture {
+            self.enter_capture(side, segment, out);
+        }
         let is_report_due = out.watcher.is_enabled && self.watch(side, segment, out);
         let direction = self.direction(side);
         let (half, peer) = self.halves.of(side);
@@ -267,6 +276,17 @@ impl Flow {
         }
         if is_report_due {
             self.report(self.first_close(), false, out);
+        }
+    }
+
+    #[inline(never)]
+    fn enter_capture<S: ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
+        let (capture, [latest, earlier]) = (segment.place.capture, self.witnesses);
+        self.witnesses = [capture, if self.packets == 1 { capture } else { latest }];
+        if capture != earlier {
+            let Connection { initiator, responder, .. } = self.notifier.connection;
+            let is_seamless = self.halves.of(side).0.is_next(segment.sequence);
+            out.watcher.spans.enter([initiator, responder], self.witnesses, is_seamless);
         }
     }
 
@@ -429,8 +449,9 @@ impl Flow {
         if self.syns == 0 || self.notifier.is_open() {
             return;
         }
-        let is_refused =
-            self.reset.is_some_and(|reset| reset.sender != self.initiator) && self.packets == self.syns + 1;
+        let is_refused = self.reset.is_some_and(|reset| {
+            reset.sender != self.initiator && [reset.packets, self.packets].contains(&(self.syns + 1))
+        });
         let connection = &self.notifier.connection;
         let is_overdue = self.packets == self.syns && out.time.since(connection.opened) >= SYN_TIMEOUT;
         if is_refused || is_overdue {
@@ -475,13 +496,15 @@ impl Flow {
             connection.responder = responder;
             self.initiator = if is_answer { side.opposite() } else { side };
         }
-        if is_answer && self.syns == 1 && self.packets == 2 {
+        // If the SYN was sent again, it isn't known which one is answered. Copies in the capture come sooner.
+        let is_sent_once = self.syns > 0 && self.last_syn.since(self.notifier.connection.opened) < MIN_TIMEOUT;
+        if is_answer && is_sent_once && self.packets == self.syns + 1 {
             let connection = &mut self.notifier.connection;
             // Generated handshakes take no time.
             connection.round_trip = Some(segment.time.since(connection.opened)).filter(|time| *time > 0);
         }
         if !is_answer && side == self.initiator {
-            self.syns += 1;
+            (self.syns, self.last_syn) = (self.syns + 1, segment.time);
             self.check_reachable(out);
         }
         let direction = self.direction(side);

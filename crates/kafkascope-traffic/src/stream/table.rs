@@ -3,13 +3,14 @@
 use std::collections::VecDeque;
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::flow::{Endpoint, Flow, Key};
 use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::transport::Watcher;
-use super::{Close, Counters, Limits, StreamSink, Transport};
+use super::{Close, Counters, Limits, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals};
 use crate::holds::{Hold, Holds};
 
@@ -142,6 +143,27 @@ impl Reassembler {
             self.with_flow(slot, sink, Flow::start_now);
         }
         self.starting.clear();
+    }
+
+    #[inline]
+    pub(crate) fn spans(&mut self) -> &mut Spans {
+        &mut self.watcher.spans
+    }
+
+    /// After the last packet: closes the connections whose captures have ended before others, each at that time.
+    pub(crate) fn finish_earlier<S: StreamSink + ?Sized>(&mut self, sink: &mut S, set_time: fn(&mut S, Time)) {
+        self.watcher.spans.join();
+        let (now, flows) = (self.now, (0..).zip(&self.slots).filter_map(|(slot, it)| Some((slot, it.flow.as_ref()?))));
+        let mut ended: Vec<_> = flows
+            .filter_map(|(slot, flow)| Some((self.watcher.spans.end_of(flow.witnesses)?, flow.id(), slot)))
+            .collect();
+        ended.cold_sort_by_key(|&(end, id, slot)| (end, id.0 == 0, id, slot));
+        for (end, _, slot) in ended {
+            self.now.1 = end;
+            set_time(sink, end);
+            self.with_flow(slot, sink, |flow, out| flow.close(Close::EndOfCapture, out));
+        }
+        self.now = now;
     }
 
     /// Delivers buffered data and closes all connections. Counters are kept.

@@ -15,6 +15,7 @@ use arrayvec::ArrayVec;
 use kafkascope_base::time::Time;
 
 pub use self::obstacle::{Obstacle, ObstacleKind};
+pub(super) use self::sender::MIN_TIMEOUT;
 pub(super) use self::watch::{Watch, Watcher};
 use super::sink::{ConnectionId, Direction, FirstClose, Mark};
 use super::tls::Handshake;

@@ -24,9 +24,6 @@ impl Clusters {
         names: &mut Symbols,
         timeline: &mut Timeline,
     ) {
-        if message.is_replication {
-            self.followers.message(message);
-        }
         let Some(cluster) = self.all.get_mut(&message.cluster).filter(|_| message.fault.is_none()) else { return };
         cluster.quorum.message(message, timeline);
         if let Some((_, id)) = message.rows_with(Field::Sender).find(|(_, id)| id.int() >= 0) {

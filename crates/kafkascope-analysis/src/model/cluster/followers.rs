@@ -5,6 +5,7 @@ use kafkascope_protocol::protocol::ApiKey;
 
 use crate::bounded::{SmallTable, Table};
 use crate::model::connections::Connections;
+use crate::model::coverage::{Aspect, Coverage, Moment};
 use crate::model::tally::{Peers, Tally};
 use crate::observation::{Field, Observation, Place, Reference, Row};
 
@@ -35,15 +36,13 @@ pub struct Fetcher {
     /// The last response, unless another request has followed.
     answered: Option<Reference>,
     longest_silence: Option<(i64, Reference)>,
-    /// Number of the last message after a gap in the capture.
-    resumed: u64,
 }
 
 #[derive(Debug, Default)]
 pub struct Followed {
     pub connection: u64,
-    /// Number of the last message about it.
-    message: u64,
+    /// The last message about it.
+    message: Moment,
     /// The end of its log, and the leader's high watermark.
     pub offset: Option<i64>,
     pub watermark: Option<i64>,
@@ -63,11 +62,24 @@ pub struct Divergence {
 
 impl Fetcher {
     /// The longest time from a response to the next request, or to the end of the connection or the capture.
-    pub fn silence(&self, connection: u64, connections: &Connections, end: Time) -> Option<(i64, Reference)> {
-        let end = connections.get(connection)?.first_close().map_or(end, |(mark, _)| mark.time.min(end));
-        let last = self.answered.map(|response| (end.since(response.time), response));
+    pub fn silence(
+        &self,
+        connection: u64,
+        connections: &Connections,
+        coverage: &Coverage,
+        end: Time,
+    ) -> Option<(i64, Reference)> {
+        let closed = connections.get(connection)?.first_close().map(|(mark, _)| mark.time);
+        let last = self.answered.and_then(|response| {
+            let watched = coverage.since(moment(connection, response), connections, Aspect::Messages)?;
+            Some((watched.until(closed).until(end).duration(), response))
+        });
         self.longest_silence.into_iter().chain(last).max_by_key(|(silence, _)| *silence)
     }
+}
+
+fn moment(connection: u64, Reference { message, time, .. }: Reference) -> Moment {
+    Moment { connection, message, time }
 }
 
 impl Followed {
@@ -84,21 +96,19 @@ impl Followers {
     }
 
     /// Adds a message of a replica.
-    pub(super) fn message(&mut self, message: &Observation<'_>) {
+    pub(in crate::model) fn message(&mut self, message: &Observation<'_>, coverage: &Coverage) {
         if message.key == Some(ApiKey::FETCH) && !message.is_of_metadata_log {
-            if let Some(fetcher) = self.fetchers.find(&message.connection).filter(|_| message.follows_gap) {
-                (fetcher.resumed, fetcher.answered) = (message.index, None);
-            }
-            if message.is_request() { self.request(message) } else { self.response(message) }
+            if message.is_request() { self.request(message, coverage) } else { self.response(message, coverage) }
         }
     }
 
-    fn request(&mut self, request: &Observation<'_>) {
+    fn request(&mut self, request: &Observation<'_>, coverage: &Coverage) {
         let Some(fetcher) = self.fetchers.entry(request.connection) else { return };
-        if let Some(response) = fetcher.answered.take().filter(|_| !request.is_incomplete)
-            && fetcher.longest_silence.is_none_or(|(longest, _)| request.time.since(response.time) > longest)
+        if let Some(response) = fetcher.answered.take()
+            && let Some(silence) = coverage.between(moment(request.connection, response), request, Aspect::Contents)
+            && fetcher.longest_silence.is_none_or(|(longest, _)| silence.duration() > longest)
         {
-            fetcher.longest_silence = Some((request.time.since(response.time), response));
+            fetcher.longest_silence = Some((silence.duration(), response));
         }
         let Some(id) = request.rows_with(Field::Sender).next().map(|(_, id)| id.int()) else { return };
         fetcher.identity = Some((id, Peers::of(request)));
@@ -107,7 +117,8 @@ impl Followers {
             followed.starved.take_if(|_| {
                 followed.connection != request.connection || followed.offset.is_some() && followed.offset != offset
             });
-            (followed.connection, followed.offset, followed.message) = (request.connection, offset, request.index);
+            (followed.connection, followed.offset, followed.message) =
+                (request.connection, offset, Moment::of(request));
         }
         for place in request.places(Field::Topic, Field::Forgotten) {
             if let Some(followed) = self.partitions.find(&(id, place)).filter(|it| it.connection == request.connection)
@@ -117,7 +128,7 @@ impl Followers {
         }
     }
 
-    fn response(&mut self, response: &Observation<'_>) {
+    fn response(&mut self, response: &Observation<'_>, coverage: &Coverage) {
         let Some(fetcher) = self.fetchers.find(&response.connection) else { return };
         let Some(((id, _), answer)) = fetcher.identity.zip(response.answers) else { return };
         let mut has_backlog = false;
@@ -135,7 +146,7 @@ impl Followers {
         }
         for (row, place) in response.partitions().filter(|(row, _)| row.get(Field::Error).is_none()) {
             let followed = self.partitions.row((id, place)).1;
-            if followed.message < fetcher.resumed {
+            if coverage.between(followed.message, response, Aspect::Messages).is_none() {
                 // It may have got records in the gap, and a fetch session doesn't repeat its offset.
                 *followed = Followed::default();
             }
@@ -161,7 +172,7 @@ impl Followed {
     /// Returns whether it got records, but not all.
     fn add<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>) -> bool {
         let before = std::mem::replace(&mut self.watermark, row.int(Field::HighWatermark));
-        (self.connection, self.message) = (response.connection, response.index);
+        (self.connection, self.message) = (response.connection, Moment::of(response));
         if let Some(last) = row.batches().last() {
             (self.offset, self.starved) = (Some(last.end()), None);
             return self.watermark > self.offset;

@@ -8,6 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
 use crate::bounded::Recent;
+use crate::model::coverage::{Moment, Silence};
 use crate::observation::{Client, Field, Instance, Observation, Row, Symbol};
 
 /// An application that takes part in a group. It stays the same when it is started again. Times are in nanoseconds.
@@ -30,14 +31,14 @@ pub struct Participant {
     pub heartbeat_interval: Option<i64>,
     pub joined: Option<Time>,
     /// The longest time without a sign of life since it joined.
-    pub longest_silence: i64,
+    pub longest_silence: Option<Silence>,
     /// Whether its last assignment had any.
     pub has_partitions: Option<bool>,
     pub(super) presence: Presence,
     /// If it is a member with one of the newer protocols: the number of its group's restarts when it joined.
     pub(super) newer_since: Option<u64>,
     /// When the coordinator last heard from it.
-    pub(super) heard: Option<Time>,
+    pub(super) heard: Option<Moment>,
     pub(super) is_joining: bool,
     /// Assignments that it gets are part of the last rebalance.
     pub(super) is_settling: bool,
@@ -166,7 +167,7 @@ impl Participants {
             rebalance_timeout: None,
             heartbeat_interval: None,
             joined: None,
-            longest_silence: 0,
+            longest_silence: None,
             has_partitions: None,
             presence: Presence::Unknown,
             newer_since: None,

@@ -11,6 +11,8 @@ use super::reading::{Delivery, Reading, aborted};
 use super::trend::Trend;
 use crate::bounded::Table;
 use crate::model::clients::{Activity, Served};
+use crate::model::connections::Connections;
+use crate::model::coverage::{Aspect, Coverage, Moment};
 use crate::model::tally::{Peers, Tally};
 use crate::observation::{Fact, Field, Instance, Observation, Place};
 
@@ -35,8 +37,9 @@ struct Session {
     /// The total of the long pauses between its fetches, in nanoseconds.
     paused: i64,
     starved: Option<Box<Starved>>,
-    /// A request or response is missing, or a part of one.
-    has_gap: bool,
+    /// The first request.
+    first: Moment,
+    is_replication: bool,
 }
 
 /// Fetches that had records, but waited in vain for more than their partitions can return.
@@ -147,18 +150,27 @@ impl Sessions {
         })
     }
 
-    pub fn readings(&self) -> impl Iterator<Item = (Place, SessionReading<'_>)> {
+    pub fn readings(
+        &self,
+        coverage: &Coverage,
+        connections: &Connections,
+    ) -> impl Iterator<Item = (Place, SessionReading<'_>)> {
         self.partitions.rows().filter_map(|((connection, place), Fetched { reading, .. })| {
             let session = self.sessions.get(connection).filter(|_| reading.start.is_some() || reading.end.is_some())?;
-            let has_gap = session.has_gap || reading.has_gap;
+            let has_gap = reading.has_gap || coverage.since(session.first, connections, Aspect::Contents).is_none();
             Some((*place, SessionReading { peers: session.peers?, connection: *connection, reading, has_gap }))
         })
     }
 
-    pub(super) fn miss(&mut self, connection: u64) {
-        if let Some(session) = self.sessions.find(&connection) {
-            session.has_gap = true;
-        }
+    /// Each with its first request, and whether any request has named all its partitions.
+    pub fn of_consumers(&self) -> impl Iterator<Item = (Instance, Moment, bool)> {
+        let sessions = self.sessions.rows().filter(|(_, it)| !it.is_replication);
+        sessions.filter_map(|(_, it)| Some((it.peers?.instance, it.first, it.start > 0)))
+    }
+
+    /// The partitions that the fetches of consumers have named.
+    pub fn places(&self) -> impl Iterator<Item = (Instance, Place)> {
+        self.all().filter(|(_, _, session, _)| !session.is_replication).map(|(instance, place, ..)| (instance, place))
     }
 
     pub fn starved(&self) -> impl Iterator<Item = (Instance, &Starved)> {
@@ -183,8 +195,9 @@ impl Sessions {
             return;
         }
         let Some(session) = self.sessions.entry(request.connection) else { return };
-        session.has_gap |=
-            session.peers.replace(Peers::of(request)).is_some() && request.is_incomplete && !request.is_at_edge;
+        if session.peers.replace(Peers::of(request)).is_none() {
+            (session.first, session.is_replication) = (Moment::of(request), request.is_replication);
+        }
         let mut earlier = 0;
         if request.is_decoded && top.int(Field::SessionEpoch).is_none_or(|epoch| epoch <= 0) {
             (session.start, session.capacity, earlier) = (request.index, 0, session.rows.len());
@@ -218,9 +231,10 @@ impl Sessions {
         response: &Observation<'p>,
         cursors: &Cursors,
         consumer: &mut Activity,
+        coverage: &Coverage,
     ) -> Served {
         let Some(session) = self.sessions.find(&response.connection) else { return Served::default() };
-        session.has_gap |= response.is_incomplete && !response.is_at_edge;
+        let watched = coverage.between(session.first, response, Aspect::Contents);
         session.starve(request, response);
         let previous = std::mem::replace(&mut session.answered, response.time);
         // After a pause, it isn't known when a transaction ended.
@@ -249,9 +263,9 @@ impl Sessions {
                 fetched.start = Some(session.start);
                 session.rows.push(number);
             }
-            fetched.reading.has_gap |= session.has_gap;
+            fetched.reading.has_gap |= watched.is_none();
             // A request that is missing may have moved the offset.
-            let first = row.batches().first().filter(|_| session.has_gap).map(|batch| batch.offset);
+            let first = row.batches().first().filter(|_| watched.is_none()).map(|batch| batch.offset);
             fetched.reading.add(&mut delivery, row, asked.max(first), fetched.max_bytes);
             let stable = row.get(Field::LastStableOffset);
             if let Some(stable) = stable.filter(|_| is_read_committed) {

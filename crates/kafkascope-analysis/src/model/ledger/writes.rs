@@ -21,6 +21,7 @@ use crate::codes::{
     DUPLICATE_SEQUENCE_NUMBER, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT,
 };
 use crate::exchange::{Exchange, Outcome};
+use crate::model::coverage::{Aspect, Coverage, Moment, Silence};
 use crate::model::tally::Tally;
 use crate::observation::{BatchIdentity, Field, Instance, Observation, Place, Row};
 
@@ -131,6 +132,9 @@ struct Attempt {
     members: Box<[u32]>,
 }
 
+/// The coverage from a message to the current request.
+type Since<'c> = &'c dyn Fn(Moment) -> Option<Silence>;
+
 /// Clients rarely give up sooner without closing the connection.
 const MIN_TIMEOUT: i64 = 500 * Time::MILLISECOND;
 /// The default of `request.timeout.ms`.
@@ -152,6 +156,7 @@ impl Writes {
         &mut self,
         request: &'o Observation<'p>,
         frame: Box<[u8]>,
+        coverage: &Coverage,
     ) -> Vec<(Row<'o, 'p>, Option<Time>)> {
         self.frames.add(request.index, frame);
         // A producer that has ended doesn't free its share of the limit.
@@ -185,7 +190,7 @@ impl Writes {
             };
             stream.began.get_or_insert(request.time);
             let previous = stream.sent.replace(request.time);
-            match stream.send(attempt, &mut self.frames) {
+            match stream.send(attempt, &mut self.frames, &|from| coverage.between(from, request, Aspect::Messages)) {
                 0 => new.push((row, previous)),
                 resent => {
                     let mishaps = stream.mishaps.get_or_insert_default();
@@ -260,7 +265,7 @@ impl Stream {
     }
 
     /// Returns how many of the records were sent before.
-    fn send(&mut self, mut attempt: Attempt, frames: &mut Frames) -> u64 {
+    fn send(&mut self, mut attempt: Attempt, frames: &mut Frames, since: Since<'_>) -> u64 {
         let is_done = |it: &Attempt| it.fate == Fate::Acknowledged;
         while self
             .attempts
@@ -284,7 +289,7 @@ impl Stream {
                 self.retries.get_or_insert_default().doubt(earlier, attempt.time, frames);
             }
         }
-        let resent = self.retries.as_mut().map_or(0, |retries| retries.compare(&mut attempt, frames));
+        let resent = self.retries.as_mut().map_or(0, |retries| retries.compare(&mut attempt, frames, since));
         if resent == 0 {
             self.expire(attempt.time, frames);
         }

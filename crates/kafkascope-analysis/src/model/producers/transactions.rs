@@ -16,6 +16,8 @@ use crate::codes::{
     PRODUCER_FENCED,
 };
 use crate::exchange::Exchange;
+use crate::model::connections::Connections;
+use crate::model::coverage::{Aspect, Coverage, Moment, Silence, Watched};
 use crate::model::subject::Subject;
 use crate::model::tally::Tally;
 use crate::model::timeline::{EventKind, Timeline};
@@ -47,8 +49,9 @@ pub struct TransactionalId {
     timeout: Option<i64>,
     /// Number of the message that ended the last transaction.
     ended: u64,
-    /// Number of the last request before which other exchanges may be missing.
-    gap: u64,
+    /// The last request on each of its latest connections, and the last one to its coordinator.
+    requests: ArrayVec<Moment, 8>,
+    coordinated: Moment,
     /// The producer and the entry of that transaction.
     last: (Option<(i64, i64)>, Option<usize>),
     /// A request to end one is under way. Its markers may come before its response.
@@ -68,6 +71,8 @@ pub struct Transaction {
     pub end: Option<TransactionEnd>,
     /// Its position in the journal.
     pub entry: Option<usize>,
+    /// The last time in which its producer changed its connection to the coordinator. It may have ended then.
+    pub reconnection: Option<Silence>,
     timeout: Option<i64>,
 }
 
@@ -118,6 +123,18 @@ impl Transaction {
 }
 
 impl TransactionalId {
+    /// The time in which the end of the open transaction would have been captured.
+    pub fn watched(&self, coverage: &Coverage, connections: &Connections) -> Option<Watched> {
+        coverage.since(self.coordinated, connections, Aspect::Requests).filter(|_| self.has_coordinator)
+    }
+
+    /// Whether all its exchanges since the end of the last transaction were captured.
+    fn has_start(&self, request: &Observation<'_>, coverage: &Coverage) -> bool {
+        let since_end =
+            |it: &Moment| coverage.between(Moment { message: self.ended, ..*it }, request, Aspect::Contents);
+        self.ended > 0 && self.requests.iter().all(|it| since_end(it).is_some())
+    }
+
     fn close(
         &mut self,
         (end, outcome): (TransactionEnd, Option<TransactionOutcome>),
@@ -154,6 +171,7 @@ impl TransactionalId {
         response: Option<&Observation<'_>>,
         producer: Option<(i64, i64)>,
         journal: &mut Journal,
+        coverage: &Coverage,
     ) {
         if self.open.as_ref().and_then(|open| open.producer).is_some_and(|known| Some(known) < producer) {
             self.close((TransactionEnd::Unseen, None), request, false, journal);
@@ -162,13 +180,15 @@ impl TransactionalId {
         if request.index < self.ended || self.has_moved {
             return;
         }
+        let has_start = self.open.is_none() && self.has_coordinator && self.has_start(request, coverage);
         let open = self.open.get_or_insert_with(|| Transaction {
             instance: request.instance(),
             producer,
             requests: Tally::of(request, None),
             topics: ArrayVec::new(),
             end: None,
-            entry: journal.begin(request, producer, self.ended >= self.gap.max(1) && self.has_coordinator),
+            reconnection: None,
+            entry: journal.begin(request, producer, has_start),
             timeout: self.timeout,
         });
         journal.extend(open.entry, request, response);
@@ -226,22 +246,31 @@ impl Transactions {
         }
     }
 
-    pub(in crate::model) fn request(&mut self, request: &Observation<'_>) {
+    pub(in crate::model) fn request(&mut self, request: &Observation<'_>, coverage: &Coverage) {
         let Some(name) = transactional_id(request) else { return };
         let Some(id) = self.ids.entry(name) else { return };
         // Clients may use a connection for several transactional ids. It then counts for all but the last one forever.
         id.connections += u64::from(self.by_connection.insert(request.connection, name) != Some(name));
         id.is_ending |= request.key == Some(ApiKey::END_TXN);
-        if request.is_incomplete {
-            // The end of the transaction may be missing, too.
+        let known = id.requests.iter().position(|it| it.connection == request.connection);
+        let previous = known.map(|at| id.requests.remove(at));
+        let previous = previous.unwrap_or(Moment { message: request.index - 1, ..Moment::of(request) });
+        if coverage.between(previous, request, Aspect::Requests).is_none() {
+            // The end of the transaction may be missing.
             id.open = None;
         }
-        if request.is_incomplete || request.follows_gap {
-            id.gap = request.index;
+        if id.requests.is_full() {
+            id.requests.remove(0);
         }
+        id.requests.push(Moment::of(request));
     }
 
-    pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>, timeline: &mut Timeline) {
+    pub(in crate::model) fn exchange(
+        &mut self,
+        exchange: &Exchange<Observation<'_>>,
+        coverage: &Coverage,
+        timeline: &mut Timeline,
+    ) {
         if let Some((request, response)) =
             exchange.request().filter(|it| it.has(Field::AddedPartition)).zip(exchange.response())
         {
@@ -252,13 +281,17 @@ impl Transactions {
         let producer = request.rows_with(Field::ProducerId).next().filter(|(_, id)| id.int() >= 0);
         let producer = producer.and_then(|(row, id)| Some((id.int(), row.int(Field::ProducerEpoch)?)));
         let refusal = response.and_then(|response| refusal(request, response));
-        if response.is_some_and(|response| response.follows_gap) {
-            id.gap = id.gap.max(request.index);
-        }
         id.is_ending &= request.key != Some(ApiKey::END_TXN);
         let is_to_coordinator = !matches!(request.key, Some(ApiKey::PRODUCE | ApiKey::TXN_OFFSET_COMMIT));
         if is_to_coordinator && refusal.is_none() {
+            if let Some(open) = id.open.as_mut().filter(|open| id.has_coordinator && open.began_before(request))
+                && id.coordinated.connection != request.connection
+            {
+                open.reconnection = coverage.between(id.coordinated, request, Aspect::Requests);
+                id.open.take_if(|open| open.reconnection.is_none());
+            }
             (id.has_coordinator, id.has_moved) = (true, false);
+            id.coordinated = std::cmp::max_by_key(id.coordinated, Moment::of(request), |it| it.message);
         }
         // Otherwise the open transaction is that of its successor.
         let is_own = id.open.as_ref().is_some_and(|open| open.producer == producer);
@@ -281,7 +314,7 @@ impl Transactions {
                 let end = if is_commit { TransactionEnd::At } else { TransactionEnd::By }(request.time);
                 let outcome = response
                     .map_or(Unconfirmed, |_| if is_commit { Committed } else { Aborted(Some(Ender::Producer)) });
-                let has_start = id.ended >= id.gap.max(1);
+                let has_start = id.has_start(request, coverage);
                 if !id.close((end, Some(outcome)), request, true, journal) {
                     // Its records went to other brokers or were sent before the capture, unless the request is a retry.
                     if id.last.0 < producer {
@@ -292,7 +325,7 @@ impl Transactions {
             }
             (Some(ApiKey::TXN_OFFSET_COMMIT), None) => {}
             (_, None) => {
-                id.extend(request, response, producer, journal);
+                id.extend(request, response, producer, journal, coverage);
                 if let Some((producer, _)) = producer {
                     self.by_producer.insert((request.cluster, producer), name);
                 }

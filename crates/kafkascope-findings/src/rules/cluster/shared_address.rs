@@ -15,6 +15,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let refusals = refusals.get(&Some(cluster)).copied().unwrap_or(0);
         let case = cases.add(Subject::ALL, responses).filter("api=Metadata type=response").with("ids", numbers(ids));
         case.with("address", format!("{}:{port}", cx.names.text(*host))).with("refusals", some(refusals));
-        case.severity_if(refusals == 0, Severity::Note).tally.extend_to(cx.survey.end);
+        case.severity_if(refusals == 0, Severity::Note);
+        for period in responses.peers.iter().filter_map(|(peers, _)| cx.survey.sight.period(peers.instance)) {
+            case.tally.extend_to(period.end());
+        }
     }
 }

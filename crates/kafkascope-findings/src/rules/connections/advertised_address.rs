@@ -20,15 +20,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (&peers @ Peers { instance, broker }, directions) in cx.clients.directions.rows() {
         let (ip, own_port, addresses) = (broker.ip().to_canonical(), i64::from(broker.port()), &directions.addresses);
         let is_own = |name| address(name) == Some(ip) || is_local(name) && ip.is_loopback();
-        let is_stuck = !cx.coverage.is_cut
-            && started.contains(&instance)
+        let Some(watched) = cx.survey.sight.client(instance) else { continue };
+        let is_stuck = started.contains(&instance)
             && cx.survey.progress(instance.host, Some(instance.client())) < Progress::Working
             && !addresses.iter().any(|(name, port)| is_own(*name) && *port == own_port);
         let Some(&(name, port)) = addresses.first().filter(|_| is_stuck) else { continue };
         let tally = directions.responses.longest();
         let is_local = addresses.iter().all(|(name, _)| is_local(*name)) && !ip.is_loopback();
         let is_repeated = tally.count >= 3 && tally.duration() >= MIN_TRYING;
-        let has_waited = tally.last().is_some_and(|last| cx.survey.end.since(last) >= MIN_TRYING);
+        let has_waited = tally.last().is_some_and(|last| watched.end().since(last) >= MIN_TRYING);
         // A name with the same port may well be that of the address.
         let differs = address(name).is_some() || port != own_port || ip.is_loopback();
         let severity = match (is_local, directions.has_work) {

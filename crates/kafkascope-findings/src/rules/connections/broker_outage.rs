@@ -19,7 +19,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         tally.append(&attempts.connections);
     }
     for ((broker, back), (lost, mut tally, is_refused)) in outages {
-        let (end, last_attempt) = (back.unwrap_or(cx.survey.end), tally.last().unwrap_or(lost));
+        let (end, last_attempt) = (back.unwrap_or(Time::from_nanoseconds(i64::MAX)), tally.last().unwrap_or(lost));
         let Departure { is_controlled, was_leader, moved } = cx.cluster.departure(broker, (lost, end), min);
         let back = back.filter(|_| was_leader || last_attempt.since(lost) >= min);
         let until = moved.or(back).unwrap_or(last_attempt);

@@ -9,11 +9,11 @@ const MOMENT: i64 = 5 * Time::SECOND;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut hosts = Ordered::<_, (Tally, u64, HashSet<i64>)>::default();
-    for connection in cx.survey.connections().filter(|known| known.has_start() && !cx.coverage.is_cut) {
+    for (connection, watched) in cx.survey.connections().filter_map(|it| Some((it, cx.coverage.lifetime(it)?))) {
         let (left, opened, seconds) = hosts.entry(connection.client.ip()).or_default();
         let end = connection
             .first_close()
-            .map_or(Some(cx.survey.end), |(mark, by)| (by == Side::Response).then_some(mark.time));
+            .map_or(Some(watched.end()), |(mark, by)| (by == Side::Response).then_some(mark.time));
         *opened += 1;
         if let Some(first) = connection.first
             && connection.last.since(first.time) < MOMENT

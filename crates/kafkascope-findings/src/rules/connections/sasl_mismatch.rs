@@ -16,7 +16,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let anonymous = || cx.survey.connections().filter(|known| known.has_start() && known.mechanism.is_none());
     // These listeners answer without a login.
     let open: HashSet<_> = anonymous().filter(|it| it.progress > Progress::Greeted).map(|it| it.broker).collect();
-    for connection in anonymous().filter(|known| !open.contains(&known.broker) && !cx.coverage.is_cut) {
+    for connection in anonymous().filter(|known| !open.contains(&known.broker) && cx.coverage.lifetime(known).is_some())
+    {
         if let Some((request, _)) = Survey::fatal_request(connection)
             && Progress::of(request.key) > Progress::Greeted
             && cx.survey.lower_version(connection).is_none()

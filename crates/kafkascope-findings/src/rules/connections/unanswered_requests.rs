@@ -30,7 +30,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             (Some((end, Some(Side::Request))), _) => (by_client, end, min),
             // Requests that cross the broker's FIN were never processed.
             (Some((end, Some(Side::Response))), _) => (by_broker, end, 0),
-            (None, Some((end, _))) => (open, end, min),
+            (None, Some((end, _))) => (open, cx.coverage.packets(connection).until(end).end(), min),
             _ => continue,
         };
         if let Some(waited) = trouble.overdue.tally.first().map(|first| end.since(first)).filter(|it| *it >= min) {

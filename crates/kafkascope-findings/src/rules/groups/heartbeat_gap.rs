@@ -4,10 +4,11 @@ use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance), silences) in cx.members.silences.rows() {
+        let Some(longest) = silences.longest.and_then(|it| cx.coverage.confirm(it, &cx.connections)) else { continue };
         let min = (silences.timeout.unwrap_or(0) / 100).saturating_mul(cx.threshold("percent").cast_signed());
-        if silences.longest >= min {
-            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages).extent(silences.longest);
-            case.with("longest", Duration(silences.longest)).with("timeout", silences.timeout.map(Duration));
+        if longest.duration() >= min {
+            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages).extent(longest.duration());
+            case.with("longest", Duration(longest.duration())).with("timeout", silences.timeout.map(Duration));
             if silences.removals > 0 {
                 case.severity(Severity::Error).with("removals", Some(silences.removals).filter(|count| *count > 1));
                 case.variant(if silences.is_set_by_broker { "broker-timeout" } else { "removed" });

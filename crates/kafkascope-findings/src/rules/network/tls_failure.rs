@@ -25,7 +25,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let mut failures = Ordered::<_, (Tally, Option<Alert>)>::default();
         for (connection, it) in transports(connections).filter(|(known, _)| known.first.is_none()) {
             let Some(tls) = connection.tls() else { continue };
-            let Some(reason) = reason(tls, it, cx.survey.end) else { continue };
+            let Some(reason) = reason(tls, it, cx.coverage.packets(connection)) else { continue };
             let closed = it.client.sent.closed.into_iter().chain(it.server.sent.closed).min();
             let key = (reason, tls.alert.map(|alert| alert.description));
             let (tally, _) = failures.entry(key).or_insert((Tally::default(), tls.alert));
@@ -49,8 +49,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     }
 }
 
-fn reason(tls: &Handshake, transport: &Transport, end: Time) -> Option<Reason> {
-    let has_waited = transport.closed.map_or(end, |closed| closed.time).since(tls.hello.time) >= MIN_WAIT;
+fn reason(tls: &Handshake, transport: &Transport, watched: Watched) -> Option<Reason> {
+    let has_waited = transport.closed.map_or(watched.end(), |closed| closed.time).since(tls.hello.time) >= MIN_WAIT;
     // A broker that closes without a ServerHello has no TLS: see `not-kafka`.
     Some(match (tls.alert, tls.stage, transport.closed.map(|closed| closed.by)) {
         (Some(alert), ..) if alert.is_from_client => by_client(tls, transport.server.address),

@@ -3,10 +3,12 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let now = cx.coverage.end.unwrap_or_default();
     for (name, id) in cx.producers.transactions.ids.rows().filter(|(_, id)| id.has_coordinator) {
-        let is_abandoned = id.open.is_some() && id.connections == 0 && !cx.coverage.is_cut;
-        let all = id.longest.iter().filter(|_| !is_abandoned).chain(&id.open);
+        let watched = id.watched(&cx.coverage, &cx.connections);
+        let (open, now) = (watched.and(id.open.as_ref()), watched.map(Watched::end).unwrap_or_default());
+        let is_abandoned = id.connections == 0 && open.is_some_and(|it| cx.survey.sight.client(it.instance).is_some());
+        let all = id.longest.iter().filter(|_| !is_abandoned).chain(open);
+        let all = all.filter(|it| it.reconnection.is_none_or(|it| cx.coverage.confirm(it, &cx.connections).is_some()));
         let Some(transaction) = all.max_by_key(|transaction| transaction.rank(now)) else { continue };
         let (open, has_timed_out) = transaction.duration(now);
         if open >= cx.seconds() || is_abandoned {

@@ -10,7 +10,7 @@ use crate::capture::{Segment, Signals};
 use crate::stream::sink::Mark;
 
 /// No sender repeats a segment sooner, unless the receiver has reported a gap. Copies in a capture come sooner.
-const MIN_TIMEOUT: i64 = 2 * Time::MILLISECOND;
+pub(in crate::stream) const MIN_TIMEOUT: i64 = 2 * Time::MILLISECOND;
 /// Receivers delay some acknowledgments.
 const MIN_TIMINGS: u32 = 4;
 const MAX_HOLES: usize = 32;

@@ -2,10 +2,11 @@
 
 use kafkascope_base::time::Time;
 
-use super::sender::Sender;
+use super::sender::{MIN_TIMEOUT, Sender};
 use super::{Peer, Sent, Start, Transport};
 use crate::capture::{Segment, Signals};
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
+use crate::stream::spans::Spans;
 use crate::stream::tls::HandshakeReader;
 
 /// Time between reports on a connection with traffic.
@@ -20,6 +21,8 @@ pub(in crate::stream) struct Watcher {
     /// Of the current packet.
     pub(in crate::stream) signals: Signals,
     pub(in crate::stream) reports: Vec<Transport>,
+    /// Kept even if it isn't enabled.
+    pub(in crate::stream) spans: Spans,
 }
 
 #[derive(Debug)]
@@ -65,7 +68,9 @@ impl Watch {
         let [first, second] = &mut self.sides;
         let (sender, receiver) = if is_first_side { (first, second) } else { (second, first) };
         if segment.syn {
-            self.answered = (segment.acknowledgment.is_some() && sender.sent().syns == 0).then_some(segment.time);
+            let original = self.answered.filter(|answered| segment.time.since(*answered) < MIN_TIMEOUT);
+            self.answered =
+                (segment.acknowledgment.is_some() && sender.sent().syns == 0).then_some(segment.time).or(original);
         } else if let Some(answered) = self.answered.take() {
             // Generated handshakes take no time.
             self.client_round_trip = Some(segment.time.since(answered)).filter(|time| *time > 0 && !segment.has_data());

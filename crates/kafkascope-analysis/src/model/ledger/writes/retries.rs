@@ -10,7 +10,8 @@ use foldhash::HashMap;
 use kafkascope_base::time::Time;
 
 use super::frames::{Fingerprint, Frames};
-use super::{Attempt, Fate, Fates, Mishaps};
+use super::{Attempt, Fate, Fates, Mishaps, Since};
+use crate::model::coverage::Moment;
 use crate::observation::BatchIdentity;
 
 #[derive(Debug, Default)]
@@ -82,9 +83,9 @@ impl Retries {
     }
 
     /// Returns how many records of a new attempt were sent before.
-    pub(super) fn compare(&mut self, attempt: &mut Attempt, frames: &mut Frames) -> u64 {
+    pub(super) fn compare(&mut self, attempt: &mut Attempt, frames: &mut Frames, since: Since<'_>) -> u64 {
         let all = frames.fingerprints(attempt).unwrap_or_default();
-        let known: Vec<Option<u32>> = all.iter().map(|fingerprint| self.take(*fingerprint, attempt)).collect();
+        let known: Vec<Option<u32>> = all.iter().map(|fingerprint| self.take(*fingerprint, attempt, since)).collect();
         let resent = known.iter().flatten().count() as u64;
         if resent > 0 {
             self.pending += 1;
@@ -95,12 +96,19 @@ impl Retries {
         resent
     }
 
-    fn take(&mut self, fingerprint: Fingerprint, attempt: &Attempt) -> Option<u32> {
+    fn take(&mut self, fingerprint: Fingerprint, attempt: &Attempt, since: Since<'_>) -> Option<u32> {
         let restamped = || {
             let record = self.records.get(*self.by_contents.get(&fingerprint.0)? as usize)?;
             // One record doesn't show that the others differ from it.
             let has_failed = matches!(record.fate, Fate::Refused | Fate::Unanswered);
-            let is_likely = has_failed || record.fate == Fate::Unknown && self.records.len() > 1;
+            // A response that only the capture has missed gives the producer no reason.
+            let oldest = Moment {
+                connection: record.connection,
+                message: self.records.first()?.first.min(record.first),
+                ..Moment::default()
+            };
+            let is_likely =
+                has_failed || record.fate == Fate::Unknown && self.records.len() > 1 && since(oldest).is_some();
             (is_likely && !self.has_equal_records).then_some(record.fingerprint)
         };
         let key = if self.doubted.contains_key(&fingerprint) { fingerprint } else { restamped()? };

@@ -1,0 +1,150 @@
+//! How a capture was taken changes no fact, and less evidence gives fewer claims.
+
+use std::collections::BTreeSet;
+
+use kafkascope_analysis::description::Description;
+use kafkascope_analysis::model::Fate;
+use kafkascope_analysis::survey::Survey;
+use kafkascope_protocol::dissect::Decoders;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_testing::{project_path, read, report, thoroughness};
+
+use super::{Link, Scenario, analyze_files};
+use crate::{Severity, Thresholds};
+
+/// The names of warnings and errors, and the numbers of acknowledged, duplicated, lost and skipped records.
+#[derive(Debug, PartialEq)]
+struct Said(BTreeSet<String>, [u64; 4]);
+
+fn said(files: Vec<Vec<u8>>) -> Said {
+    analyze_files(files, &Decoders::default(), None, |analysis| {
+        let findings = crate::check(analysis, &Thresholds::default()).findings;
+        let warnings = findings.iter().filter(|it| it.severity > Severity::Note).map(|it| it.info.name.to_owned());
+        let description = Description::new(&Survey::new(analysis.models()));
+        let accounts = || description.partitions.values();
+        let writers = || accounts().flat_map(|it| &it.writers);
+        let records = [
+            writers().map(|it| it.stream.fates.get(Fate::Acknowledged)).sum(),
+            writers().map(|it| it.duplicates).sum(),
+            accounts().filter_map(|it| it.lost).sum(),
+            accounts().flat_map(|it| &it.readers).filter_map(|it| it.skipped).sum(),
+        ];
+        Said(warnings.collect(), records)
+    })
+}
+
+/// A little-endian pcap file.
+struct Pcap<'b> {
+    header: &'b [u8],
+    packets: Vec<&'b [u8]>,
+}
+
+fn word(bytes: &[u8]) -> u32 {
+    u32::from_le_bytes(bytes[..4].try_into().unwrap())
+}
+
+impl Pcap<'_> {
+    /// With a number of copies of the packet at each position.
+    fn with(&self, mut copies: impl FnMut(usize) -> usize) -> Vec<u8> {
+        let mut file = self.header.to_vec();
+        self.packets.iter().enumerate().for_each(|(at, packet)| file.extend(packet.repeat(copies(at))));
+        file
+    }
+}
+
+/// Compares each recorded cause and incident with a changed copy of it.
+fn compare(holds: fn(&Said, &Said) -> bool, change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>) {
+    let (mut wrong, mut count) = (Vec::new(), 0);
+    let folders = ["tests/data/causes", "tests/data/incidents"].map(|it| project_path(it).read_dir().unwrap());
+    for path in folders.into_iter().flatten().map(|it| it.unwrap().path()) {
+        let bytes = read(&path);
+        // Of the large ones, this has findings that rest on the round trip of a handshake.
+        let is_sampled = bytes.len() < 400_000 || path.ends_with("no-wscale.pcap.gz") || thoroughness() > 1;
+        if !matches!(word(&bytes), 0xa1b2_c3d4 | 0xa1b2_3c4d) || !is_sampled {
+            continue;
+        }
+        let (header, mut rest) = bytes.split_at(24);
+        let packets = std::iter::from_fn(|| rest.split_off(..16 + word(rest.get(8..12)?) as usize)).collect();
+        let (pcap, whole) = (Pcap { header, packets }, said(vec![bytes.clone()]));
+        let changed = said(change(&pcap, &mut fastrand::Rng::with_seed(0)));
+        if !holds(&whole, &changed) {
+            wrong.push(format!("{}: {changed:?} instead of {whole:?}", path.display()));
+        }
+        count += 1;
+    }
+    report(&wrong);
+    assert!(count > 40, "{count}");
+}
+
+/// Without its cause, a problem may get another name. Slow responses can be a larger share of a part.
+fn claims_no_more(whole: &Said, part: &Said) -> bool {
+    (!whole.0.is_empty() || part.0.iter().all(|name| name == "slow-broker"))
+        && part.1.iter().zip(whole.1).all(|(part, whole)| *part <= whole)
+}
+
+#[test]
+fn a_late_start_adds_no_claim() {
+    compare(claims_no_more, |pcap, random| {
+        let start = pcap.packets.len() * random.usize(20..50) / 100;
+        vec![pcap.with(|at| (at >= start).into())]
+    });
+}
+
+#[test]
+fn dropped_packets_add_no_claim() {
+    compare(claims_no_more, |pcap, random| vec![pcap.with(|_| (random.u8(..50) > 0).into())]);
+}
+
+#[test]
+fn a_missing_middle_adds_no_claim() {
+    compare(claims_no_more, |pcap, _| vec![pcap.with(|at| (at * 3 / pcap.packets.len() != 1).into())]);
+}
+
+#[test]
+fn mirrored_packets_change_nothing() {
+    compare(Said::eq, |pcap, _| vec![pcap.with(|_| 2)]);
+}
+
+#[test]
+fn rotation_changes_nothing() {
+    compare(Said::eq, |pcap, random| {
+        let size = pcap.packets.len() * random.usize(34..50) / 100 + 1;
+        (0..3).rev().map(|file| pcap.with(|at| (at / size == file).into())).collect()
+    });
+}
+
+/// Its file ends with a request under way, before the other one or long after it.
+#[test]
+fn a_neighbour_changes_nothing() {
+    for milliseconds in [1000..3000, 600_000..900_000] {
+        compare(Said::eq, |pcap, random| {
+            let (mut other, link) = (Scenario::new(), Link("neighbour", 1, 251));
+            other.time = u64::from(word(pcap.packets[0])) * 1_000_000;
+            other.exchange(link, ApiKey::LIST_OFFSETS, 5, &[], &[]);
+            other.wait(random.u64(milliseconds.clone()));
+            other.request(link, ApiKey::LIST_OFFSETS, 5, &[]);
+            vec![pcap.with(|_| 1), other.capture]
+        });
+    }
+}
+
+/// The request is in the first file, and its connection has no packet in the second one.
+#[test]
+fn a_request_waits_until_the_end_of_the_files_that_continue_its_own() {
+    for (pause, port, is_continued) in [(3000, 2, true), (100, 3, true), (3000, 3, false)] {
+        let mut scenario = Scenario::new();
+        scenario.request(Link("shop", 1, 1), ApiKey::METADATA, 7, &[]);
+        scenario.exchange(Link("report", 2, 1), ApiKey::METADATA, 7, &[], &[]);
+        let first = scenario.capture.clone();
+        scenario.capture.truncate(24);
+        for wait in [pause, 10_000] {
+            scenario.wait(wait);
+            scenario.exchange(Link("report", port, 1), ApiKey::METADATA, 7, &[], &[]);
+        }
+        assert_eq!(
+            said(vec![first, scenario.capture]).0.contains("unanswered-requests"),
+            is_continued,
+            "{pause} {port}"
+        );
+    }
+}
