@@ -166,7 +166,7 @@ fn sums_and_absences_say_what_they_cover() {
         (
             ["--topic", "alerts"],
             "describe/unread-partition",
-            "alerts[1]: records were written, but no consumer is known",
+            "alerts[1]: records were written, but no consumer in this capture",
         ),
         (["--group", "books"], "causes/move-saturates", "lag 3 in 1 of 3 partitions"),
     ] {
