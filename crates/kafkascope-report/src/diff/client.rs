@@ -144,8 +144,8 @@ impl Client {
                     self.facts.add(kind, (*name, *name), Unit::Milliseconds, Value::Timer(vec![*time as f64]));
                 }
                 _ if NUMBERED.contains(name) => {
-                    let items = items.map(|item| (stem(&item.0), item)).collect();
-                    self.facts.state(kind, name, Some(Value::Set(Set { items, is_complete: true })));
+                    let items = items.map(|item| (stem(&item.0), item));
+                    self.facts.state(kind, name, Some(Value::Set(Set::new(items, true))));
                 }
                 _ => self.facts.state(kind, name, Value::set(items, true)),
             }

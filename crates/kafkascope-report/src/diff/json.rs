@@ -11,7 +11,7 @@ use super::matching::Basis;
 use super::snapshot::Snapshot;
 use super::value::{Reading, Unit};
 
-pub(super) fn comparison(comparison: &Comparison<'_>, names: &[String; 2]) -> Value {
+pub(super) fn comparison(comparison: &Comparison<'_>, names: &[String; 2]) -> String {
     let capture = |it: &Snapshot, name: &str, unmatched: &[Vec<&Client>]| {
         json!({
             "file": name,
@@ -29,13 +29,19 @@ pub(super) fn comparison(comparison: &Comparison<'_>, names: &[String; 2]) -> Va
         json!({ "name": change.name, "before": before, "after": after, "is_certain": change.is_certain })
     });
     let Comparison { snapshots, subjects, unmatched, .. } = comparison;
-    json!({
-        "before": capture(snapshots[0], &names[0], &unmatched[0]),
-        "after": capture(snapshots[1], &names[1], &unmatched[1]),
-        "differs": comparison.differs(),
-        "subjects": subjects.iter().map(subject).collect::<Value>(),
-        "findings": findings.collect::<Value>(),
-    })
+    format!(
+        r#"{{"after":{},"before":{},"differs":{},"findings":[{}],"subjects":[{}]}}"#,
+        capture(snapshots[1], &names[1], &unmatched[1]),
+        capture(snapshots[0], &names[0], &unmatched[0]),
+        comparison.differs(),
+        elements(findings),
+        elements(subjects.iter().map(subject)),
+    )
+}
+
+/// One at a time, because a tree of values is many times as large as its text.
+fn elements(values: impl Iterator<Item = Value>) -> String {
+    values.map(|value| value.to_string()).collect::<Vec<_>>().join(",")
 }
 
 fn ids(instances: &[&Client]) -> Value {
@@ -63,7 +69,7 @@ fn subject((subject, outcome): &(Subject<'_>, Outcome)) -> Value {
         "matched_by": basis,
         "caveat": subject.caveat(),
         "compared": outcome.compared,
-        "unknown": outcome.unknown,
+        "unknown": outcome.unknown.iter().map(|name| &**name).collect::<Value>(),
         "changes": outcome.changes.iter().map(change).collect::<Value>(),
     })
 }
@@ -87,11 +93,11 @@ fn change(change: &Change) -> Value {
         Unit::Share => Some("share"),
     };
     let [before, after] = change.readings.each_ref().map(|reading| match reading {
-        Reading::Set(set) => json!({ "values": set.items.values().map(|(_, value)| value).collect::<Vec<_>>() }),
+        Reading::Set(set) => json!({ "values": set.items.iter().map(|(_, (_, value))| value).collect::<Vec<_>>() }),
         Reading::Number(number) => json!({ "value": rounded(number.value), "samples": number.events }),
     });
     let size = rounded(change.size);
-    json!({ "kind": kind, "name": change.name, "unit": unit, "before": before, "after": after, "size": size })
+    json!({ "kind": kind, "name": *change.name, "unit": unit, "before": before, "after": after, "size": size })
 }
 
 fn rounded(number: f64) -> f64 {

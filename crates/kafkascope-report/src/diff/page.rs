@@ -44,10 +44,10 @@ struct Document<'a> {
 }
 
 impl DiffOptions {
-    pub(super) fn draw(
+    pub(super) fn draw<J: ToString>(
         &self,
         page: impl FnOnce() -> Page,
-        json: impl FnOnce() -> serde_json::Value,
+        json: impl FnOnce() -> J,
     ) -> io::Result<String> {
         Ok(match self.format {
             DiffFormat::Json => format!("{}\n", escape::visible(&json().to_string())),

@@ -14,6 +14,7 @@ use kafkascope_findings::Thresholds;
 
 use super::client::Client;
 use super::cluster::{self, Parts};
+use super::fact::Shared;
 use super::findings::Found;
 use crate::describe::cluster_ids;
 use crate::format::FormatOptions;
@@ -52,12 +53,14 @@ impl Snapshot {
             let subject = Subject { client: *client, host: *host, ..Subject::ALL };
             errors.entry(subject).or_default().push((*code, count.responses.count));
         }
+        let mut shared = Shared::default();
         let clients = description.clients.values().filter(|it| it.activity.is_selected).map(|profile| {
             let errors = errors.remove(&Subject::of(profile.instance)).unwrap_or_default();
             let mut client = Client::new(profile, &errors, models, catalog);
             if is_lossy {
                 client.facts.forget_counts();
             }
+            client.facts.share(&mut shared);
             client
         });
         let snapshot = Self {

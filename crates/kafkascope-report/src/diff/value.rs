@@ -1,6 +1,7 @@
 //! The values of facts, and the rule that says whether two of them differ and by how much.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use kafkascope_analysis::model::Sample;
 use kafkascope_base::sort::ColdSort;
@@ -33,13 +34,28 @@ pub(super) enum Value {
 
 #[derive(Debug, Clone)]
 pub(super) struct Set {
-    /// By what is compared: escaped text, and JSON.
-    pub items: BTreeMap<String, (String, serde_json::Value)>,
+    /// Sorted by key. Most sets have one item, and are the same for many clients.
+    pub items: Arc<Vec<Item>>,
     /// A longer capture wouldn't show further items.
     pub is_complete: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The key that is compared, with escaped text and JSON.
+pub(super) type Item = (String, (String, serde_json::Value));
+
+impl Set {
+    pub(super) fn new(items: impl IntoIterator<Item = Item>, is_complete: bool) -> Self {
+        let mut items = Vec::from_iter(BTreeMap::from_iter(items));
+        items.shrink_to_fit();
+        Self { items: Arc::new(items), is_complete }
+    }
+
+    pub(super) fn contains(&self, key: &String) -> bool {
+        self.items.binary_search_by_key(&key, |(key, _)| key).is_ok()
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Unit {
     None,
     PerSecond,
@@ -95,7 +111,7 @@ impl Unit {
 pub(super) fn distance(readings: &[Reading; 2], unit: Unit) -> Option<f64> {
     match readings {
         [Reading::Set(one), Reading::Set(other)] => {
-            let common = one.items.keys().filter(|item| other.items.contains_key(*item)).count();
+            let common = one.items.iter().filter(|(key, _)| other.contains(key)).count();
             let lacks = |own: &Set, other: &Set| own.is_complete && common < other.items.len();
             (common == 0 || lacks(one, other) || lacks(other, one))
                 .then(|| 1.0 - common as f64 / (one.items.len() + other.items.len() - common).max(1) as f64)
@@ -114,8 +130,8 @@ impl Value {
     /// `None` without items.
     pub(super) fn set(items: impl IntoIterator<Item = (String, serde_json::Value)>, is_complete: bool) -> Option<Self> {
         // Texts may be shortened.
-        let items: BTreeMap<_, _> = items.into_iter().map(|item| (item.1.to_string(), item)).collect();
-        (!items.is_empty()).then_some(Self::Set(Set { items, is_complete }))
+        let set = Set::new(items.into_iter().map(|item| (item.1.to_string(), item)), is_complete);
+        (!set.items.is_empty()).then_some(Self::Set(set))
     }
 
     pub(super) fn exactly<T: ToString + Into<serde_json::Value>>(items: impl IntoIterator<Item = T>) -> Option<Self> {
@@ -140,11 +156,25 @@ impl Value {
         Self::Median { values, events: nanoseconds.count }
     }
 
-    /// Adds the same fact of another instance.
-    pub(super) fn absorb(&mut self, other: &Self) {
+    /// The same fact of several instances.
+    pub(super) fn sum(&self, others: &[&Self]) -> Self {
+        let mut sum = self.clone();
+        for other in others {
+            sum.absorb(other);
+        }
+        match sum {
+            Self::Set(set) if !others.is_empty() => {
+                Self::Set(Set::new(Arc::unwrap_or_clone(set.items), set.is_complete))
+            }
+            _ => sum,
+        }
+    }
+
+    /// Leaves a set unsorted.
+    fn absorb(&mut self, other: &Self) {
         match (self, other) {
             (Self::Set(own), Self::Set(other)) => {
-                own.items.extend(other.items.clone());
+                Arc::make_mut(&mut own.items).extend_from_slice(&other.items);
                 own.is_complete &= other.is_complete;
             }
             (Self::Rate { amount, events, initial }, Self::Rate { amount: a, events: e, initial: i }) => {

@@ -199,7 +199,7 @@ fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
                 if let Reading::Set(other) = other
                     && items.len() > limit
                 {
-                    items.cold_sort_by_key(|(key, _)| other.items.contains_key(*key));
+                    items.cold_sort_by_key(|(key, _)| other.contains(key));
                 }
                 listed(items.iter().map(|(_, (text, _))| settings::value_as(label, text.clone()) + unit), limit)
             }
@@ -209,7 +209,7 @@ fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
         if change.kind == Kind::Estimate { format!("≈{text}") } else { text }
     });
     let remark = match (before, after) {
-        _ if change.name == "linger.ms" => "how long batches wait, which their size also limits".to_owned(),
+        _ if &*change.name == "linger.ms" => "how long batches wait, which their size also limits".to_owned(),
         _ if is_setting || change.unit == Unit::Share => String::new(),
         (Reading::Number(before), Reading::Number(after)) if before.value.min(after.value) > 0.0 => {
             let factor = after.value / before.value;
