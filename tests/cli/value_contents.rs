@@ -283,6 +283,33 @@ fn any_is_resolved_from_the_registry() {
 }
 
 #[test]
+fn any_is_resolved_from_the_folder() {
+    let file = |body| format!("syntax = 'proto3'; package shop; import 'google/protobuf/any.proto'; message {body}");
+    let files = [
+        ("e.proto", file("Envelope { google.protobuf.Any event = 1; }")),
+        ("pay.proto", file("Pay { int32 cents = 1; }")),
+        ("copy.proto", file("Pay { int32 cents = 1; }")),
+        ("retry.proto", file("Retry { google.protobuf.Any of = 1; }")),
+        ("old.proto", file("Twice { int32 old = 1; }")),
+        ("new.proto", file("Twice { int32 new = 1; }")),
+        ("broken.proto", file("{")),
+    ];
+    let any = |url: &str, bytes: &[u8]| field(1, &[field(1, url.as_bytes()), field(2, bytes)].concat());
+    let pay = any("x/shop.Pay", b"\x08\x05");
+    let values = [&*pay, &any("x/shop.Retry", &pay), &any("x/shop.Twice", b"\x08\x01")];
+    let topic =
+        Topic::new("--decode protobuf:e.proto", &files.each_ref().map(|(name, text)| (*name, &**text)), &values);
+    let pay = json!({"@type": "x/shop.Pay", "cents": 5});
+    let events = [
+        pay.clone(),
+        json!({"@type": "x/shop.Retry", "of": pay}),
+        json!({"@type": "x/shop.Twice", "_undecoded": "CAE="}),
+    ];
+    assert_eq!(topic.column("value_decoded"), json!(events.map(|event| json!({"event": event}))));
+    topic.assert_selects(&[("value.event.cents = 5", "0")]);
+}
+
+#[test]
 fn avro_types_come_from_other_files() {
     let address = record("shop.Addr", &[("zip", json!("int"))]).to_string();
     let customer = record("shop.Cust", &[("n", json!("int")), ("a", json!("Addr"))]).to_string();

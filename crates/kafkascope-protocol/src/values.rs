@@ -9,6 +9,7 @@ pub mod framing;
 pub mod logical;
 mod lookups;
 pub mod proto;
+pub(crate) mod proto_folder;
 mod proto_plan;
 pub mod registry;
 mod schema;

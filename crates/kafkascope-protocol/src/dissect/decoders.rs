@@ -8,7 +8,9 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 
 use super::format::{FORMATS, Format};
+use crate::protocol::Plan;
 use crate::values::framing::RecordPart;
+use crate::values::proto_folder::ProtoFolder;
 use crate::values::registry::Registry;
 use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema, Tally, schemaless};
 
@@ -54,8 +56,8 @@ struct Topics {
 #[derive(Debug, Clone)]
 enum Decoder {
     Format(Format),
-    /// With the name of its file.
-    Schema(Arc<RecordSchema>, Box<str>),
+    /// With the name of its file and, for Protobuf, the files beside it.
+    Schema(Arc<RecordSchema>, Box<str>, Option<Arc<ProtoFolder>>),
 }
 
 /// Formats of a topic's records.
@@ -181,7 +183,7 @@ impl Decoders {
     /// Whether a schema is that of a rule, and not of the registry.
     pub fn is_of_rule(&self, schema: &RecordSchema) -> bool {
         let has_it =
-            |rule: &Rule| matches!(&rule.decoder, Decoder::Schema(own, _) if std::ptr::eq(&raw const **own, schema));
+            |rule: &Rule| matches!(&rule.decoder, Decoder::Schema(own, ..) if std::ptr::eq(&raw const **own, schema));
         std::ptr::eq(schema, RecordSchema::shared_json()) || self.rules.iter().any(has_it)
     }
 
@@ -232,7 +234,7 @@ impl Decoders {
         }
         let mut choices = BTreeSet::new();
         for rule in &self.rules {
-            if let Decoder::Schema(schema, name) = &rule.decoder {
+            if let Decoder::Schema(schema, name, _) = &rule.decoder {
                 add(misfit, Some(name.to_string()), &schema.misfits);
                 add(refusal, Some(name.to_string()), &schema.refusals);
                 choices.extend(schema.choice().map(|choice| format!("{name}: {choice}")));
@@ -256,7 +258,7 @@ impl Decoders {
                 self.rules.iter().rfind(|rule| rule.topics.contains(topic) && rule.part.is_none_or(|own| own == part));
             match rule.map(|rule| &rule.decoder) {
                 Some(Decoder::Format(format)) => (Some(*format), None),
-                Some(Decoder::Schema(schema, _)) => (None, Some(&**schema)),
+                Some(Decoder::Schema(schema, ..)) => (None, Some(&**schema)),
                 None => (None, None),
             }
         });
@@ -282,26 +284,32 @@ impl Decoders {
         Some(self.lookups.as_ref()?.get(query, self.patience))
     }
 
-    /// Asks the registry for a schema with the Protobuf message that has a full name.
-    pub(super) fn schema_of_message(&self, name: &[u8]) -> Option<&RecordSchema> {
-        self.lookups.as_ref()?.message(name, self.patience)
+    /// A schema with the Protobuf message that has a full name: beside the file of the `outer` one, or in the registry.
+    pub(super) fn schema_of_message(&self, outer: &Plan, name: &[u8]) -> Option<&RecordSchema> {
+        let beside = self.rules.iter().find_map(|rule| {
+            let Decoder::Schema(schema, _, Some(folder)) = &rule.decoder else { return None };
+            (std::ptr::eq(&raw const schema.plan, outer) || folder.has(outer)).then(|| folder.schema_of(name))?
+        });
+        beside.or_else(|| self.lookups.as_ref()?.message(name, self.patience))
     }
 }
 
 impl Decoder {
     fn parse(format: &str, folder: &Path) -> Result<Self, DecoderError> {
-        let (file, schema) = match format.split_once(':').filter(|(_, file)| !file.is_empty()) {
+        let (file, schema, beside) = match format.split_once(':').filter(|(_, file)| !file.is_empty()) {
             Some((language @ ("avro" | "protobuf"), place)) => {
                 let is_name = |name: &str| !name.contains(['/', '\\']) && !folder.join(place).exists();
                 let split = place.rsplit_once('#').filter(|(_, name)| is_name(name));
                 let (file, name) = split.map_or((place, None), |(file, name)| (file, Some(name)));
                 let read = if language == "avro" { RecordSchema::avro_file } else { RecordSchema::protobuf_file };
-                (place, read(&folder.join(file), name.filter(|name| !name.is_empty())))
+                let path = folder.join(file);
+                let beside = (language == "protobuf").then(|| Arc::new(ProtoFolder::around(&path)));
+                (place, read(&path, name.filter(|name| !name.is_empty())), beside)
             }
-            None if format == "protobuf" => (format, schemaless::schema()),
+            None if format == "protobuf" => (format, schemaless::schema(), None),
             _ => return Format::from_name(format).map(Self::Format).ok_or_else(|| DecoderError::Format(format.into())),
         };
-        Ok(Self::Schema(Arc::new(schema.map_err(DecoderError::Schema)?), file.into()))
+        Ok(Self::Schema(Arc::new(schema.map_err(DecoderError::Schema)?), file.into(), beside))
     }
 }
 

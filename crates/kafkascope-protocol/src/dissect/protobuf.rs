@@ -145,16 +145,16 @@ fn invalid(input: Bytes<'_>) -> nom::Err<WireError> {
 #[derive(Clone, Copy)]
 pub(crate) struct MessageTypes<'p> {
     pub(crate) plan: &'p Plan,
-    /// Their registry may have the type in an `Any`.
+    /// Their folders or registry may have the type in an `Any`.
     pub(crate) decoders: Option<&'p Decoders>,
 }
 
 impl<'p> MessageTypes<'p> {
-    /// The type that the URL of an `Any` names: in the same schema, or else in the registry.
+    /// The type that the URL of an `Any` names: in the same schema, in a file beside it, or else in the registry.
     pub(crate) fn in_any(self, url: &[u8]) -> Option<(Self, &'p Struct)> {
         let name = url.rsplit(|byte| *byte == b'/').next()?;
         let find = |plan: &'p Plan| Some((Self { plan, ..self }, plan.struct_named(name)?));
-        find(self.plan).or_else(|| find(&self.decoders?.schema_of_message(name)?.plan))
+        find(self.plan).or_else(|| find(&self.decoders?.schema_of_message(self.plan, name)?.plan))
     }
 }
 
