@@ -147,8 +147,8 @@ const MESSAGES: [&[(&str, Explain)]; 7] = [
                 ))
             },
         ),
-        // .NET and Python name the first byte.
-        (r"(?:magic byte was|unexpected magic byte|invalid magic byte:?) (\d{1,3})\b", |_, found| {
+        // .NET, Python and kcat (libserdes) name the first byte.
+        (r"(?:magic byte was|unexpected magic byte|invalid (?:cp1 )?magic byte:?) (\d{1,3})\b", |_, found| {
             let byte = u8::try_from(integer(found, 1)?).ok()?;
             let start = match byte {
                 b'{' | b'[' | b'"' => format!(" It starts with {}, so it is probably plain JSON.", char::from(byte)),
@@ -162,7 +162,7 @@ const MESSAGES: [&[(&str, Explain)]; 7] = [
             concat!(
                 r"unknown magic byte|error deserializing (?:avro|protobuf|json) message for id -1\b",
                 r"|does not start with magic byte|(?:with|by) (?:a )?confluent schema registry (?:framing|serializer)",
-                r"|message encoded with magic byte",
+                r"|message encoded with magic byte|not produced with schema-registry avro framing",
             ),
             |_, _| Some(no_schema_id("")),
         ),
@@ -289,7 +289,8 @@ fn explain_size(number: i64, limit: Option<i64>) -> String {
     };
     format!(
         "{number} may be a real frame size that exceeds the limit of {limit}. Send or fetch less at once \
-         (max.request.size, fetch.max.bytes), or raise the limit: socket.request.max.bytes on brokers, \
+         (fetch.max.bytes, or max.request.size, above which a producer refuses records), or raise the limit if there \
+         is memory for it: socket.request.max.bytes on brokers, \
          receive.message.max.bytes in librdkafka, MaxResponseSize in sarama.{otherwise}"
     )
 }
@@ -301,14 +302,15 @@ fn other_protocol(bytes: [u8; 4]) -> Option<String> {
         Some(OtherProtocol::Tls { content: 22, .. }) => {
             return Some(
                 "the start of a TLS handshake. A client with TLS is connecting to a plaintext listener: use the port \
-                 of a TLS listener, or set security.protocol to PLAINTEXT or SASL_PLAINTEXT."
+                 of a TLS listener, or set security.protocol to PLAINTEXT or SASL_PLAINTEXT if records and logins may \
+                 be unencrypted."
                     .to_owned(),
             );
         }
         Some(OtherProtocol::Tls { content: 21, .. }) => {
             return Some(
                 "a TLS alert. A client without TLS is connecting to a TLS listener: set security.protocol to SSL or \
-                 SASL_SSL, or use the port of a plaintext listener."
+                 SASL_SSL, or use the port of a plaintext listener if records and logins may be unencrypted."
                     .to_owned(),
             );
         }

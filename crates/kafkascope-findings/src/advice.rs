@@ -77,19 +77,16 @@ impl Advice {
             });
             sentence(&text?, Library::Java)
         });
-        ["The client is a broker, so look at its server.properties.".to_owned()]
-            .into_iter()
-            .chain(sentences.flatten())
-            .collect()
+        ["The client is a broker, so look at its server.properties.".to_owned()].into_iter().chain(sentences).collect()
     }
 
     pub(crate) fn sentences(&self, library: Library) -> impl Iterator<Item = String> {
-        self.0.iter().filter_map(move |template| sentence(template, library)).flatten()
+        self.0.iter().filter_map(move |template| sentence(template, library))
     }
 }
 
-/// The sentence and its constraints.
-fn sentence(template: &str, library: Library) -> Option<Vec<String>> {
+/// The sentence with its constraints, as one text: short output has only the first item of the advice.
+fn sentence(template: &str, library: Library) -> Option<String> {
     let template = match template.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
         Some((condition, rest)) => is_met(condition, library).then_some(rest)?,
         None => template,
@@ -100,7 +97,7 @@ fn sentence(template: &str, library: Library) -> Option<Vec<String>> {
         let start = format!("{key}\t{}\t", library.name());
         constraints.extend(CONSTRAINTS.lines().filter_map(|row| row.strip_prefix(&start)).map(|it| format!("{it}.")));
     }
-    Some([vec![text], constraints].concat())
+    Some([vec![text], constraints].concat().join(" "))
 }
 
 fn is_met(condition: &str, library: Library) -> bool {

@@ -8,6 +8,7 @@ mod leaders;
 mod members;
 mod pages;
 mod produce;
+mod risks;
 mod scenario;
 mod window;
 

@@ -110,6 +110,17 @@ fn explains_failures_of_deserializers() {
         &["doesn't start with a schema id", "starts with {, so it is probably plain JSON"],
     );
     check("Unexpected magic byte 48. This message was not produced with a", &["starts with '0', so it may be text"]);
+    let kcat =
+        "% ERROR: Failed to format message in orders [0] at offset 7: Avro/Schema-registry message deserialization:";
+    for (cause, expected) in [
+        ("Invalid CP1 magic byte 123, expected 0", "probably plain JSON"),
+        ("Payload is smaller (2) than framing (5)", "doesn't start with a schema id"),
+    ] {
+        check(
+            &format!("{kcat} {cause}: message not produced with Schema-Registry Avro framing: terminating"),
+            &[expected],
+        );
+    }
     check("SerializerError: message does not start with magic byte", &["doesn't start with a schema id"]);
     check("Error deserializing Avro message for id -1", &["doesn't start with a schema id"]);
     check("Error deserializing Protobuf message for id 1158", &["the Protobuf schema 1158"]);
