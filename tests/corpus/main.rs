@@ -13,6 +13,7 @@ mod golden;
 mod invariants;
 mod locations;
 mod midstream;
+mod observations;
 mod record_counts;
 mod requests;
 mod shortcuts;
@@ -50,11 +51,16 @@ fn main() -> ExitCode {
             midstream::check(&copy);
             Ok(())
         });
+        let copy = path.clone();
+        let observed = Trial::test(format!("{name} as models see it"), move || {
+            observations::check(&copy);
+            Ok(())
+        });
         let whole = Trial::test(name, move || {
             check(&path, is_own, &totals);
             Ok(())
         });
-        [whole, later]
+        [whole, later, observed]
     };
     let mut tests: Vec<Trial> = captures.into_iter().flat_map(test).collect();
     if is_own {

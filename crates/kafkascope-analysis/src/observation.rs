@@ -12,9 +12,11 @@ mod symbols;
 pub mod values;
 
 use std::fmt::Write;
+use std::hash::BuildHasher;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Fault, RecordsOverview, Span};
 use kafkascope_protocol::protocol::{self, ApiKey, Side, json_name};
@@ -132,6 +134,11 @@ impl BatchIdentity {
         let (producer, first) = sequence.map_or((-1, header.crc), |first| (header.producer_id, first));
         Some(Self { producer, epoch: header.producer_epoch, first })
     }
+}
+
+/// The value of [`Field::Key`] for a key. It is 0 for an empty one.
+pub fn key_hash(key: &[u8]) -> i64 {
+    if key.is_empty() { 0 } else { FixedState::default().hash_one(key).cast_signed() }
 }
 
 /// The header of a batch or legacy message.

@@ -11,6 +11,7 @@ use kafkascope_protocol::render::datum::may_be_envelope;
 use kafkascope_protocol::render::json::{self, JsonWriter};
 use kafkascope_protocol::values::Tally;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
+use kafkascope_protocol::wire::{self, batch::control_key};
 use kafkascope_traffic::conversation::Message;
 
 use crate::filter::{self, RowFilter, RowValues};
@@ -354,10 +355,10 @@ impl<'p> Reader<'_, '_, 'p> {
             Value::Withheld(length) => Contents::Text(Withheld(length as usize).to_string()),
             _ => Contents::Null,
         };
-        if let (Value::Bytes(Some([_, _, high, low, ..])), "Key", 1) = (value, &*field.name, depth)
+        if let (Value::Bytes(Some(key)), "Key", 1) = (value, &*field.name, depth)
             && self.batch.info.is_some_and(BatchInfo::is_control)
         {
-            record.control = Some(i16::from_be_bytes([*high, *low]));
+            record.control = wire::read(key, control_key);
         }
         match (&*field.name, depth) {
             ("Key", 1) => record.key = contents,

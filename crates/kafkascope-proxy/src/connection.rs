@@ -9,6 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::wire::{self, frame::correlation_id};
 
 use super::address::Address;
 use super::budget::Budget;
@@ -124,7 +125,7 @@ impl<H: Host> Connection<'_, H> {
         loop {
             frame.clear();
             let is_open = append(broker, &mut frame, 4)?;
-            let size = frame.first_chunk().and_then(|size| usize::try_from(i32::from_be_bytes(*size)).ok());
+            let size = wire::read(&frame, wire::int32).and_then(|size| usize::try_from(size).ok());
             let Some(size) = size.filter(|_| is_open) else {
                 // Nothing after an invalid size can be a response.
                 return self.send(&frame).and_then(|()| self.pass(broker, usize::MAX));
@@ -154,7 +155,7 @@ impl<H: Host> Connection<'_, H> {
 
     /// The request of the response that starts with these bytes, if the response may have to change.
     fn request_of(&self, start: &[u8]) -> Option<Request> {
-        let correlation = i32::from_be_bytes(*start.get(4..)?.first_chunk()?);
+        let correlation = correlation_id(start)?;
         let request = self.pending.lock().unwrap_or_else(PoisonError::into_inner).answer(correlation)?;
         self.host.rewriter().applies_to(request.key, request.version).then_some(request)
     }

@@ -6,6 +6,8 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
+use kafkascope_protocol::wire::frame::frame_size;
+
 use super::address::Address;
 use super::upstream::{Connector, TIMEOUT, Upstream};
 
@@ -101,7 +103,7 @@ fn ask(Upstream { mut reader, mut writer, socket }: Upstream) -> io::Result<Answ
     if let [0x15 | 0x16, 0x03, ..] = size {
         return Ok(Answer::Tls);
     }
-    let size @ 4..=MAX_RESPONSE = u32::from_be_bytes(size) else { return Ok(Answer::Other) };
+    let Some(size @ 4..=MAX_RESPONSE) = frame_size(&size) else { return Ok(Answer::Other) };
     reader.read_exact(&mut correlation)?;
     // Closing with unread data would reset the connection, which brokers log.
     reader.read_exact(&mut vec![0; size as usize - 4])?;

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use kafkascope_protocol::dissect::{fit_request, leading_ints};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_protocol::wire::{self, frame::request_start};
 
 /// The start of a request that is kept. It has the header and, unless ids are absurdly long, `acks`.
 const HEAD: usize = 1024;
@@ -67,7 +68,7 @@ impl RequestScanner {
         while !self.is_lost {
             let skipped = self.rest.min(bytes.len());
             (self.rest, bytes) = (self.rest - skipped, bytes.split_at(skipped).1);
-            let size = self.head.first_chunk().map(|size| usize::try_from(i32::from_be_bytes(*size)));
+            let size = wire::read(&self.head, wire::int32).map(usize::try_from);
             let Ok(size) = size.transpose() else {
                 self.is_lost = true;
                 return;
@@ -91,7 +92,7 @@ impl RequestScanner {
 
 /// Reports the request that starts with `head`.
 fn examine(catalog: &Catalog, head: &[u8], missing: u32, report: &mut impl FnMut(Seen)) {
-    let Some((key, version, correlation)) = start_of_header(head) else { return };
+    let Some((key, version, correlation)) = request_start(head) else { return };
     if key == ApiKey::SASL_HANDSHAKE
         && let Some(mechanism) = HOST_BOUND.into_iter().find(|mechanism| head.ends_with(mechanism.as_bytes()))
     {
@@ -102,12 +103,6 @@ fn examine(catalog: &Catalog, head: &[u8], missing: u32, report: &mut impl FnMut
     if key != ApiKey::PRODUCE || acks() != [Some(0)] {
         report(Seen::Request(Request { correlation, key, version }));
     }
-}
-
-/// API, version and correlation id. The rest of the header may be invalid, or longer than the head.
-fn start_of_header(head: &[u8]) -> Option<(ApiKey, i16, i32)> {
-    let [_, _, _, _, a, b, c, d, correlation @ ..] = *head.first_chunk::<12>()?;
-    Some((ApiKey(i16::from_be_bytes([a, b])), i16::from_be_bytes([c, d]), i32::from_be_bytes(correlation)))
 }
 
 #[cfg(test)]

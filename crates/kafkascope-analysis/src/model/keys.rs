@@ -32,7 +32,8 @@ pub struct SplitKeys {
 impl Keys {
     pub(super) fn request(&mut self, request: &Observation<'_>) {
         let client = request.sender();
-        for (row, hash) in request.rows_with(Field::Key) {
+        // librdkafka spreads empty keys like null ones.
+        for (row, hash) in request.rows_with(Field::Key).filter(|(_, hash)| hash.int() != 0) {
             let Some((topic, partition)) = row.place() else { continue };
             match self.latest.get_mut(&(topic, hash.int())) {
                 None => drop(self.latest.insert((topic, hash.int()), Key { client, partition, is_counted: false })),

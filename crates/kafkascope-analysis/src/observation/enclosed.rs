@@ -1,6 +1,8 @@
 //! Reads what a message encloses: a forwarded response, a SASL token, or the topics of a member.
 
-use kafkascope_protocol::dissect::{DecodeOptions, Member, Scope, Span, Value, Visitor, dissect, sasl_name};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Fault, Member, Scope, Span, Value, Visitor, dissect, dissect_payload, payload_plan, sasl_name,
+};
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Side, Type};
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
@@ -41,6 +43,37 @@ pub(super) fn read<'p>(
         let mut visitor =
             Enclosed { options: DecodeOptions::new(catalog), key: message.key(), depth: 0, array: None, add };
         dissect::<dyn Visitor<'p>>(&message.layout, message.frame, &mut visitor);
+    }
+}
+
+/// Whether an assignment of the classic protocol gives its member anything. Some assignors list topics without
+/// partitions. One that isn't a consumer's counts unless it has no bytes.
+pub(super) fn assigns_any(catalog: &Catalog, assignment: &[u8]) -> bool {
+    let plan = payload_plan(catalog, "ConsumerProtocolAssignment", assignment);
+    let Some(plan) = plan else { return !assignment.is_empty() };
+    let mut visitor = Assignment::default();
+    dissect_payload::<dyn Visitor>(plan, assignment, &mut visitor);
+    visitor.has_any
+}
+
+#[derive(Default)]
+struct Assignment {
+    has_any: bool,
+    /// Only user data follows the topics.
+    is_read: bool,
+}
+
+impl<'p> Visitor<'p> for Assignment {
+    fn value(&mut self, member: Member<'p>, _: Value<'_>, _: Span) {
+        self.has_any |= matches!(member, Member::Element(..));
+    }
+
+    fn leave(&mut self, scope: Scope<'p>, _: u32) {
+        self.is_read |= matches!(scope, Scope::Array(Member::Field(field), ..) if field.key() == "assignedPartitions");
+    }
+
+    fn fault(&mut self, _: &Fault) {
+        self.has_any |= !self.is_read;
     }
 }
 
@@ -94,6 +127,26 @@ impl<'p, F: FnMut(Field, Member<'p>, Found<'_>, Span)> Visitor<'p> for Enclosed<
                 (self.add)(Field::RepeatedNonce, member, Found::Int(1), span);
             }
             _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn assignments_without_partitions_are_empty() {
+        let catalog = Catalog::builtin();
+        for (what, bytes, expected) in [
+            ("no bytes", &b""[..], false),
+            ("no topics", b"\0\x01\0\0\0\0\xff\xff\xff\xff", false),
+            ("no topics and no user data", b"\0\0\0\0\0\0", false),
+            ("no partitions", b"\0\0\0\0\0\x01\0\x01t\0\0\0\0\0\0\0\0", false),
+            ("partition 0", b"\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\0\0\0\0", true),
+            ("Connect", b"\0\x02\0\0\0\x09connect-1\0\x03url", true),
+        ] {
+            assert_eq!(assigns_any(&catalog, bytes), expected, "{what}");
         }
     }
 }

@@ -18,7 +18,7 @@ pub enum Field {
     Instance,
     /// A member in the list that the leader of a group gets.
     Peer,
-    /// Number of topics of which a member is assigned partitions.
+    /// Above 0 if a member is assigned any partitions or tasks.
     Assigned,
     /// A topic in the subscription of a member of a classic group, or in the assignment of a consumer.
     Subscribed,

@@ -1,15 +1,12 @@
 //! Reads observations from messages.
 
-use std::hash::BuildHasher;
-
-use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{
     BatchInfo, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value, Visitor,
     dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
-use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, batch_header, control_type};
+use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_traffic::conversation::Message;
 
@@ -19,7 +16,7 @@ use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::symbols::UNNAMED;
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
-use super::{METADATA_LOG, statements, values};
+use super::{METADATA_LOG, key_hash, statements, values};
 use crate::bounded::Names;
 use crate::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use crate::summary::Summarizer;
@@ -216,15 +213,6 @@ fn select(plan: &Plan, side: Side, needs: Needs) -> Selection<'_, Field> {
     selection
 }
 
-/// The key of a record follows its length, attributes, timestamp and offset.
-fn first_key(input: Bytes<'_>) -> wire::Parsed<'_, Option<&[u8]>> {
-    let (input, _) = wire::varint(input)?;
-    let (input, _) = wire::int8(input)?;
-    let (input, _) = wire::varlong(input)?;
-    let (input, _) = wire::varint(input)?;
-    wire::sized(input, wire::length_varint)
-}
-
 /// What a field says about the subject of a request or an error.
 fn subject(field: &protocol::Field) -> Option<Field> {
     match field.meaning? {
@@ -397,7 +385,9 @@ impl<'p> Collector<'_, '_, 'p> {
                 transaction: header
                     .filter(|_| info.is_transactional())
                     .map(|(_, header)| (header.producer_id, header.producer_epoch)),
-                control: control.map(|(records, _)| wire::read(records.as_slice(), control_type).unwrap_or(-1)),
+                control: control.map(|(records, _)| {
+                    wire::read(records.as_slice(), control_type).filter(|_| info.codec() == Codec::NONE).unwrap_or(-1)
+                }),
             });
         }
     }
@@ -420,18 +410,19 @@ impl<'p> Collector<'_, '_, 'p> {
         if self.message.side() == Side::Response {
             return;
         }
-        if !is_compressed && let Some(sample) = records.get(RECORD_BATCH_OVERHEAD..) {
+        let batch = batch_header(Bytes::new(records)).ok();
+        let contents = batch.map(|(rest, _)| rest).or_else(|| Some(message_header(Bytes::new(records)).ok()?.0));
+        let contents = contents.filter(|_| !is_compressed).map(Bytes::as_slice);
+        if let Some(sample) = contents {
             let sample = sample.get(..SAMPLE).unwrap_or(sample);
             let printable = sample.iter().filter(|byte| (b' '..=b'~').contains(byte)).count();
             let share = (printable * 100).checked_div(sample.len()).unwrap_or(0) as u64;
             self.add(Field::Text, member, FactValue::Int(share.cast_signed()), span);
         }
-        let Some(header) = wire::read(records, batch_header) else { return };
+        let Some((_, header)) = batch else { return };
         let mut add = |field, value: i64| self.add(field, member, FactValue::Int(value), span);
-        let first = records.get(RECORD_BATCH_OVERHEAD..).filter(|_| !is_compressed);
-        if let Some(key) = first.and_then(|first| wire::read(first, first_key)).flatten().filter(|key| !key.is_empty())
-        {
-            add(Field::Key, FixedState::default().hash_one(key).cast_signed());
+        if let Some(key) = contents.and_then(|records| wire::read(records, sized_record)?.key) {
+            add(Field::Key, key_hash(key));
         }
         if header.producer_id >= 0 {
             add(Field::ProducerId, header.producer_id);
@@ -451,9 +442,8 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             FieldValue::Array(_) => return,
         };
         let value = match (field, value) {
-            // A consumer's assignment starts with its version and the number of topics. Others may be empty.
             (Field::Assigned, Value::Bytes(Some(bytes))) => {
-                FactValue::Int(bytes.get(2..).and_then(|rest| wire::read(rest, wire::int32)).unwrap_or(0).into())
+                FactValue::Int(enclosed::assigns_any(self.catalog, bytes).into())
             }
             (Field::Error | Field::Throttle, Value::Int(0)) => return,
             // Looking it up may take a pass over the capture.

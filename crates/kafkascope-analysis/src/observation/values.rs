@@ -206,9 +206,9 @@ impl Reader<'_> {
         let bytes = self.frame.get(start as usize..)?;
         let header = wire::read(bytes, batch_header);
         (self.stated, self.records) = (header.and_then(|it| it.records_count.try_into().ok()).unwrap_or(0), 0);
-        // A legacy message has its checksum after the offset and the length.
-        let checksum = || wire::read(bytes.get(wire::batch::LOG_OVERHEAD..)?, wire::int32);
-        let legacy = || Some(BatchIdentity { producer: -1, epoch: -1, first: checksum()?.cast_unsigned() });
+        let legacy = || {
+            Some(BatchIdentity { producer: -1, epoch: -1, first: wire::read(bytes, wire::batch::message_header)?.crc })
+        };
         Some(BatchValues {
             span: Span { buffer: 0, start, len: BatchInfo::total_size(bytes)? },
             number: if let Member::Element(_, number) = member { number } else { 0 },

@@ -146,9 +146,17 @@ pub fn control_key(input: Bytes<'_>) -> Parsed<'_, i16> {
     preceded(int16, int16).parse(input)
 }
 
-/// The type of a control record: its key follows length, attributes, two deltas and the length of the key.
+/// A record with its length.
+#[inline]
+pub fn sized_record(input: Bytes<'_>) -> Parsed<'_, Record<'_>> {
+    let (rest, bytes) = record_bytes(input)?;
+    Ok((rest, record(bytes)?.1))
+}
+
+/// The type of a control record.
 pub fn control_type(input: Bytes<'_>) -> Parsed<'_, i16> {
-    preceded((varint, int8, varlong, varint, varint), control_key).parse(input)
+    let (rest, record) = sized_record(input)?;
+    Ok((rest, control_key(Bytes::new(record.key.unwrap_or_default()))?.1))
 }
 
 #[inline]

@@ -25,6 +25,13 @@ pub fn correlation_id(frame: &[u8]) -> Option<i32> {
     read(frame, |input| complete(input, preceded(be_u32(), be_i32())))
 }
 
+/// API, version and correlation id in the frame of a request. The rest of its header may be invalid or missing.
+#[inline]
+pub fn request_start(frame: &[u8]) -> Option<(ApiKey, i16, i32)> {
+    let (_, (key, version), correlation) = read(frame, |input| (uint32, api_and_version, int32).parse(input))?;
+    Some((key, version, correlation))
+}
+
 /// The API and version that a request starts with, after its size.
 #[inline]
 pub fn api_and_version(input: Bytes<'_>) -> Parsed<'_, (ApiKey, i16)> {

@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use kafkascope_protocol::wire::frame::{RequestHead, frame_size};
+use kafkascope_protocol::wire::{self, batch::batch_header};
 use memchr::{memchr_iter, memmem};
 
 use super::pcap::{NEAR_SECONDS, YEAR_2000};
@@ -108,20 +110,18 @@ fn has_hex_dump(text: &[u8]) -> bool {
 
 /// Whether an input starts like a record batch: offset, length, leader epoch, magic 2, CRC, attributes.
 fn is_log_segment(bytes: &[u8]) -> bool {
-    const LENGTHS: RangeInclusive<u32> = 49..=1 << 30;
-    let Some(&[0, 0, _, _, _, _, _, _, a, b, c, d, _, _, _, _, 2, _, _, _, _, 0]) = bytes.first_chunk() else {
-        return false;
-    };
-    LENGTHS.contains(&u32::from_be_bytes([a, b, c, d]))
+    const LENGTHS: RangeInclusive<i32> = 49..=1 << 30;
+    wire::read(bytes, batch_header)
+        .is_some_and(|it| it.base_offset >> 48 == 0 && LENGTHS.contains(&it.batch_length) && it.attributes >> 8 == 0)
 }
 
 /// Whether an input starts like a Kafka request: size, API key, version, correlation id, a readable client id.
 fn is_request(bytes: &[u8]) -> bool {
-    let Some((&[0, a, b, c, 0, 0..128, 0, 0..32, _, _, _, _, 0, length @ 1..=255], rest)) = bytes.split_first_chunk()
-    else {
-        return false;
-    };
-    u32::from_be_bytes([0, a, b, c]) >= 10 + u32::from(length) && rest.get(..length.into()).is_some_and(is_text)
+    let Some((size, head)) = frame_size(bytes).zip(bytes.get(4..).and_then(RequestHead::read)) else { return false };
+    let fits = |id: &[u8]| (1..256).contains(&id.len()) && (10 + id.len()..1 << 24).contains(&(size as usize));
+    (0..128).contains(&head.key.0)
+        && (0..32).contains(&head.version)
+        && head.client_id.is_some_and(|id| fits(id) && is_text(id))
 }
 
 /// Looks for the version of pcap and the byte-order magic of pcapng. They are ASCII, which all code pages preserve.

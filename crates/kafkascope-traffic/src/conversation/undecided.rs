@@ -3,7 +3,7 @@
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RequestHead;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_protocol::wire::frame::frame_size;
+use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
 
 use super::connection::KafkaConnection;
 use super::detect::Detection;
@@ -304,6 +304,5 @@ fn may_be_response(frame: &[u8]) -> bool {
 /// Whether bytes start with a response that has the correlation id of the request that the others start with.
 fn is_answer(response: &[u8], request: &[u8]) -> bool {
     let is_long_enough = frame_size(response).is_some_and(|size| size >= 4);
-    let correlation = response.get(4..8);
-    is_long_enough && correlation.is_some() && correlation == request.get(8..12)
+    is_long_enough && request_start(request).is_some_and(|(.., asked)| correlation_id(response) == Some(asked))
 }

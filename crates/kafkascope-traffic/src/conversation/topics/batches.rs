@@ -96,7 +96,10 @@ impl Batches {
 
     /// A hash of a partition that is the same in a request and its response.
     fn exchange(&self, lesson: &Lesson<'_, '_>, carried: &Carried<'_>) -> u64 {
-        let correlation = lesson.frame.get(if lesson.layout.side == Side::Request { 8..12 } else { 4..8 });
+        let correlation = match lesson.layout.side {
+            Side::Request => wire::frame::request_start(lesson.frame).map(|(.., correlation)| correlation),
+            Side::Response => wire::frame::correlation_id(lesson.frame),
+        };
         self.hasher.hash_one((lesson.connection, correlation, carried.topic, carried.partition))
     }
 

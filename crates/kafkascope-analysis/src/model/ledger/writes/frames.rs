@@ -6,7 +6,7 @@ use std::hash::BuildHasher;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate};
 use kafkascope_protocol::wire::Bytes;
-use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, message_header, record, record_bytes};
+use kafkascope_protocol::wire::batch::{batch_header, message_header, sized_record};
 
 use super::{Attempt, Fate};
 
@@ -94,7 +94,7 @@ fn read(info: BatchInfo, batch: &[u8], limit: usize, all: &mut Vec<Fingerprint>)
         all.push((hasher.hash_one(rest.as_slice()), info.base_timestamp));
         return Some(());
     }
-    let (mut records, mut inflated) = (batch.get(RECORD_BATCH_OVERHEAD..)?, Vec::new());
+    let (mut records, mut inflated) = (batch_header(Bytes::new(batch)).ok()?.0.as_slice(), Vec::new());
     if info.codec() != Codec::NONE {
         let limit = (batch.len() as u32).saturating_mul(MAX_RATIO).min(MAX_INFLATED);
         inflate(info.codec(), info.magic, records, limit, &mut inflated).ok()?;
@@ -102,8 +102,7 @@ fn read(info: BatchInfo, batch: &[u8], limit: usize, all: &mut Vec<Fingerprint>)
     }
     let mut rest = Bytes::new(records);
     while !rest.is_empty() && all.len() <= limit {
-        let (after, bytes) = record_bytes(rest).ok()?;
-        let (_, it) = record(bytes).ok()?;
+        let (after, it) = sized_record(rest).ok()?;
         all.push((
             hasher.hash_one((it.key, it.value, it.headers)),
             info.base_timestamp.wrapping_add(it.timestamp_delta),
