@@ -569,7 +569,7 @@ fn file_names_as_input_are_an_error() {
 fn numbers_from_error_messages() {
     let tls = "369295616 is not a frame size, but the bytes 16 03 01 00: the start of a TLS handshake. A client with \
                TLS is connecting to a plaintext listener: use the port of a TLS listener, or set security.protocol to \
-               PLAINTEXT or SASL_PLAINTEXT.\n";
+               PLAINTEXT or SASL_PLAINTEXT if records and logins may be unencrypted.\n";
     for input in ["Invalid receive (size = 369295616 larger than 104857600)", "369295616"] {
         let found = run(&[input]);
         assert_eq!((found.out.as_str(), found.err.as_str(), found.code), (tls, "", 0), "{input}");

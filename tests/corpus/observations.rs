@@ -52,7 +52,9 @@ impl<'p> MessageSink<'p> for Comparison<'p> {
             }
         }
         root.expect("unseen batches", &batches.count(), &0);
-        if let Some(topics) = root.all("AssignedPartitions").next().filter(|_| !seen.is_request()) {
+        if (seen.key, seen.side) == (Some(ApiKey::SYNC_GROUP), Side::Response)
+            && let Some(topics) = root.all("AssignedPartitions").next()
+        {
             let has_any =
                 topics.all("Partitions").any(|it| matches!(it.kind(), NodeKind::Scope(Scope::Array(.., Some(1..)))));
             root.expect("assignment", &seen.top().int(Field::Assigned), &Some(has_any.into()));
@@ -66,8 +68,9 @@ fn compare_batch(seen: &Batch, node: Node) {
     node.expect("magic", &seen.magic.into(), &node.int("Magic"));
     let is_fetched = node.message.side() == Side::Response;
     if seen.magic < 2 {
-        let records = node.descendants().filter(|it| matches!(it.kind(), NodeKind::Scope(Scope::LegacyRecord)));
-        node.expect("records", &(seen.records as usize), &records.count());
+        // A compressed message encloses the others.
+        let wrappers = usize::from(node.int("Attributes") & 7 != 0);
+        node.expect("records", &(seen.records as usize), &(node.all("Magic").count() - wrappers));
         if is_fetched {
             node.expect("last offset", &(seen.end() - 1), &node.int("Offset"));
         }
