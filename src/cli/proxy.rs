@@ -16,7 +16,7 @@ use kafkascope_io::notes::Notes;
 use kafkascope_io::os::files::Readers;
 use kafkascope_io::os::process;
 use kafkascope_proxy::address::Address;
-use kafkascope_proxy::client_config::{self, ClientConfig, SettingsFile, Sources};
+use kafkascope_proxy::client_config::{self, Application, ClientConfig, Setting, SettingsFile, Sources};
 use kafkascope_proxy::command::ClientCommand;
 use kafkascope_proxy::tap::{Feed, Limits, Masker, Tap};
 use kafkascope_proxy::{self as proxy, Proxy, ProxyOptions};
@@ -34,35 +34,40 @@ const TICK: Duration = Duration::from_millis(50);
 pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<End> {
     common.readers = Readers::Owner;
     let file = arguments.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
+    let options = options(arguments)?;
     if arguments.command.is_empty() {
-        let config = config(arguments, Sources { file: file.as_ref(), ..Sources::default() })?;
+        let (file, application) = (file.as_ref(), Application::around(file.as_ref()));
+        let config = config(&Sources { file, application: Some(&application), options, ..Sources::default() })?;
         common.inputs.extend(config.files.iter().cloned());
         return serve(arguments, config, common);
     }
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let client =
-        ClientCommand::new(arguments.command.clone(), variables.collect(), file).map_err(anyhow::Error::msg)?;
-    let config = config(arguments, client.sources())?;
-    common.inputs.extend(config.files.iter().chain(client.files().iter().map(|file| &file.path)).cloned());
+    let client = ClientCommand::new(arguments.command.clone(), variables.collect(), file, options)
+        .map_err(anyhow::Error::msg)?;
+    let config = config(&client.sources())?;
+    common.inputs.extend(config.files.iter().chain(client.files().map(|file| &file.path)).cloned());
     command::run(arguments, &client, config, common)
 }
 
-/// Adds the proxy's own options to the client's settings, and reads them.
-fn config(arguments: &ProxyArgs, mut sources: Sources<'_>) -> anyhow::Result<ClientConfig> {
-    let mut warnings = Vec::new();
+/// The settings that the user has chosen for the proxy.
+fn options(arguments: &ProxyArgs) -> anyhow::Result<Vec<Setting>> {
+    let mut options = Vec::new();
     for property in &arguments.properties {
         // The text isn't repeated, because it may be a password.
         let (key, value) = property.split_once('=').context("-X needs KEY=VALUE, such as security.protocol=SSL")?;
-        warnings.extend(client_config::unused_key(key));
-        sources.options.push((key.to_owned(), value.to_owned()));
+        options.push((key.to_owned(), value.to_owned()));
     }
     if let Some(servers) = &arguments.bootstrap {
         Address::parse_list(servers).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?;
-        sources.options.push(("bootstrap.servers".to_owned(), servers.clone()));
+        options.push(("bootstrap.servers".to_owned(), servers.clone()));
     }
-    let mut config = ClientConfig::read(&sources).map_err(anyhow::Error::msg)?;
-    config.warnings.append(&mut warnings);
+    Ok(options)
+}
+
+fn config(sources: &Sources<'_>) -> anyhow::Result<ClientConfig> {
+    let mut config = ClientConfig::read(sources).map_err(anyhow::Error::msg)?;
+    config.warnings.extend(sources.options.iter().filter_map(|(key, _)| client_config::unused_key(key)));
     match sources.file {
         _ if !config.bootstrap.is_empty() => Ok(config),
         Some(file) => {

@@ -39,6 +39,13 @@ impl Address {
         if addresses.is_empty() { Err("no address: expected HOST:PORT".into()) } else { Ok(addresses) }
     }
 
+    /// Whether both are the same, as far as that is clear without a lookup.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        let is_local = |host: &str| host == "127.0.0.1" || host.eq_ignore_ascii_case("localhost");
+        self.port == other.port
+            && (self.host.eq_ignore_ascii_case(&other.host) || (is_local(&self.host) && is_local(&other.host)))
+    }
+
     fn parse(entry: &str) -> Result<Self, &'static str> {
         let is_name = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
         let is_ipv6 = |text: &str| {

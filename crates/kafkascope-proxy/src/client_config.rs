@@ -6,8 +6,10 @@ mod file;
 pub(super) mod fuzzing;
 mod jks;
 pub(super) mod key;
+pub(super) mod locations;
 mod pem;
 mod pkcs12;
+pub(super) mod placeholders;
 mod profiles;
 mod properties;
 mod sources;
@@ -15,6 +17,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod yaml;
 
 use std::path::{Path, PathBuf};
 
@@ -22,13 +25,14 @@ use kafkascope_base::text::sanitize;
 
 use self::encryption::Budget;
 pub use self::file::{Redirect, SettingsFile};
+pub use self::locations::Application;
 use self::properties::Properties;
 pub use self::sources::{Setting, Sources, unused_key};
 use super::address::Address;
 use super::upstream::Connector;
 
 /// Size limit for the properties and for each file that they name.
-const MAX_FILE: u64 = 4 << 20;
+pub(crate) const MAX_FILE: u64 = 4 << 20;
 
 /// How a client reaches its cluster. The default is plain text without SASL.
 #[derive(Debug, Default)]
@@ -50,13 +54,13 @@ pub struct ClientConfig {
 impl ClientConfig {
     /// Reads the settings and the files that they name. Errors are one line with the cause, and have no secrets.
     pub fn read(sources: &Sources<'_>) -> Result<Self, String> {
-        let Some(SettingsFile { path, bytes, .. }) = sources.file else {
+        let Some(file @ SettingsFile { path, .. }) = sources.file else {
             return Self::from_properties(&sources.merge(&Properties::default()), Path::new(""), Budget::FULL);
         };
         let name = sanitize(&path.display().to_string());
         let folder = path.parent().unwrap_or(path);
         let read = || {
-            let (properties, alternative) = Properties::parse(bytes)?;
+            let (properties, alternative) = file.properties()?;
             let read = |file: &Properties| Self::from_properties(&sources.merge(file), folder, Budget::FULL);
             let mut config =
                 read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))?;

@@ -1,7 +1,13 @@
 //! A client that the proxy starts: where its settings are, and how its arguments and environment have to change.
 
 pub(crate) mod arguments;
+mod brokers;
+mod invocation;
+pub(crate) mod nested;
+mod remains;
 
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -12,9 +18,13 @@ use kafkascope_base::text::sanitize;
 use tempfile::TempDir;
 
 use self::arguments::{Meaning, Place};
+use self::brokers::Brokers;
+use self::invocation::Invocation;
 use super::address::Address;
 use super::client_config::key::{self, BOOTSTRAP, IMPORT, Key, PROTOCOL};
-use super::client_config::{Redirect, Setting, SettingsFile, Sources};
+use super::client_config::locations::Launch;
+use super::client_config::placeholders::Placeholders;
+use super::client_config::{Application, Redirect, Setting, SettingsFile, Sources};
 
 const KCAT_CONFIG: &str = "KCAT_CONFIG";
 /// Quarkus reads those that start with `KAFKA_`, and so do many applications of their own accord.
@@ -28,9 +38,10 @@ const VARIABLES: [(&str, &str); 5] = [
 
 /// A command as the user gave it. It doesn't implement `Debug`, because it has passwords.
 pub struct ClientCommand {
-    words: Vec<OsString>,
-    places: Vec<Place>,
-    environment: Vec<Setting>,
+    original: Invocation,
+    /// What the user has chosen for the proxy.
+    options: Vec<Setting>,
+    application: Application,
     /// The one that the proxy reads is first.
     files: Vec<SettingsFile>,
     /// Whether the command is known to read the last of them by itself.
@@ -42,23 +53,22 @@ pub struct Redirected {
     pub command: Command,
     /// Has the copies of the settings, and is removed when it is dropped.
     pub folder: TempDir,
+    /// The places that still name a broker.
+    pub warnings: Vec<String>,
 }
 
 impl ClientCommand {
-    /// Reads the file that the command names, unless it is the one that the proxy was `given`.
+    /// Reads the command's settings files, besides the one that the proxy was `given`.
     pub fn new(
         words: Vec<OsString>,
-        mut environment: Vec<Setting>,
+        environment: Vec<Setting>,
         given: Option<SettingsFile>,
+        options: Vec<Setting>,
     ) -> Result<Self, String> {
-        for (name, value) in arguments::variables(&words).filter_map(|at| words.get(at)?.to_str()?.split_once('=')) {
-            environment.retain(|(other, _)| other != name);
-            environment.push((name.to_owned(), value.to_owned()));
-        }
-        let places = arguments::places(&words);
-        let mut command = Self { words, places, environment, files: Vec::from_iter(given), has_file: false };
-        let named = command.places.iter().filter(|place| place.meaning == Meaning::File);
-        let mut paths: Vec<PathBuf> = named.map(|place| place.value(&command.words).into()).collect();
+        let (original, files) = (Invocation::new(words, environment), Vec::from_iter(given));
+        let mut command = Self { original, options, application: Application::default(), files, has_file: false };
+        let named = command.original.places.iter().filter(|place| place.meaning == Meaning::File);
+        let mut paths: Vec<PathBuf> = named.map(|place| place.value(&command.original.words).into()).collect();
         if paths.is_empty() && command.is_kcat() {
             paths.extend(command.kcat_file());
         }
@@ -78,39 +88,42 @@ impl ClientCommand {
             }
             _ => {}
         }
+        if !command.is_kcat() && !command.has_file {
+            let given = command.files.first();
+            let is_configured = command.is_tool()
+                || given.is_some_and(SettingsFile::has_own_keys)
+                || command.options.iter().any(|(key, _)| key == PROTOCOL);
+            let arguments = command.sources().arguments;
+            let known = Placeholders::new(&arguments, &command.original.environment, false);
+            command.application =
+                Application::find(given, &Launch { is_configured, ..command.original.launch() }, &known);
+        }
         Ok(command)
     }
 
     /// The settings files that were read.
-    pub fn files(&self) -> &[SettingsFile] {
-        &self.files
+    pub fn files(&self) -> impl Iterator<Item = &SettingsFile> {
+        self.files.iter().chain(self.application.files())
     }
 
-    /// The settings that the client would use without the proxy.
+    /// The settings that the client would use without the proxy, and the user's choices.
     pub fn sources(&self) -> Sources<'_> {
-        let mut places = self.places.clone();
-        let variables = arguments::variables(&self.words);
-        places.retain(|place| !variables.contains(&place.word) && !self.is_overridden(*place));
-        // An option for the servers takes precedence over a property, wherever it stands.
-        places.sort_by_key(|place| place.meaning == Meaning::Bootstrap);
-        let setting = |place: &Place| {
-            Some((place.key(&self.words)?.to_owned(), place.value(&self.words).to_string_lossy().into_owned()))
-        };
         // kcat and Kafka's tools don't read the variables of frameworks.
-        let environment = if self.is_kcat() || self.has_file { &[] } else { self.environment.as_slice() };
+        let environment = if self.is_kcat() || self.has_file { &[] } else { self.original.environment.as_slice() };
         Sources {
             file: self.files.first(),
             command_file: self.files.get(1),
             environment: Some(environment),
-            arguments: places.iter().filter_map(setting).collect(),
-            options: Vec::new(),
+            application: Some(&self.application),
+            arguments: self.original.settings(!self.is_tool(), |place| !self.is_overridden(place)),
+            options: self.options.clone(),
         }
     }
 
     /// kcat applies `-X` and `-F` in their order, and its default file after them.
     fn is_overridden(&self, place: Place) -> bool {
-        let Some(key) = place.key(&self.words).and_then(Key::parse) else { return false };
-        let option = self.places.iter().rfind(|other| other.meaning == Meaning::File);
+        let Some(key) = place.key(&self.original.words).and_then(Key::parse) else { return false };
+        let option = self.original.places.iter().rfind(|other| other.meaning == Meaning::File);
         let is_before_file = self.has_file && option.is_none_or(|option| place.word < option.word);
         self.is_kcat()
             && is_before_file
@@ -124,65 +137,111 @@ impl ClientCommand {
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
         let folder = builder.prefix("kafkascope-").tempdir()?;
-        let no_file = [SettingsFile::default()];
-        let files = if self.files.is_empty() { no_file.as_slice() } else { self.files.as_slice() };
-        let copy = |(number, file): (usize, _)| write_copy(&folder.path().join(number.to_string()), file, redirect);
-        let copies: Vec<PathBuf> = files.iter().enumerate().map(copy).collect::<io::Result<_>>()?;
-
-        let copy_of = |path: &Path| self.files.iter().zip(&copies).find(|(file, _)| file.is_at(path)).map(|it| it.1);
-        let new_value = |key: Option<Key<'_>>, old: &OsStr| match key {
-            Some(key) if key.name != IMPORT => redirect.value(key.name).map(OsString::from),
-            _ if are_brokers(old, brokers) => Some(redirect.bootstrap.clone().into()),
-            // Spring names files by URL.
-            _ => match old.to_str().and_then(|text| text.strip_prefix("file:")) {
-                Some(path) => copy_of(Path::new(path)).map(|copy| format!("file:{}", copy.display()).into()),
-                None => copy_of(Path::new(old)).map(OsString::from),
-            },
-        };
-        let mut words = self.words.clone();
-        for place in &self.places {
-            if let Some(value) = new_value(place.key(&self.words).and_then(Key::parse), place.value(&self.words)) {
+        let mut copies = Vec::new();
+        for (number, file) in self.files.iter().enumerate() {
+            let is_alone = number > 0 || !self.application.has_profiles_beside();
+            if file.is_editable() && is_alone {
+                copies.push((file, write_copy(&folder.path().join(number.to_string()), file, redirect)?));
+            }
+        }
+        let brokers = Brokers(brokers);
+        let editor = Editor { redirect, brokers, copies, is_tool: self.is_tool(), has_used_copy: Cell::new(false) };
+        let Invocation { words: old, places, environment } = &self.original;
+        let mut words = old.clone();
+        for place in places {
+            if let Some(value) = editor.value(place.key(old).and_then(Key::parse), place.name(old), place.value(old)) {
                 place.replace(&mut words, &value);
             }
         }
-        let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-        let mut command = Command::new(program);
-        command.args(arguments);
-        for (name, old) in &self.environment {
-            command.envs(new_value(Key::parse(name), old.as_ref()).map(|value| (name, value)));
+        let mut variables = BTreeMap::new();
+        for (name, old) in environment {
+            variables.extend(editor.value(Key::parse(name), name, old.as_ref()).map(|value| (name.clone(), value)));
         }
-        // A framework finds its file by itself, but prefers variables.
-        let prefixed =
-            files.iter().flat_map(SettingsFile::prefixed_keys).map(|(key, name)| (key::variable(&key), name));
+        let is_replaced = editor.has_used_copy.get() || self.is_kcat();
+        // A framework finds its files by itself, but prefers variables.
+        let keys = self.sources().file_settings().into_iter().filter_map(|setting| Key::parse(setting.key));
+        let prefixed = keys.filter_map(|key| Some((key::variable(key.prefixed?), key.name)));
         for (variable, name) in
             VARIABLES.map(|(variable, name)| (variable.to_owned(), name)).into_iter().chain(prefixed)
         {
-            command.envs(redirect.value(name).map(|value| (variable, value)));
+            variables.extend(redirect.value(name).map(|value| (variable, value.into())));
         }
-        let for_kcat = match self.kcat_file() {
+        let for_kcat = match (self.kcat_file(), editor.copies.last()) {
             // A file that wasn't read may have the password for another cluster.
-            Some(path) => copy_of(&path).cloned(),
-            None if files.iter().any(SettingsFile::is_for_java) => {
-                Some(write_copy(&folder.path().join("kcat"), &SettingsFile::default(), redirect)?)
-            }
-            None => copies.last().cloned(),
+            (Some(path), _) => editor.copy_of(&path).map(Path::to_owned),
+            (None, Some((_, copy))) if !self.files.iter().any(SettingsFile::is_for_java) => Some(copy.clone()),
+            (None, _) => Some(write_copy(&folder.path().join("kcat"), &SettingsFile::default(), redirect)?),
         };
-        command.envs(for_kcat.map(|path| (KCAT_CONFIG, path)));
-        Ok(Redirected { command, folder })
+        variables.extend(for_kcat.map(|path| (KCAT_CONFIG.to_owned(), path.into())));
+
+        let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+        let mut command = Command::new(program);
+        command.args(arguments).envs(&variables);
+        let mut environment: BTreeMap<_, _> = environment.iter().cloned().collect();
+        environment.extend(variables.into_iter().map(|(name, value)| (name, value.to_string_lossy().into_owned())));
+        let new = Invocation::new(words, environment.into_iter().collect());
+        let warnings = remains::warnings(self, &new, (redirect, brokers), (folder.path(), is_replaced));
+        Ok(Redirected { command, folder, warnings })
+    }
+
+    /// Whether it takes its settings in Kafka's own keys, and so isn't a framework's application.
+    fn is_tool(&self) -> bool {
+        let mut keys = self.original.places.iter().filter_map(|place| place.key(&self.original.words));
+        self.is_kcat() || self.has_file || keys.any(key::is_own)
     }
 
     fn is_kcat(&self) -> bool {
-        arguments::kcat_position(&self.words).is_some()
+        arguments::kcat_position(&self.original.words).is_some()
     }
 
     /// The file that kcat reads without `-F`.
     fn kcat_file(&self) -> Option<PathBuf> {
-        let variable = |name: &str| {
-            self.environment.iter().find(|(known, value)| known == name && !value.is_empty()).map(|it| Path::new(&it.1))
-        };
+        let variable = |name: &str| self.original.variable(name).map(Path::new);
         let in_home = |name: &str| Some(variable("HOME")?.join(".config").join(name)).filter(|path| path.exists());
         let named = variable(KCAT_CONFIG).or_else(|| variable("KAFKACAT_CONFIG")).map(Path::to_owned);
         named.or_else(|| in_home("kcat.conf")).or_else(|| in_home("kafkacat.conf"))
+    }
+}
+
+/// Decides on the new values of arguments and variables.
+struct Editor<'e> {
+    redirect: &'e Redirect,
+    brokers: Brokers<'e>,
+    copies: Vec<(&'e SettingsFile, PathBuf)>,
+    is_tool: bool,
+    has_used_copy: Cell<bool>,
+}
+
+impl Editor<'_> {
+    fn value(&self, key: Option<Key<'_>>, name: &str, old: &OsStr) -> Option<OsString> {
+        // Spring's files are never replaced. Quarkus's may take precedence over variables.
+        if let Some(key) = key.filter(|key| key.name != IMPORT || key::letters(name).starts_with("spring")) {
+            return self.redirect.value(key.name).map(OsString::from);
+        }
+        let text = old.to_str().unwrap_or_default();
+        let edited = self.brokers.redirected(name, text, self.redirect).or_else(|| self.nested(name, text));
+        edited.map(OsString::from).or_else(|| match text.strip_prefix("file:") {
+            Some(path) => self.copy_of(Path::new(path)).map(|copy| format!("file:{}", copy.display()).into()),
+            None => self.copy_of(Path::new(old)).map(OsString::from),
+        })
+    }
+
+    /// Servers that had no part in choosing the cluster are only replaced if they are the proxy's.
+    fn nested(&self, name: &str, text: &str) -> Option<String> {
+        let is_read = !self.is_tool && invocation::is_always_read(name);
+        let has_broker = self.brokers.find("", text).is_some();
+        nested::edited(name, text, &|inner, old| match Key::parse(inner) {
+            Some(key) if (is_read && key.prefixed.is_some()) || (has_broker && key.name == PROTOCOL) => {
+                self.redirect.value(key.name).map(str::to_owned)
+            }
+            _ => self.brokers.redirected(inner, old, self.redirect),
+        })
+    }
+
+    fn copy_of(&self, path: &Path) -> Option<&Path> {
+        let (_, copy) = self.copies.iter().find(|(file, _)| file.is_at(path))?;
+        self.has_used_copy.set(true);
+        Some(copy)
     }
 }
 
@@ -195,10 +254,4 @@ fn write_copy(folder: &Path, file: &SettingsFile, redirect: &Redirect) -> io::Re
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     options.write(true).create_new(true).open(&path)?.write_all(&file.edited(redirect))?;
     Ok(path)
-}
-
-/// Whether a value is a list of these brokers. Without a port, it could be the host of anything.
-fn are_brokers(value: &OsStr, brokers: &[Address]) -> bool {
-    let is_broker = |entry: &str| brokers.iter().any(|broker| broker.to_string() == entry.trim());
-    value.to_str().is_some_and(|list| list.split(',').all(is_broker))
 }

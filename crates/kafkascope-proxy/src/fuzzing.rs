@@ -10,14 +10,14 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use super::address::Address;
 pub use super::client_config::fuzzing::{read_properties, read_store};
-use super::command::arguments;
+use super::command::{arguments, nested};
 use super::rewrite::Rewriter;
 
 /// Finds the settings in the arguments of a command, and returns the arguments with each value put back.
 pub fn rewrite_arguments(words: &[OsString]) -> Vec<OsString> {
     let mut rewritten = words.to_vec();
     for place in arguments::places(words) {
-        place.key(words);
+        nested::edited(place.name(words), &place.value(words).to_string_lossy(), &|_, old| Some(old.to_owned()));
         place.replace(&mut rewritten, place.value(words));
     }
     rewritten

@@ -29,13 +29,14 @@ pub(crate) struct ProxyArgs {
     pub(crate) bootstrap: Option<String>,
     /// Run this client through the proxy, and report on it when it ends
     ///
-    /// The proxy takes brokers and TLS settings from the arguments of kcat and Kafka's tools. The command gets the
-    /// proxy's address in its arguments, in a private copy of its settings file, and in `KAFKA_BOOTSTRAP_SERVERS` and
-    /// the variables of Spring Boot and kcat. The description and findings go to standard error or -o. If the command
-    /// fails, its exit code is passed on.
+    /// The proxy takes brokers and TLS settings from the arguments of kcat and Kafka's tools, and from the files of a
+    /// Spring Boot jar. The command gets the proxy's address in its arguments, in a private copy of its Kafka
+    /// properties, and in `KAFKA_BOOTSTRAP_SERVERS` and the variables of Spring Boot and kcat. Warnings say where a
+    /// broker's address remains. The description and findings go to standard error or -o. If the command fails, its
+    /// exit code is passed on.
     #[arg(value_name = "COMMAND", last = true, conflicts_with_all = NOT_WITH_COMMAND)]
     pub(crate) command: Vec<OsString>,
-    /// Read brokers and TLS settings from a client's properties
+    /// Read brokers and TLS settings from a client's properties or YAML
     ///
     /// The file is that of a Java or librdkafka client, of Spring Boot or of Quarkus. SASL passes through: the client
     /// still logs in itself.

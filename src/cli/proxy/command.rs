@@ -61,7 +61,11 @@ pub(super) fn run(
     // Catch signals first, so that the copies are always removed.
     let mut signals = Signals::catch().context("cannot handle signals")?;
     let redirected = client.redirect(&Redirect { bootstrap: proxy.address.to_string(), protocol }, proxy.brokers());
-    let Redirected { mut command, folder } = redirected.context("cannot write a temporary copy of the settings")?;
+    let Redirected { mut command, folder, warnings } =
+        redirected.context("cannot write a temporary copy of the settings")?;
+    for warning in warnings {
+        common::log(&format!("warning: {warning}"));
+    }
     let mut child = command.spawn().with_context(|| format!("cannot run {}", command.get_program().display()))?;
     // Only now, because the command would inherit it.
     process::raise_file_limit();

@@ -4,10 +4,11 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use serde_json::json;
 use tempfile::TempDir;
@@ -27,7 +28,7 @@ struct Run {
 impl Run {
     fn start(folder: &Path, arguments: &[&[&str]]) -> Self {
         let (mut command, temporary) = (Command::new(env!("CARGO_BIN_EXE_kafkascope")), tempfile::tempdir().unwrap());
-        command.arg("proxy").args(arguments.concat()).current_dir(folder).env_clear();
+        command.arg("proxy").args(arguments.concat()).current_dir(folder).env_clear().process_group(0);
         command.env("PATH", std::env::var_os("PATH").unwrap()).env("TMPDIR", temporary.path());
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         Self { stdout: BufReader::new(child.stdout.take().unwrap()), child, temporary }
@@ -159,6 +160,22 @@ fn passes_signals_on_and_removes_the_copy() {
 }
 
 #[test]
+fn signals_for_the_group_arrive_once() {
+    let script =
+        "trap 'echo term' TERM; trap 'echo mark' USR1; trap 'exit 0' USR2; echo mark; while :; do sleep 0.01; done";
+    let mut run = Run::start(Path::new("."), &[&[&plain_broker(), "--", "sh", "-c", script]]);
+    assert_eq!(run.line(), "mark");
+    for send in [kill::<Signal>, killpg, killpg, kill, killpg] {
+        send(Pid::from_raw(run.child.id().cast_signed()), Signal::SIGTERM).unwrap();
+        assert_eq!(run.line(), "term");
+        run.signal(Signal::SIGUSR1);
+        assert_eq!(run.line(), "mark");
+    }
+    run.signal(Signal::SIGUSR2);
+    run.end(0);
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn leaves_ctrl_c_to_the_terminal() {
     // In a session of its own, the command gets only what the proxy passes on.
@@ -236,7 +253,7 @@ fn waits_for_a_broker_but_not_forever() {
 #[test]
 fn refuses_what_it_cannot_do_before_it_starts_the_command() {
     let (folder, broker) = (tempfile::tempdir().unwrap(), plain_broker());
-    for (name, text) in [("a.conf", "client.id=a"), ("known.json", "[]"), ("a.yml", "spring:\n  kafka:\n")] {
+    for (name, text) in [("a.conf", "client.id=a"), ("known.json", "[]"), ("a.yml", "spring:\n  kafka: 'sesame")] {
         fs::write(folder.path().join(name), text).unwrap();
     }
     let echo = ["--", "echo", "--command-config", "a.conf"];
@@ -246,7 +263,7 @@ fn refuses_what_it_cannot_do_before_it_starts_the_command() {
         (&["--list"], &echo, "cannot be used with"),
         (&["--fail-on", "note"], &[], "<COMMAND>"),
         (&["-X", "sesame"], &echo, "-X needs KEY=VALUE"),
-        (&["--client-config", "a.yml"], &echo, "YAML isn't supported"),
+        (&["--client-config", "a.yml"], &echo, "a.yml: line 2: invalid YAML"),
         (&["-o", "a.conf"], &echo, "it is the input"),
         (&["-o", "known.json", "--baseline", "known.json"], &echo, "it is the input"),
         (&["-o", "missing/report.txt"], &echo, "no such folder"),

@@ -1,6 +1,7 @@
 //! Which cluster `proxy -- COMMAND` leads to. `@A` and `@B` stand for the addresses of two brokers.
 
 use std::fs;
+use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
@@ -25,6 +26,24 @@ impl Project {
             fs::write(project.folder.path().join(name), project.fill(text)).unwrap();
         }
         project
+    }
+
+    /// Adds `app.jar`, and a `java` that prints its environment.
+    fn with_jar(self, files: &[(&str, &str)]) -> Self {
+        let mut jar = rawzip::ZipArchiveWriter::new(fs::File::create(self.folder.path().join("app.jar")).unwrap());
+        for (name, text) in files {
+            let name = format!("BOOT-INF/classes/{name}");
+            let file = jar.new_file(name.as_str()).compression_method(rawzip::CompressionMethod::DEFLATE);
+            let (mut entry, config) = file.start().unwrap();
+            let mut writer = config.wrap(flate2::write::DeflateEncoder::new(&mut entry, flate2::Compression::fast()));
+            writer.write_all(self.fill(text).as_bytes()).unwrap();
+            let (encoder, descriptor) = writer.finish().unwrap();
+            encoder.finish().unwrap();
+            entry.finish(descriptor).unwrap();
+        }
+        jar.finish().unwrap();
+        fs::write(self.folder.path().join("java"), "env >&2").unwrap();
+        self
     }
 
     fn fill(&self, text: &str) -> String {
@@ -82,7 +101,7 @@ fn imports_need_a_choice() {
     let project = Project::new(&[("application.properties", "kafka.bootstrap.servers=@A")]);
     project.expect("QUARKUS_CONFIG_LOCATIONS=b", APP, 2, "may lead to other brokers");
     let itself = APP.replace("true", "echo --spring.config.location=file:application.properties >&2");
-    project.expect("", &itself, 0, "--spring.config.location=file:/");
+    project.expect("", &itself, 0, "--spring.config.location=file:application.properties\n");
 }
 
 #[test]
@@ -94,6 +113,7 @@ fn two_clusters_need_a_choice() {
     assert!(!project.expect("", &format!("-X bootstrap.servers=@A {two}"), 0, warning).contains("producer"));
     project.leads_to("", &format!("{two},@A"), "@A");
     project.expect("", "--client-config a -- ./kcat -F b", 2, "metadata.broker.list in b differs");
+    project.expect("KAFKA_BOOTSTRAP_SERVERS=@B", "-- true --command-config a", 0, "SERVERS names other servers");
     for arguments in ["@A -- true", "--client-config a -- true"] {
         project.expect("KAFKA_BOOTSTRAP_SERVERS=@B", arguments, 0, "SERVERS names @B, but now leads to @A");
     }
@@ -141,8 +161,10 @@ fn scripts_stay_as_they_are() {
 
 #[test]
 fn reads_exported_variables() {
-    let project =
-        Project::new(&[("a", "export KAFKA_BOOTSTRAP_SERVERS=@A"), ("b", "export KAFKA_SECURITY_PROTOCOL=x")]);
+    let project = Project::new(&[
+        ("a", "export KAFKA_BOOTSTRAP_SERVERS='@A' # local"),
+        ("b", "export KAFKA_SECURITY_PROTOCOL=x"),
+    ]);
     project.leads_to("", "--client-config a -- true", "@A");
     project.expect("", "@A --client-config b -- true", 2, "security.protocol must be");
 }
@@ -152,4 +174,90 @@ fn mistyped_command_leaves_no_recording() {
     let project = Project::new(&[]);
     project.expect("", "@A -w a.pcapng -- no-such-client", 2, "cannot run no-such-client: no such program");
     assert!(!project.folder.path().join("a.pcapng").exists());
+}
+
+#[test]
+fn follows_the_profiles_of_spring() {
+    let yaml = "spring:\n  kafka.bootstrap-servers: ${app.kafka}\n  profiles.group.ci: [x, test]\napp.kafka: '@A'\n---\n\
+                spring.config.activate.on-profile: test & !dev\nspring.kafka.bootstrap-servers: ['@B']";
+    let merged = "base: &base\n  bootstrap-servers: >-\n    @B\nspring:\n  kafka:\n    <<: *base";
+    let dev = "spring.kafka.bootstrap-servers[0]=@A\n#---\nspring.config.activate.on-profile=x\nspring.kafka.bootstrap-servers=@B";
+    let project =
+        Project::new(&[("application.yml", yaml), ("application-eu.yml", merged), ("application-dev.properties", dev)]);
+    let app = "--client-config application.yml -- true";
+    project.expect("", app, 2, "-X spring.profiles.active=NAME");
+    for (profiles, broker) in
+        [("x", "@A"), ("ci", "@B"), ("test,dev", "@A"), ("dev,eu", "@B"), ("eu,dev", "@A"), ("dev,x", "@B")]
+    {
+        project.leads_to("SPRING_PROFILES_ACTIVE=eu", &format!("{app} --spring.profiles.active={profiles}"), broker);
+    }
+    project.leads_to("", &format!("-X spring.profiles.active=test {app}"), "@B");
+    project.leads_to("SPRING_PROFILES_ACTIVE=x", &format!("{app} --app.kafka=@B"), "@B");
+}
+
+#[test]
+fn reads_the_jar_and_the_locations_of_spring() {
+    let (a, b) = ("spring.kafka.bootstrap-servers: @A", "spring.kafka.bootstrap-servers: @B");
+    let test = format!("{b}\nspring.cloud.stream.kafka.binder.brokers: @B");
+    let project = Project::new(&[("config/my.yml", b), ("config/my-test.yml", a), ("bad.yml", "a: [")])
+        .with_jar(&[("application.yml", a), ("application-test.yml", &test)]);
+    let (java, active) = ("-- sh java -jar app.jar", "JAVA_TOOL_OPTIONS=-Dspring.profiles.active=test");
+    project.leads_to(active, java, "@B");
+    project.expect(active, java, 0, "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS=127.0.0.1:");
+    let warning = "in app.jar!/application-test.yml names @B, but now leads to @A";
+    project.expect(active, &format!("@A {java}"), 0, warning);
+    project.expect("", &format!("{java} -Dspring.profiles.active=test"), 0, warning);
+    project.expect("", "@A -- sh -c 'true -jar app.jar'", 0, warning);
+    for option in
+        ["location=config/my.yml", "name=my", "location=optional:classpath:/config/,optional:file:./config/my.yml"]
+    {
+        project.leads_to(active, &format!("{java} --spring.config.{option}"), "@A");
+    }
+    project.expect(active, &format!("{java} --spring.config.location=classpath:/,config/my.yml"), 2, "binder.brokers");
+    project.expect("", &format!("{java} --spring.config.additional-location=bad.yml"), 2, "invalid YAML");
+    project.expect("", &format!("{java} --spring.config.additional-location=configtree:a/"), 2, "cannot read all");
+}
+
+#[test]
+fn redirects_settings_inside_of_variables() {
+    let project = Project::new(&[("application.properties", "spring.kafka.bootstrap-servers=@A")]);
+    for variable in [
+        "JAVA_TOOL_OPTIONS='-Xmx1g -Dspring.kafka.bootstrap-servers=@B'",
+        r#"SPRING_APPLICATION_JSON='{"spring":{"kafka.bootstrap-servers":["@B"]}}'"#,
+        "SPRING_KAFKA_BOOTSTRAPSERVERS_0=@B KAFKA_BROKERS=PLAINTEXT://@B,@A JAVA_OPTS=-Dservers=@B",
+    ] {
+        let log = project.expect(variable, &APP.replace("true", "env >&2"), 0, "@B answers");
+        assert!(log.matches(&project.brokers[1]).count() == 1 && !log.contains("warning"), "{log}");
+    }
+}
+
+#[test]
+fn says_where_a_broker_remains() {
+    let yaml = "spring.kafka.bootstrap-servers: @A\naudit: kafka://me:sesame@@A\nfine: ${spring.kafka.bootstrap-servers}\n\
+                mirror: ${KAFKA_BOOTSTRAP_SERVERS:@B}";
+    let project = Project::new(&[
+        ("application.yml", yaml),
+        ("a.toml", "# @A\nurl = 'sesame@@A'"),
+        ("own.yml", "kafka:\n  bootstrap_servers: @A"),
+    ]);
+    let variables = "WAIT_FOR=@B,@A JAVA_OPTS='-Dpassword=sesame -Dkafka.bootstrap.servers=@B'";
+    let log = project.expect(
+        variables,
+        "@A -- sh -c 'echo started $WAIT_FOR >&2 # sesame @A' --file=a.toml",
+        0,
+        "started @B,@A",
+    );
+    let places = [
+        "argument 2 of the command still names the broker @A",
+        "the variable WAIT_FOR still",
+        "the variable JAVA_OPTS names other servers",
+        "audit in application.yml still",
+        "mirror in application.yml changes too",
+        "line 2 of a.toml still",
+    ];
+    let before = log.split("started").next().unwrap();
+    assert!(places.iter().all(|place| before.contains(&project.fill(place))), "{log}");
+    assert!(log.matches("warning").count() == places.len() && !log.contains("sesame"), "{log}");
+    project.expect("", "--client-config own.yml -- true own.yml", 0, "kafka.bootstrap_servers in own.yml still");
+    project.expect("", "-- true --from bootstrap.servers=@B --to bootstrap.servers=@A", 0, "names @B, but now leads");
 }

@@ -1,4 +1,4 @@
-//! A client's properties file, and the copy of it that leads to the proxy.
+//! A client's settings file, and the copy of it that leads to the proxy.
 
 use std::path::{Path, PathBuf};
 
@@ -7,17 +7,18 @@ use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
 use kafkascope_io::os::files::find_same;
 
-use super::key::{BOOTSTRAP, Key, PROTOCOL};
-use super::properties::{self, JAVA_KEYS};
-use super::{MAX_FILE, Setting, profiles};
+use super::key::{self, BOOTSTRAP, Key, PROTOCOL};
+use super::properties::{self, JAVA_KEYS, Properties};
+use super::{MAX_FILE, Setting, yaml};
 
 /// It is read only once, because it may be a pipe. It doesn't implement `Debug`, because it has passwords.
 #[derive(Default)]
 pub struct SettingsFile {
     pub path: PathBuf,
     pub(super) bytes: Vec<u8>,
-    /// Files that a framework may prefer to this one.
-    pub(super) variants: Vec<Self>,
+    /// The parts between `---`, or `#---` in properties.
+    pub(super) documents: Vec<Vec<Setting>>,
+    is_yaml: bool,
 }
 
 /// What a client has to change to use the proxy.
@@ -40,23 +41,42 @@ impl Redirect {
 }
 
 impl SettingsFile {
-    /// For a file that may be a framework's, this also reads the files of its profiles.
+    /// Reads properties, variables or YAML.
     pub fn read(path: &Path) -> Result<Self, String> {
-        let mut file = Self::read_one(path)?;
-        if !file.has(|key| key.prefixed.is_none()) {
-            // The client can't use an unreadable one either.
-            file.variants = profiles::variants(&file).iter().filter_map(|path| Self::read_one(path).ok()).collect();
-        }
-        Ok(file)
+        let failed = |error| format!("cannot read {}: {error}", sanitize(&path.display().to_string()));
+        Self::parse(path, small_file::read(path, MAX_FILE).map_err(failed)?)
     }
 
-    fn read_one(path: &Path) -> Result<Self, String> {
-        let failed = |error| format!("cannot read {}: {error}", sanitize(&path.display().to_string()));
-        Ok(Self {
-            path: path.to_owned(),
-            bytes: small_file::read(path, MAX_FILE).map_err(failed)?,
-            variants: Vec::new(),
-        })
+    pub(super) fn parse(path: &Path, bytes: Vec<u8>) -> Result<Self, String> {
+        let failed = |cause| format!("{}: {cause}", sanitize(&path.display().to_string()));
+        if bytes.len() as u64 > MAX_FILE {
+            return Err(failed(format!("larger than {} MiB", MAX_FILE >> 20)));
+        }
+        let text = properties::decode(&bytes).map_err(failed)?;
+        let is_yaml =
+            path.extension().is_some_and(|end| end == "yml" || end == "yaml") || properties::is_nested_yaml(&text);
+        let documents = if is_yaml {
+            yaml::documents(&text).map_err(failed)?.into_iter().map(key::join_lists).collect()
+        } else {
+            let whole = Properties::parse(&bytes).map_err(failed)?.0;
+            let lines: Vec<_> = text.lines().collect();
+            // For Kafka's clients, these lines are comments.
+            let has_parts = !whole.keys().any(key::is_own);
+            let parts = lines.split(|line| has_parts && matches!(line.trim_end(), "#---" | "!---"));
+            let settings = |part: &[&str]| Ok(Properties::parse(part.join("\n").as_bytes())?.0.settings());
+            parts.map(settings).collect::<Result<_, _>>().map_err(failed)?
+        };
+        Ok(Self { path: path.to_owned(), bytes, documents, is_yaml })
+    }
+
+    /// All documents in one, see [`Properties::parse`].
+    pub(super) fn properties(&self) -> Result<(Properties, Option<Properties>), String> {
+        if !self.is_yaml {
+            return Properties::parse(&self.bytes);
+        }
+        let mut properties = Properties::default();
+        self.settings().for_each(|(key, value)| properties.set(key, value.clone()));
+        Ok((properties, None))
     }
 
     /// Whether a path leads to this file.
@@ -66,34 +86,36 @@ impl SettingsFile {
 
     /// Whether it has such a key.
     pub(crate) fn has(&self, is_wanted: impl Fn(Key<'_>) -> bool) -> bool {
-        self.settings().iter().filter_map(|(key, _)| Key::parse(key)).any(is_wanted)
+        self.settings().filter_map(|(key, _)| Key::parse(key)).any(is_wanted)
     }
 
-    /// The lines with keys that the proxy uses. Values are as written, and only good for comparing.
-    pub(super) fn settings(&self) -> Vec<Setting> {
-        let text = self.text();
-        // The first item stands for a list.
-        let setting = |(key, value): (&str, &str)| (key.trim_end_matches("[0]").to_owned(), value.to_owned());
-        let mut settings = if profiles::is_yaml(&self.path) {
-            profiles::flatten_yaml(&text)
-        } else {
-            text.lines().map(split).map(setting).collect()
-        };
-        settings.retain(|(key, _)| Key::parse(key).is_some());
-        settings
+    pub(crate) fn has_own_keys(&self) -> bool {
+        self.settings().any(|(key, _)| key::is_own(key))
     }
 
-    /// The keys of frameworks that it and its variants have, without profiles, and the settings that they stand for.
-    pub(crate) fn prefixed_keys(&self) -> Vec<(String, &'static str)> {
-        let settings: Vec<_> = self.variants.iter().chain([self]).flat_map(Self::settings).collect();
-        let keys = settings.iter().filter_map(|(key, _)| Key::parse(key));
-        keys.filter_map(|key| Some((key.prefixed?.to_owned(), key.name))).collect()
+    /// Those of all documents.
+    pub(crate) fn settings(&self) -> impl Iterator<Item = &Setting> {
+        self.documents.iter().flatten()
+    }
+
+    pub(crate) fn is_for_spring(&self) -> bool {
+        !self.has_own_keys() && self.settings().any(|(key, _)| key.starts_with("spring."))
+    }
+
+    /// Whether an edited copy can stand for it. Spring also reads the files beside it, and nested YAML has no lines
+    /// that could be replaced one by one.
+    pub(crate) fn is_editable(&self) -> bool {
+        let is_nested = self.is_yaml && self.text().lines().any(|line| line.starts_with([' ', '-', '{']));
+        !is_nested && !self.is_for_spring()
     }
 
     /// Whether it has keys that kcat would refuse.
     pub(crate) fn is_for_java(&self) -> bool {
         let is_java = |line: &str| JAVA_KEYS.iter().any(|start| split(line).0.starts_with(start));
-        self.text().lines().any(is_java) || !self.prefixed_keys().is_empty()
+        self.text().lines().any(is_java)
+            || self.is_yaml
+            || self.is_for_spring()
+            || self.has(|key| key.prefixed.is_some())
     }
 
     /// The content with the new values. All other lines keep their bytes.
@@ -116,7 +138,7 @@ impl SettingsFile {
         }
         for (name, value) in missing.into_iter().filter_map(|name| Some((name, redirect.value(name)?))) {
             // The empty line ends one that is continued.
-            copy.extend(["\n", name, "=", value, "\n"]);
+            copy.extend(["\n", name, if self.is_yaml { ": " } else { "=" }, value, "\n"]);
         }
         copy.chars().map(|byte| byte as u8).collect()
     }
@@ -139,7 +161,6 @@ fn split(line: &str) -> (&str, &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client_config::properties::Properties;
 
     fn edited(bytes: &[u8], protocol: Option<&'static str>) -> Vec<u8> {
         SettingsFile { bytes: bytes.to_vec(), ..SettingsFile::default() }

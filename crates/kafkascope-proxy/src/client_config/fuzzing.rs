@@ -7,7 +7,6 @@ use kafkascope_io::trust::pem::Layout;
 
 use super::contents::Store;
 use super::encryption::Budget;
-use super::properties::Properties;
 use super::{ClientConfig, Redirect, SettingsFile, Sources};
 use crate::upstream::identity::Identity;
 
@@ -30,10 +29,10 @@ pub fn read_store(bytes: &[u8], password: &str) -> Vec<Result<(), String>> {
 
 /// Returns the warnings or the error. Settings aren't applied if that could read a file or the CAs of the system.
 pub fn read_properties(bytes: &[u8]) -> Result<Vec<String>, String> {
-    let file = SettingsFile { bytes: bytes.to_vec(), ..SettingsFile::default() };
+    let file = SettingsFile::parse(Path::new("file"), bytes.to_vec())?;
     file.edited(&Redirect { bootstrap: "proxy:1".into(), protocol: Some("PLAINTEXT") });
-    let sources = Sources { environment: Some(&[]), ..Sources::default() };
-    let properties = sources.merge(&Properties::parse(bytes)?.0);
+    let sources = Sources { file: Some(&file), environment: Some(&[]), ..Sources::default() };
+    let properties = sources.merge(&file.properties()?.0);
     let has = |key| properties.raw(key).is_some_and(|value| !value.is_empty());
     let has_tls = properties.raw("security.protocol").is_some_and(|name| name.to_ascii_uppercase().ends_with("SSL"));
     let needs_system = has_tls && !has("ssl.ca.pem") && !has("ssl.truststore.certificates");

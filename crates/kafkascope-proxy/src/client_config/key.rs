@@ -1,11 +1,19 @@
 //! Recognizes the settings that the proxy uses, also under the names that Spring Boot and Quarkus have for them.
 
+use std::collections::BTreeMap;
+
+use super::Setting;
+
 pub(crate) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(crate) const PROTOCOL: &str = "security.protocol";
 /// Chooses among keys that start with `%PROFILE.`.
 pub(super) const PROFILE: &str = "quarkus.profile";
 /// Profiles that apply where the chosen ones have no value.
 pub(super) const PARENT: &str = "quarkus.config.profile.parent";
+/// Chooses among Spring's files and documents.
+pub(super) const ACTIVE: &str = "spring.profiles.active";
+/// Stands for the keys that say where Spring's files are.
+pub(super) const LOCATION: &str = "spring.config.location";
 /// Stands for all keys that make a framework read further settings.
 pub(crate) const IMPORT: &str = "spring.config.import";
 
@@ -68,15 +76,17 @@ impl<'k> Key<'k> {
         if text.contains(|c: char| !c.is_ascii_alphanumeric() && !"._-[]\"".contains(c)) {
             return None;
         }
+        let text = list_of(text).filter(|list| letters(list).starts_with("spring")).unwrap_or(text);
         let letters = letters(text);
         let has_name = |name: &&str| letters.strip_suffix(&self::letters(name)).is_some_and(is_prefix);
         let name = match letters.as_str() {
             "quarkusprofile" => PROFILE,
             "quarkusconfigprofileparent" => PARENT,
-            "springconfigimport"
-            | "springconfiglocation"
-            | "springconfigadditionallocation"
-            | "quarkusconfiglocations" => IMPORT,
+            "springprofilesactive" => ACTIVE,
+            "springconfiglocation" | "springconfigadditionallocation" => LOCATION,
+            "springconfigimport" | "quarkusconfiglocations" => IMPORT,
+            "springcloudstreamkafkabinderbrokers" | "springcloudstreamkafkastreamsbinderbrokers" => BOOTSTRAP,
+            _ if !letters.contains("kafka") && !letters.starts_with("mp") => return None,
             _ => NAMES.into_iter().find(has_name)?,
         };
         Some(Self { name: without_alias(name), prefixed: Some(text), profiles })
@@ -94,8 +104,39 @@ pub(crate) fn variable(key: &str) -> String {
     parts.collect::<Vec<_>>().join("_").to_ascii_uppercase()
 }
 
+pub(super) fn is_variable(key: &str) -> bool {
+    key.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_')
+}
+
+/// Whether it is a key that the proxy uses, as Kafka's clients themselves write it.
+pub(crate) fn is_own(key: &str) -> bool {
+    NAMES.contains(&key)
+}
+
+/// `KEY` for `KEY[0]`, and for Spring's variable `KEY_0`.
+fn list_of(key: &str) -> Option<&str> {
+    let (list, index) = match key.strip_suffix(']') {
+        Some(rest) => rest.rsplit_once('[')?,
+        None => key.trim_end_matches('_').rsplit_once('_').filter(|_| key.starts_with("SPRING_"))?,
+    };
+    index.parse::<u32>().is_ok().then_some(list)
+}
+
+/// Turns the items of each list into one value with commas, which means the same to the frameworks.
+pub(crate) fn join_lists(settings: Vec<Setting>) -> Vec<Setting> {
+    let (mut joined, mut lists) = (Vec::new(), BTreeMap::<String, BTreeMap<_, _>>::new());
+    for (key, value) in settings {
+        match list_of(&key) {
+            Some(list) => drop(lists.entry(list.to_owned()).or_default().insert((key.len(), key), value)),
+            None => joined.push((key, value)),
+        }
+    }
+    joined.extend(lists.into_iter().map(|(key, items)| (key, items.into_values().collect::<Vec<_>>().join(","))));
+    joined
+}
+
 /// What all spellings have in common: `trust-store`, `trustStore`, `TRUST_STORE`.
-pub(super) fn letters(text: &str) -> String {
+pub(crate) fn letters(text: &str) -> String {
     text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
 }
 
@@ -116,6 +157,10 @@ fn is_prefix(letters: &str) -> bool {
     if let Some(rest) = letters.strip_prefix("springkafka") {
         let client = rest.strip_suffix("properties").unwrap_or(rest);
         return matches!(client, "" | "producer" | "consumer" | "admin" | "streams");
+    }
+    if let Some(rest) = letters.strip_prefix("springcloudstreamkafka") {
+        let map = rest.trim_start_matches("streams").strip_prefix("binder");
+        return matches!(map, Some("configuration" | "consumerproperties" | "producerproperties"));
     }
     let channel = ["mpmessagingincoming", "mpmessagingoutgoing"].iter().find_map(|start| letters.strip_prefix(start));
     // A channel also has the TLS settings of its schema registry.

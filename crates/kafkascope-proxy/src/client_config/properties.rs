@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use kafkascope_base::saved_text::{self, Encoding};
 
+use super::{Setting, key};
+
 /// Starts of keys that only Java clients have.
 pub(super) const JAVA_KEYS: [&str; 7] = [
     "config.providers",
@@ -70,8 +72,8 @@ impl Properties {
         self.values.keys().map(String::as_str)
     }
 
-    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.values.iter().map(|(key, value)| (key.as_str(), value.as_str()))
+    pub(super) fn settings(&self) -> Vec<Setting> {
+        key::join_lists(self.values.clone().into_iter().collect())
     }
 
     /// Replaces a value, and any doubt about it.
@@ -103,7 +105,7 @@ impl Properties {
         };
         if is_placeholder {
             return Err(format!(
-                "{key}: config providers and variables (${{...}}) aren't supported; give the value with -X"
+                "{key}: cannot resolve its config providers or variables (${{...}}); give the value with -X"
             ));
         }
         Ok(Some(value))
@@ -141,6 +143,7 @@ impl Properties {
 
     /// Also notes a key that an editor has changed, so that no client finds it.
     fn insert(&mut self, key: &str, value: String, line: usize) {
+        let value = unquoted(&value).filter(|_| key::is_variable(key)).map(str::to_owned).unwrap_or(value);
         let visible = key.chars().filter(|c| !is_invisible(*c) || c.is_whitespace());
         let rest = visible.skip_while(|c| !c.is_ascii() || QUOTES.contains(c) || *c == '{');
         let meant: String = rest.take_while(|c| c.is_ascii_alphanumeric() || "._-".contains(*c)).collect();
@@ -182,7 +185,7 @@ impl Properties {
 }
 
 /// Text that isn't UTF-8 or UTF-16 is ISO-8859-1, which Java writes.
-fn decode(bytes: &[u8]) -> Result<String, String> {
+pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
     let text = match saved_text::decode(bytes) {
         Err(_) if Encoding::detect(bytes) == Encoding::Utf8 => {
             let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
@@ -194,9 +197,6 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
     if text.contains('\0') || text.starts_with("-----BEGIN") || text.starts_with("{\\rtf") {
         return Err("not a properties file; expected lines like security.protocol=SSL".into());
     }
-    if is_nested_yaml(&text) {
-        return Err("YAML isn't supported; give the Kafka settings as properties, or with -X KEY=VALUE".into());
-    }
     // Lines that were appended in another encoding become one line of East Asian characters.
     let is_garbled = |line: &str| line.chars().count() > 3 && !line.contains(|c: char| c.is_ascii());
     if Encoding::detect(bytes) != Encoding::Utf8 && text.lines().last().is_some_and(is_garbled) {
@@ -206,12 +206,20 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
 }
 
 /// Whether a line like `kafka:` is followed by one that is indented further.
-fn is_nested_yaml(text: &str) -> bool {
+pub(super) fn is_nested_yaml(text: &str) -> bool {
     let lines = || text.lines().map(str::trim_end).filter(|line| !is_ignored(line.trim_start()));
     let indent = |line: &str| line.len() - line.trim_start().len();
     lines()
         .zip(lines().skip(1))
         .any(|(line, next)| line.ends_with(':') && !line.contains('=') && indent(next) > indent(line))
+}
+
+/// What is between the quotes of a variable's value. A comment may follow them.
+fn unquoted(value: &str) -> Option<&str> {
+    let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''))?;
+    let rest = value.strip_prefix(quote)?;
+    let commented = rest.split_once(quote).filter(|(_, after)| after.trim_start().starts_with('#'));
+    commented.map(|(inner, _)| inner).or_else(|| rest.trim_end().strip_suffix(quote))
 }
 
 pub(super) fn is_continued(line: &str) -> bool {

@@ -1,15 +1,18 @@
 //! Merges a file, environment variables and options into the properties of one Kafka client.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::sanitize;
 
-use super::SettingsFile;
-use super::key::{self, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL};
+use super::key::{self, ACTIVE, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL};
+use super::locations::Role;
+use super::placeholders::Placeholders;
+use super::profiles::{self, FileSetting, Standing};
 use super::properties::Properties;
+use super::{Application, SettingsFile};
 use crate::address::Address;
 
 /// A key or the name of a variable, and its value.
@@ -21,6 +24,8 @@ pub struct Sources<'s> {
     pub file: Option<&'s SettingsFile>,
     /// The file that the command names, if that is another one.
     pub command_file: Option<&'s SettingsFile>,
+    /// The files that a framework finds by itself.
+    pub application: Option<&'s Application>,
     /// That of the client, which is only known if the proxy starts it.
     pub environment: Option<&'s [Setting]>,
     /// Those of the client, by rising precedence.
@@ -38,9 +43,24 @@ pub fn unused_key(key: &str) -> Option<String> {
 #[derive(Clone, Copy)]
 struct Entry<'e> {
     written: &'e str,
+    /// Unless it is the given one.
+    file: Option<&'e SettingsFile>,
     key: Key<'e>,
     value: &'e str,
     rank: Rank,
+}
+
+impl<'e> Entry<'e> {
+    /// Kafka's own keys mean nothing in the files that a framework finds.
+    fn of(&FileSetting { key: written, value, file, .. }: &FileSetting<'e>) -> Option<Self> {
+        let key = Key::parse(written).filter(|key| file.is_none() || key.prefixed.is_some())?;
+        Some(Self { written, file, key, value, rank: Rank::File })
+    }
+
+    fn origin(&self) -> String {
+        let place = self.file.map(|file| format!(" in {}", file.path.display()));
+        sanitize(&format!("{}{}", self.written, place.unwrap_or_default()))
+    }
 }
 
 /// Precedence among entries for the same key.
@@ -64,13 +84,48 @@ struct Claim {
     doubt: Option<String>,
 }
 
-impl Sources<'_> {
+impl<'s> Sources<'s> {
     /// Returns the properties of the file, plus all other settings under Kafka's own keys. What is ambiguous becomes
     /// an error when it is used.
     pub(super) fn merge(&self, file: &Properties) -> Properties {
-        let mut entries: Vec<_> = known(file.entries(), |_| Rank::File).collect();
-        entries.extend(known(pairs(&self.arguments), Rank::Argument));
-        let variables = known(pairs(self.environment.unwrap_or_default()), |_| Rank::Variable);
+        let whole = [file.settings()];
+        let documents = self.file.map(|file| file.documents.as_slice()).filter(|documents| documents.len() > 1);
+        let settings = profiles::settings(self, documents.unwrap_or(&whole));
+        Merger { sources: self, settings: &settings, placeholders: self.placeholders(&settings) }.merge(file)
+    }
+
+    /// The settings of the given file and of the application's files, as far as they may apply.
+    pub(crate) fn file_settings(&self) -> Vec<FileSetting<'s>> {
+        profiles::settings(self, self.file.map_or(&[], |file| &file.documents))
+    }
+
+    pub(crate) fn placeholders<'p>(&'p self, settings: &[FileSetting<'p>]) -> Placeholders<'p> {
+        let mut known = Placeholders::new(&self.arguments, self.environment.unwrap_or_default(), self.is_complete());
+        let are_all_guessed = settings.iter().all(|setting| setting.standing == Standing::Possible);
+        for setting in settings {
+            known.add(setting.key, setting.value, setting.standing == Standing::Applies || are_all_guessed);
+        }
+        known
+    }
+
+    pub(super) fn is_complete(&self) -> bool {
+        self.application.is_some_and(|application| application.is_complete)
+    }
+}
+
+struct Merger<'m> {
+    sources: &'m Sources<'m>,
+    settings: &'m [FileSetting<'m>],
+    placeholders: Placeholders<'m>,
+}
+
+impl Merger<'_> {
+    fn merge(&self, file: &Properties) -> Properties {
+        let applying = self.settings.iter().filter(|setting| setting.standing == Standing::Applies);
+        let mut entries: Vec<_> = applying.filter_map(Entry::of).collect();
+        entries.extend(known(pairs(&self.sources.arguments), Rank::Argument));
+        let variables = key::join_lists(self.sources.environment.unwrap_or_default().to_vec());
+        let variables = known(pairs(&variables), |_| Rank::Variable);
         let variables = variables.filter(|entry| entry.key.prefixed.is_some());
         let mut claims = Vec::new();
         // Clients that read Kafka's own keys don't read variables, which may then be about another cluster.
@@ -79,10 +134,13 @@ impl Sources<'_> {
         } else {
             claims.extend(variables.map(|entry| self.claim(&entry, None)));
         }
-        let options: Vec<_> = known(pairs(&self.options), |_| Rank::Argument(usize::MAX)).collect();
+        let options: Vec<_> = known(pairs(&self.sources.options), |_| Rank::Argument(usize::MAX)).collect();
         let undecided = self.apply_profiles(&mut entries, &options);
         entries.sort_by_key(|entry| (entry.rank, entry.key.prefixed.is_some()));
         let highest: BTreeMap<_, _> = entries.iter().map(|entry| (entry.key.identity(), entry.rank)).collect();
+        // Two arguments with the same key may be for two clients.
+        let own = entries.iter().filter(|entry| entry.rank > Rank::Variable && entry.key.prefixed.is_none());
+        claims.extend(own.map(|entry| self.claim(entry, None)));
         entries.retain(|entry| highest.get(&entry.key.identity()) == Some(&entry.rank));
 
         let mut merged = file.clone();
@@ -90,7 +148,7 @@ impl Sources<'_> {
         let may_apply = |entry: &Entry<'_>| highest.get(&entry.key.identity()) < Some(&Rank::Variable);
         claims.extend(self.claims_of_other_files(may_apply));
         for entry in undecided.into_iter().filter(may_apply) {
-            let written = sanitize(entry.written);
+            let written = entry.origin();
             let doubt =
                 format!("{written} depends on the profile; add -X {PROFILE}=NAME, or PARENT,NAME if it has one");
             claims.push(self.claim(&entry, Some(doubt)));
@@ -102,13 +160,38 @@ impl Sources<'_> {
             let is_chosen = options.iter().any(|entry| entry.key.name == claim.name);
             self.settle(&mut merged, claim, is_chosen);
         }
+        self.add_unknowns(&mut merged, &entries, options.iter().any(|entry| entry.key.name == BOOTSTRAP));
+        let mut seen = BTreeSet::new();
+        merged.warnings.retain(|warning| seen.insert(warning.clone()));
         if merged.get(PROTOCOL) == Ok(None)
-            && let Some((key, _)) = file.entries().find(|(key, value)| may_ask_for_tls(key, value))
+            && let Some(FileSetting { key, .. }) =
+                self.settings.iter().find(|it| it.file.is_none() && may_ask_for_tls(it.key, it.value))
         {
             let key = sanitize(key);
             merged.doubt(PROTOCOL, format!("cannot tell whether {key} applies; add -X {PROTOCOL}=VALUE"));
         }
         merged
+    }
+
+    /// Reports files that weren't read, and clients that may rely on Spring's default.
+    fn add_unknowns(&self, merged: &mut Properties, entries: &[Entry<'_>], is_chosen: bool) {
+        const DEFAULT: &str = "localhost:9092";
+        for (role, cause) in self.sources.application.iter().flat_map(|application| &application.unread) {
+            if is_chosen || *role == Role::Possible {
+                merged.warnings.push(format!("{cause}; the proxy doesn't know which brokers are named there"));
+            } else {
+                merged.doubt(BOOTSTRAP, format!("{cause}; choose the brokers with -X {BOOTSTRAP}=VALUE"));
+            }
+        }
+        let keys: Vec<_> = entries.iter().filter(|it| it.key.name == BOOTSTRAP).map(|it| it.key.identity()).collect();
+        let is_general = |key: &String| key.replace("properties", "") == "springkafkabootstrapservers";
+        let has_default = keys.iter().any(|key| key.starts_with("springkafka")) && !keys.iter().any(is_general);
+        let is_other = merged.raw(BOOTSTRAP).is_some_and(|used| !agree(BOOTSTRAP, used, DEFAULT));
+        if has_default && is_other && !is_chosen && self.sources.environment.is_some() {
+            merged.warnings.push(format!(
+                "spring.kafka.bootstrap-servers isn't set; clients that would use its default, {DEFAULT}, get the proxy too"
+            ));
+        }
     }
 
     /// Ranks the entries of Quarkus's active profiles, and removes those of others. If it isn't known which are active,
@@ -139,10 +222,9 @@ impl Sources<'_> {
 
     /// Gives each setting the value of its first entry.
     fn add_entries(&self, merged: &mut Properties, entries: &[Entry<'_>]) -> Vec<Claim> {
-        let has_documents = merged.raw("spring.config.activate.on-profile").is_some();
         let (mut firsts, mut claims) = (BTreeMap::new(), Vec::new());
         for entry in entries {
-            let (name, written) = (entry.key.name, sanitize(entry.written));
+            let (name, written) = (entry.key.name, entry.origin());
             let first = firsts.entry(name).or_insert_with(|| {
                 // Kafka's own keys in the file keep their values and doubts.
                 if entry.rank != Rank::File || entry.key.prefixed.is_some() {
@@ -150,10 +232,7 @@ impl Sources<'_> {
                 }
                 written.clone()
             });
-            if has_documents && entry.rank == Rank::File && entry.key.prefixed.is_some() && name != IMPORT {
-                let doubt = format!("{written} may depend on a Spring profile; add -X {name}=VALUE");
-                claims.push(Claim { value: None, ..self.claim(entry, Some(doubt)) });
-            } else if entry.key.prefixed.is_some() || self.environment.is_some() {
+            if entry.key.prefixed.is_some() || self.sources.environment.is_some() {
                 let doubt = format!("{first} and {written} differ; choose with -X {name}=VALUE");
                 claims.push(self.claim(entry, Some(doubt)));
             }
@@ -162,23 +241,31 @@ impl Sources<'_> {
     }
 
     fn claims_of_other_files(&self, may_apply: impl Fn(&Entry<'_>) -> bool) -> Vec<Claim> {
-        let variants = self.file.iter().flat_map(|file| &file.variants).map(|file| (file, true));
+        let mut others: Vec<_> = self.settings.iter().filter_map(|it| Some((Entry::of(it)?, it.standing))).collect();
+        let file = self.sources.command_file;
+        let named = file.iter().flat_map(|file| &file.documents).flat_map(|it| known(pairs(it), |_| Rank::File));
+        others.extend(named.filter(|it| it.key.name == BOOTSTRAP).map(|it| (Entry { file, ..it }, Standing::Likely)));
         let mut claims = Vec::new();
-        for (file, is_variant) in variants.chain(self.command_file.map(|file| (file, false))) {
-            let counts = |it: &Entry<'_>| if is_variant { it.key.prefixed.is_some() } else { it.key.name == BOOTSTRAP };
-            for entry in known(pairs(&file.settings()), |_| Rank::File).filter(counts).filter(&may_apply) {
-                let (name, origin) =
-                    (entry.key.name, sanitize(&format!("{} in {}", entry.written, file.path.display())));
-                let doubt = format!("{origin} differs; choose with -X {name}=VALUE");
-                claims.push(self.claim(&Entry { written: &origin, ..entry }, Some(doubt)));
-            }
+        for (entry, standing) in others.iter().filter(|(entry, _)| may_apply(entry)) {
+            let differs = format!("{} differs; choose with -X {}=VALUE", entry.origin(), entry.key.name);
+            let doubt = match standing {
+                Standing::Applies => continue,
+                Standing::DependsOnProfile => {
+                    Some(format!("{differs}, or name Spring's profiles with -X {ACTIVE}=NAME"))
+                }
+                Standing::Likely => Some(differs),
+                Standing::Possible => None,
+            };
+            claims.push(self.claim(entry, doubt));
         }
         claims
     }
 
     fn claim(&self, entry: &Entry<'_>, doubt: Option<String>) -> Claim {
-        let (name, origin, value) = (entry.key.name, sanitize(entry.written), self.value(entry));
-        if name == IMPORT && !self.file.is_some_and(|file| file.is_at(Path::new(value.trim_start_matches("file:")))) {
+        let (name, origin, value) = (entry.key.name, entry.origin(), self.value(entry));
+        if name == IMPORT
+            && !self.sources.file.is_some_and(|file| file.is_at(Path::new(value.trim_start_matches("file:"))))
+        {
             let doubt = doubt.map(|_| format!("{origin} may lead to other brokers; choose with -X {BOOTSTRAP}=VALUE"));
             return Claim { name: BOOTSTRAP, origin, value: None, doubt };
         }
@@ -194,11 +281,11 @@ impl Sources<'_> {
         }
         if let Some(doubt) = doubt.filter(|_| !is_chosen) {
             merged.doubt(name, doubt);
-        } else if name == BOOTSTRAP && self.environment.is_some() {
+        } else if name == BOOTSTRAP && self.sources.environment.is_some() {
             // Anything else may have a password.
             let brokers = value.filter(|value| Address::parse_list(value).is_ok());
             let old = brokers.map_or_else(|| "may name other brokers".to_owned(), |list| format!("names {list}"));
-            let warning = format!("{origin} {old}, but now leads to {used}");
+            let warning = sanitize(&format!("{origin} {old}, but now leads to {used}").replace('\n', " "));
             merged.warnings.push(warning);
         }
     }
@@ -209,7 +296,18 @@ impl Sources<'_> {
         if entry.key.prefixed.is_none() {
             return value.to_owned();
         }
-        let value = self.environment.and_then(|variables| expand(value, variables)).unwrap_or_else(|| value.to_owned());
+        let value =
+            self.sources.environment.and_then(|_| self.placeholders.expand(value)).unwrap_or_else(|| value.to_owned());
+        if entry.key.identity().ends_with("binderbrokers") {
+            let streams = if entry.key.identity().contains("streams") { "streams." } else { "" };
+            let port = format!("${{spring.cloud.stream.kafka.{streams}binder.default-broker-port}}");
+            let port = self.placeholders.expand(&port).and_then(|port| port.trim().parse::<u16>().ok());
+            let address = |host: &str| match port {
+                Some(port) if !host.contains(':') => format!("{}:{port}", host.trim()),
+                _ => host.to_owned(),
+            };
+            return value.split(',').map(address).collect::<Vec<_>>().join(",");
+        }
         // A resource of the class path is usually beside the properties.
         let schemes = ["file://", "file:", "classpath:/", "classpath:"];
         let path = schemes.iter().find_map(|scheme| value.strip_prefix(scheme));
@@ -227,14 +325,17 @@ fn known<'e>(
     rank: fn(usize) -> Rank,
 ) -> impl Iterator<Item = Entry<'e>> {
     pairs.enumerate().filter_map(move |(at, (written, value))| {
-        Some(Entry { written, key: Key::parse(written)?, value, rank: rank(at) })
+        Some(Entry { written, file: None, key: Key::parse(written)?, value, rank: rank(at) })
     })
 }
 
 /// Lists with a broker in common are for the same cluster.
 fn agree(name: &str, one: &str, other: &str) -> bool {
-    let is_shared = |broker: &str| !broker.is_empty() && other.split(',').any(|it| it.trim() == broker);
-    one == other.trim() || (name == BOOTSTRAP && one.split(',').map(str::trim).any(is_shared))
+    let is_shared = || {
+        let [one, other] = [one, other].map(|list| Address::parse_list(list).unwrap_or_default());
+        one.iter().any(|broker| other.iter().any(|it| it.is_same(broker)))
+    };
+    one == other.trim() || (name == BOOTSTRAP && is_shared())
 }
 
 /// Whether it is `security.protocol` with a prefix or spelling that isn't known.
@@ -242,19 +343,6 @@ fn may_ask_for_tls(key: &str, value: &str) -> bool {
     key::letters(key).ends_with("securityprotocol")
         && Key::parse(key).is_none()
         && !key::letters(value).ends_with("plaintext")
-}
-
-/// Replaces `${VARIABLE}` and `${VARIABLE:default}`. None if anything else could provide a value.
-fn expand(mut rest: &str, variables: &[Setting]) -> Option<String> {
-    let mut expanded = String::new();
-    while let Some((before, after)) = rest.split_once("${") {
-        let (inner, after) = after.split_once('}').filter(|(inner, _)| !inner.contains("${"))?;
-        let (name, default) = inner.split_once(':').map_or((inner, None), |(name, default)| (name, Some(default)));
-        let value = pairs(variables).find(|(known, _)| *known == name).map(|(_, value)| value);
-        expanded.extend([before, value.or(default.filter(|_| key::variable(name) == name))?]);
-        rest = after;
-    }
-    Some(expanded + rest)
 }
 
 #[cfg(test)]
@@ -288,7 +376,7 @@ mod tests {
         assert_eq!(get(BOOTSTRAP, file, None, "quarkus.profile=dev"), "a");
         assert_eq!(get(BOOTSTRAP, file, Some("QUARKUS_PROFILE=stage"), ""), "b");
         let file = "spring.kafka.bootstrap-servers=a|#---|spring.config.activate.on-profile=prod";
-        assert!(get(BOOTSTRAP, file, None, "").contains("may depend on a Spring profile"));
+        assert!(get(BOOTSTRAP, file, None, "").contains("-X spring.profiles.active=NAME"));
     }
 
     #[test]

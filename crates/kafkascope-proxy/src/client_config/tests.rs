@@ -231,7 +231,10 @@ fn reads_files() {
         &read(format!("{spring}\nspring.kafka.ssl.bundle=a").as_bytes()).unwrap_err(),
         "ssl.bundle isn't supported",
     );
-    assert_has(&read(b"spring:\n  kafka:\n    security:\n      protocol: SSL").unwrap_err(), "YAML isn't supported");
+    assert_has(
+        &read(b"spring:\n  kafka:\n    security:\n      protocol: TLS").unwrap_err(),
+        "security.protocol must be",
+    );
     assert_has(&read(b"producer.security.protocol=SSL").unwrap_err(), "add -X security.protocol=");
     let config = read(b"ssl.ca.location=beside.jks").unwrap();
     assert!(!config.connector.has_tls());

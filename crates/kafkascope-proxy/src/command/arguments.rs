@@ -19,7 +19,7 @@ const KCAT_LETTERS: &str = "GtpbzoDKkHdFXcfsrm";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) word: usize,
-    start: usize,
+    pub(crate) start: usize,
     pub(crate) meaning: Meaning,
 }
 
@@ -46,6 +46,15 @@ impl Place {
             Meaning::Bootstrap => Some(BOOTSTRAP),
             Meaning::File | Meaning::Unknown => None,
         }
+    }
+
+    /// The key, or else what stands before the value: `NAME=`, `-DNAME=`, `--NAME=` or `--NAME`.
+    pub(crate) fn name(self, words: &[OsString]) -> &str {
+        let before = || match self.start.checked_sub(1) {
+            Some(end) => words.get(self.word)?.to_str()?.get(..end),
+            None => words.get(self.word - 1)?.to_str().filter(|word| word.starts_with('-') && !word.contains('=')),
+        };
+        self.key(words).unwrap_or_else(|| before().unwrap_or_default().trim_start_matches("-D").trim_start_matches('-'))
     }
 
     pub(crate) fn replace(self, words: &mut [OsString], value: &OsStr) {
@@ -92,6 +101,8 @@ pub(crate) fn places(words: &[OsString]) -> Vec<Place> {
         let meaning = match option {
             Some(Takes::Other) => continue,
             Some(Takes::File) => Meaning::File,
+            // For kafka-log-dirs and kafka-reassign-partitions, --broker-list has node ids.
+            Some(Takes::Bootstrap) if text.bytes().skip(start).all(|it| b"0123456789, ".contains(&it)) => continue,
             Some(Takes::Bootstrap) => Meaning::Bootstrap,
             Some(Takes::Property) | None => {
                 let meaning;
@@ -142,7 +153,7 @@ fn assignment(text: &str, from: usize) -> (usize, Meaning) {
     for _ in 0..2 {
         let Some((key, tail)) = text.get(start..).and_then(|rest| rest.split_once('=')) else { break };
         let value = start + key.len() + 1;
-        if Key::parse(key).is_some_and(|key| !is_script(key, tail)) {
+        if Key::parse(key).is_some_and(|key| rest.starts_with('-') || !is_script(key, tail)) {
             return (value, Meaning::Property(start));
         }
         first = first.or(Some(value));
@@ -182,6 +193,7 @@ mod tests {
             ("app --spring.kafka.security.protocol=SSL -b x -F y", "spring.kafka.security.protocol=SSL"),
             ("timeout 5 /bin/kcat -qLb a -Ff -X ssl.ca.pem=x=y", "bootstrap.servers=a file=f ssl.ca.pem=x=y"),
             ("kcat -t -b -f -F -Xsecurity.protocol=ssl -tb", "security.protocol=ssl"),
+            ("log-dirs --bootstrap-server a --broker-list 1,2 --broker-list=3", "bootstrap.servers=a"),
             ("consumer --group kcat --bootstrap-server a", "bootstrap.servers=a"),
         ] {
             assert_eq!(found(line), expected, "{line}");
