@@ -190,6 +190,16 @@ fn uses_sudo_if_it_needs_no_password() {
         error.contains(&format!("on that host, run `sudo setcap cap_net_raw,cap_net_admin=eip {path}`")),
         "{error}"
     );
+    assert!(error.contains("(sudo: a password is required)") && error.contains("without a password"), "{error}");
+    for (sudo, expected) in [
+        ("echo 'sudo: unable to resolve host'; echo 'sudo: sorry, you must have a tty to run sudo'", "!requiretty"),
+        ("echo 'sudo: account validation failure'", "(sudo: account validation failure)"),
+        (r#"shift; exec "$@""#, "also with sudo"),
+    ] {
+        host.install("sudo", &format!("exec >&2; {sudo}; exit 1"));
+        let error = host.error(&[]);
+        assert!(error.contains(expected) && !error.contains("without a password"), "{error}");
+    }
     // Like the real one, it doesn't pass on signals of the user.
     host.install("sudo", r#"[ "$1" = -n ] && shift && SUDO_USER=test "$@"; exit"#);
     let (output, _) = host.start(&[]).end();

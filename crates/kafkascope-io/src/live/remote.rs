@@ -10,12 +10,16 @@ mod terminal;
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashSet;
 use std::io;
 
 use super::error::{self, quoted};
 use super::tool::{self, Tool, Via};
 use super::{Capturing, Live, LiveError, LiveOptions};
 use shell::{Answer, Shell};
+
+/// Warnings may precede the cause.
+const MAX_SUDO_LINES: usize = 4;
 
 /// A connection to a host that is ready to capture.
 #[derive(Debug)]
@@ -93,7 +97,10 @@ fn choose(shell: &mut Shell, options: &LiveOptions) -> io::Result<Tool> {
         match try_out(shell, &tool, options)? {
             Trial::Works => return Ok(tool),
             Trial::Refused => refused.push(tool),
-            Trial::Unusable(message) => unusable.push(message),
+            Trial::NotStarted(lines) => {
+                unusable.push(format!("cannot run {}: {}", tool.name(), error::last_words(&lines)));
+            }
+            Trial::NoLibpcap => unusable.push(format!("{} was built without libpcap", tool.name())),
         }
     }
     let Some(first) = refused.first() else {
@@ -102,25 +109,45 @@ fn choose(shell: &mut Shell, options: &LiveOptions) -> io::Result<Tool> {
         return Err(io::Error::other(format!("{cause}; install tcpdump on that host")));
     };
     let user = shell.ask("id -un")?.line().to_owned();
+    let (mut of_sudo, mut is_root_refused) = (Vec::new(), false);
     for tool in &refused {
         let tool = tool.clone().via(Via::Sudo { user: user.clone() });
-        if let Trial::Works = try_out(shell, &tool, options)? {
-            return Ok(tool);
+        match try_out(shell, &tool, options)? {
+            Trial::Works => return Ok(tool),
+            Trial::Refused => is_root_refused = true,
+            Trial::NotStarted(lines) => of_sudo.extend(lines.into_iter().take(MAX_SUDO_LINES)),
+            Trial::NoLibpcap => {}
         }
     }
-    let path = quoted(&first.path().to_string_lossy());
-    Err(io::Error::other(format!(
-        "permission denied; on that host, run `sudo setcap cap_net_raw,cap_net_admin=eip {path}`, or let {user} run \
-         `sudo {path}` without a password"
-    )))
+    if is_root_refused {
+        return Err(io::Error::other("permission denied, also with sudo; a container needs the capability NET_RAW"));
+    }
+    Err(io::Error::other(refusal(&quoted(&first.path().to_string_lossy()), &user, of_sudo)))
+}
+
+/// Repeats what sudo has said, and advises a change in sudoers only if that is about it.
+fn refusal(path: &str, user: &str, mut of_sudo: Vec<String>) -> String {
+    let mut seen = HashSet::new();
+    of_sudo.retain(|line| seen.insert(line.clone()));
+    let said = of_sudo.join("; ");
+    let other_way = if said.contains("must have a tty") {
+        format!(", or add `Defaults:{user} !requiretty` to sudoers")
+    } else if ["password", "authentication", "not allowed", "not in the sudoers"].iter().any(|it| said.contains(it)) {
+        format!(", or let {user} run `sudo {path}` without a password")
+    } else {
+        String::new()
+    };
+    let cause = if said.is_empty() { said } else { format!(" ({said})") };
+    format!("permission denied{cause}; on that host, run `sudo setcap cap_net_raw,cap_net_admin=eip {path}`{other_way}")
 }
 
 /// Whether a program can capture.
 enum Trial {
     Works,
     Refused,
-    /// It doesn't start, or was built without libpcap.
-    Unusable(String),
+    /// With what was printed instead.
+    NotStarted(Vec<String>),
+    NoLibpcap,
 }
 
 /// Lets a program open the interface and compile the filter. Fails if another program wouldn't do better.
@@ -128,7 +155,7 @@ fn try_out(shell: &mut Shell, tool: &Tool, options: &LiveOptions) -> io::Result<
     let mut run = |arguments: &[String]| shell.ask(&format!("{} >/dev/null", line(tool, arguments)));
     let version = run(&["--version".to_owned()])?;
     if version.code != 0 {
-        return Ok(Trial::Unusable(format!("cannot run {}: {}", tool.name(), error::last_words(&version.lines))));
+        return Ok(Trial::NotStarted(version.lines));
     }
     let Answer { code, lines } = run(&tool.trial_arguments(options))?;
     if code == 0 {
@@ -141,7 +168,7 @@ fn try_out(shell: &mut Shell, tool: &Tool, options: &LiveOptions) -> io::Result<
             Err(io::Error::other(error::no_such_interface(&listed.lines)))
         }
         LiveError::Failed { message, .. } => Err(io::Error::other(message)),
-        _ => Ok(Trial::Unusable(format!("{} was built without libpcap", tool.name()))),
+        _ => Ok(Trial::NoLibpcap),
     }
 }
 
