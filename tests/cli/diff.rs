@@ -155,6 +155,17 @@ fn bytes_are_those_of_the_frame() {
 }
 
 #[test]
+fn each_message_gets_its_own_variable() {
+    let (_file, path) = saved(&requests(&[(18, b""), (18, b""), (18, b"")]));
+    for (format, name) in [("rust", "let bytes#:"), ("go", "bytes# :="), ("python", "data# ="), ("c", "char bytes#[")] {
+        let code = stdout(&["show", "--format", format, &path]);
+        assert_eq!(["", "_2", "_3"].map(|suffix| code.matches(&name.replace('#', suffix)).count()), [1; 3], "{code}");
+        let output = kafkascope(&["explain"]).write_stdin(code.rsplit("\n\n").next().unwrap()).output().unwrap();
+        assert!(String::from_utf8(output.stdout).unwrap().contains("v0 [0x0000, 17B]"), "{format}");
+    }
+}
+
+#[test]
 fn secrets_are_withheld() {
     let (_file, path) = saved(&requests(&[(36, b"\0\0\0\x0a\0u\0hunter2"), (36, b"\0\0\0\x0a\0u\0hunter3")]));
     for format in ["text", "json", "markdown", "html"] {

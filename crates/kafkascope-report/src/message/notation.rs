@@ -21,12 +21,17 @@ pub enum Notation {
 impl Notation {
     /// Code ends with a line break, and hex doesn't.
     pub fn text(self, bytes: &[u8]) -> String {
+        self.named(bytes, "")
+    }
+
+    /// `suffix` ends the name of the variable.
+    fn named(self, bytes: &[u8], suffix: &str) -> String {
         let (start, indent, end) = match self {
             Self::Hex => return bytes.chunks(16).map(|it| row(it, "", "")).collect::<Vec<_>>().join("\n"),
-            Self::Rust => (format!("let bytes: [u8; {}] = [", bytes.len()), "    ", "];"),
-            Self::Go => ("bytes := []byte{".to_owned(), "\t", "}"),
-            Self::Python => ("data = bytes([".to_owned(), "    ", "])"),
-            Self::C => (format!("static const unsigned char bytes[{}] = {{", bytes.len()), "    ", "};"),
+            Self::Rust => (format!("let bytes{suffix}: [u8; {}] = [", bytes.len()), "    ", "];"),
+            Self::Go => (format!("bytes{suffix} := []byte{{"), "\t", "}"),
+            Self::Python => (format!("data{suffix} = bytes(["), "    ", "])"),
+            Self::C => (format!("static const unsigned char bytes{suffix}[{}] = {{", bytes.len()), "    ", "};"),
         };
         let rows = bytes.chunks(12).map(|it| format!("{indent}{}\n", row(it, "0x", ",")));
         format!("{start}\n{}{end}\n", rows.collect::<String>())
@@ -68,7 +73,10 @@ pub fn write<'p>(
             warn(&about);
         }
         let comment = notation.comment().map(|mark| format!("{mark} {}\n", escape::visible(&about)));
-        writeln!(out, "{separator}{}{}", comment.unwrap_or_default(), notation.text(&message.frame).trim_end())?;
+        // Whether others follow isn't known at the first one.
+        let suffix = if separator.is_empty() { String::new() } else { format!("_{number}") };
+        let text = notation.named(&message.frame, &suffix);
+        writeln!(out, "{separator}{}{}", comment.unwrap_or_default(), text.trim_end())?;
         separator = "\n";
         out.flush()
     })?;
