@@ -44,13 +44,17 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y jq libpcap-dev tcpdump tmux
       - run: cargo test --locked --no-fail-fast
-      # Without root, the step above has skipped these.
+      # Ubuntu 24.04 restricts them, and the tests of rootless containers need them.
+      - name: Allow user namespaces
+        if: runner.os == 'Linux'
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # Without root, `cargo test` has skipped these.
       - name: Test live capture
         if: runner.os == 'Linux'
         env:
           CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER: sudo -E env -u SUDO_UID -u SUDO_GID
           KAFKASCOPE_NO_SKIP: 1
-        run: "cargo test --locked --test cli -- live:: live_pid::"
+        run: "cargo test --locked --test cli -- live:: live_pid:: under_sudo"
 
   lint:
     runs-on: ubuntu-24.04

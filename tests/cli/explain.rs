@@ -332,7 +332,8 @@ fn reports_position_of_invalid_hex() {
     }
     let found = run(&["-r", "no/such/file"]);
     assert_eq!(found.code, 2);
-    assert!(found.err.contains("cannot read no/such/file: No such file"), "{}", found.err);
+    let expected = format!("cannot read no/such/file: {}", crate::open_error("no/such/file"));
+    assert!(found.err.contains(&expected), "{}", found.err);
 }
 
 #[test]

@@ -199,7 +199,7 @@ fn reports_unreadable_files() {
     let missing = folder.path().join("none.pcap");
     let output = run(&[missing.to_str().unwrap()]);
     assert_eq!((output.status.code(), stdout(&output).as_str()), (Some(2), ""));
-    let expected = format!("kafkascope: cannot open {}: No such file", missing.display());
+    let expected = format!("kafkascope: cannot open {}: {}", missing.display(), crate::open_error(&missing));
     assert!(stderr(&output).starts_with(&expected), "{}", stderr(&output));
 
     let text = write_file(&folder, "notes.txt", b"This is a text file without any packets.");

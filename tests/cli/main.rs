@@ -40,6 +40,8 @@ mod manual;
 mod midstream;
 mod order;
 #[cfg(unix)]
+mod packages;
+#[cfg(unix)]
 mod proxy;
 #[cfg(unix)]
 mod proxy_recording;
@@ -77,6 +79,11 @@ fn stdout(arguments: &[&str]) -> String {
 
 fn stderr_of_usage_error(arguments: &[&str]) -> String {
     String::from_utf8(kafkascope(arguments).assert().code(2).get_output().stderr.clone()).unwrap()
+}
+
+/// Why a file can't be opened, in the words of this system.
+fn open_error(path: impl AsRef<std::path::Path>) -> std::io::Error {
+    std::fs::File::open(path).unwrap_err()
 }
 
 /// A request or response with its length in front.

@@ -473,10 +473,10 @@ fn reports_invalid_diff_arguments() {
             &["Metadata", "one", "two"],
             "kafkascope: expected a name and two versions, as in: kafkascope schema diff Metadata 11 12\n",
         ),
-        (&["no/folder"], "kafkascope: cannot read no/folder: No such file or directory (os error 2)\n"),
+        (&["no/folder"], &format!("kafkascope: cannot read no/folder: {}\n", crate::open_error("no/folder"))),
         (
             &["nowhere.json", "Metadata"],
-            "kafkascope: cannot read nowhere.json: No such file or directory (os error 2)\n",
+            &format!("kafkascope: cannot read nowhere.json: {}\n", crate::open_error("nowhere.json")),
         ),
     ];
     for (words, message) in cases {
