@@ -7,6 +7,7 @@ mod args;
 mod check;
 mod common;
 mod describe;
+mod destination;
 mod diff;
 mod explain;
 mod export;
@@ -52,6 +53,7 @@ pub fn main() -> ExitCode {
 }
 
 fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
+    destination::prepare(command, common)?;
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);
     }

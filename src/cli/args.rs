@@ -17,7 +17,7 @@ use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_analysis::zone::Zone;
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_findings::Severity;
-use kafkascope_io::os::files::Readers;
+use kafkascope_io::os::files::{Readers, Replace};
 use kafkascope_io::slice::Level;
 use kafkascope_report::findings::CheckFormat;
 use kafkascope_report::format::Format;
@@ -45,6 +45,7 @@ const DISPLAY: &str = "Display";
 #[derive(Debug, Parser)]
 #[command(
     name = "kafkascope",
+    bin_name = "kafkascope",
     version,
     about = "Packet dissector and protocol analyzer for Apache Kafka",
     max_term_width = HELP_WIDTH,
@@ -76,6 +77,7 @@ Examples:
 
 /// Options that are accepted by all commands.
 #[derive(Debug, Args)]
+#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct Common {
     #[command(flatten)]
     pub(crate) capture: CaptureOptions,
@@ -84,6 +86,9 @@ pub(crate) struct Common {
     /// An existing file is replaced when the command has finished. After an error or ctrl-c it is unchanged.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
+    /// Overwrite a file even if it is a capture or a key log
+    #[arg(long)]
+    pub(crate) force: bool,
     /// Print only results and errors
     #[arg(short, long)]
     pub(crate) quiet: bool,
@@ -120,6 +125,9 @@ pub(crate) struct Common {
     /// Who may read the file of `-o`.
     #[arg(skip)]
     pub(crate) readers: Readers,
+    /// What it may replace.
+    #[arg(skip)]
+    pub(crate) replace: Replace,
 }
 
 /// Options for reading captures.

@@ -121,7 +121,7 @@ pub(super) fn decoding<'p>(catalog: &'p Catalog, common: &Common) -> DecodeOptio
 pub(super) fn output(common: &Common, grows: bool) -> anyhow::Result<Output> {
     check_output(common)?;
     let Some(path) = file(common) else { return Ok(Output::stdout()?) };
-    let mut output = Output::create_for(common.readers, path, true)?;
+    let mut output = Output::create_for(common.readers, path, common.replace)?;
     if grows {
         output.publish()?;
     }

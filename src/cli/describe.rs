@@ -29,7 +29,7 @@ pub(crate) struct DescribeArgs {
     broker: Option<Pattern>,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
-    format: DescribeFormat,
+    pub(super) format: DescribeFormat,
 }
 
 const EXAMPLES: &str = "Examples:

@@ -32,7 +32,7 @@ pub(crate) struct DiffArgs {
     all: bool,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
-    format: DiffFormat,
+    pub(super) format: DiffFormat,
 }
 
 const USAGE: &str = "kafkascope diff [OPTIONS] <BEFORE> <AFTER>

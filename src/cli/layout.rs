@@ -53,7 +53,7 @@ fn all(catalog: &Catalog, layout: &LayoutArgs, common: &Common) -> anyhow::Resul
     fs::create_dir_all(folder).with_context(|| format!("cannot create the folder {}", folder.display()))?;
     common::handle_signals(None)?;
     reference::all_pages(catalog, values(layout), |name, page| {
-        let mut output = Output::create(&folder.join(name), true)?;
+        let mut output = Output::create(&folder.join(name), common.replace)?;
         output.write_all(page.as_bytes())?;
         output.publish()
     })?;

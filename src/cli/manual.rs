@@ -1,12 +1,14 @@
 //! `kafkascope completions` and `kafkascope man`: files for packages, generated from the arguments.
 
 use std::fs;
+use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Context, bail};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::{Shell, generate};
 use clap_mangen::Man;
+use kafkascope_io::os::files::Output;
 
 use super::args::{Arguments, Common, ManArgs};
 use super::common::{self, End};
@@ -22,7 +24,9 @@ pub(super) fn man(arguments: &ManArgs, common: &Common) -> anyhow::Result<End> {
     let mut root = commands().disable_help_subcommand(true);
     root.build();
     if let Some(folder) = &arguments.all {
-        write_pages(&root, folder).with_context(|| format!("cannot write to {}", folder.display()))?;
+        fs::create_dir_all(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
+        common::handle_signals(None)?;
+        write_pages(&root, folder, common)?;
         return Ok(End::Done);
     }
     let mut command = &root;
@@ -44,10 +48,11 @@ fn page(command: &Command) -> anyhow::Result<String> {
 }
 
 /// Writes the pages of a command and its subcommands to a folder.
-fn write_pages(command: &Command, folder: &Path) -> anyhow::Result<()> {
-    fs::create_dir_all(folder)?;
-    fs::write(folder.join(Man::new(command.clone()).get_filename()), page(command)?)?;
-    command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder))
+fn write_pages(command: &Command, folder: &Path, common: &Common) -> anyhow::Result<()> {
+    let mut output = Output::create(&folder.join(Man::new(command.clone()).get_filename()), common.replace)?;
+    output.write_all(page(command)?.as_bytes())?;
+    output.publish()?;
+    command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder, common))
 }
 
 /// All commands with the options that have an effect on them. The parser accepts more, and hides them from the help.

@@ -51,6 +51,8 @@ pub(crate) fn parse(
         let text = format!("no file or command '{}'; did you mean '{name}'?", word.display());
         return Err(parser.error(ErrorKind::InvalidSubcommand, text));
     }
+    // The terminal UI would write nothing.
+    let default_command = if common.output.is_some() { Command::list } else { default_command };
     let mut command = command.unwrap_or_else(|| default_command(files));
     if let Command::Open(files)
     | Command::List(ListArgs { files, .. })
@@ -110,6 +112,8 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ("records", "count") => Some("Stop after COUNT records"),
         ("records", "filter") => Some("Only records that match FILTER: 'topic=orders records.key=user-42'"),
         ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
+        ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
+        ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),
         ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),
         _ => None,
     }

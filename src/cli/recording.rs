@@ -12,13 +12,14 @@ use anyhow::bail;
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_findings::Severity;
 use kafkascope_io::live::{Keeper, Recorder, Ring};
-use kafkascope_io::os::files::{Readers, find_same};
+use kafkascope_io::os::files::find_same;
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_report::format::FormatOptions;
 
 use self::flight::Flight;
 use self::report::Reporter;
 use super::args::{Common, SessionArgs};
+use super::{common, destination};
 
 /// A recording whose options are valid. Nothing is written before it is started.
 #[derive(Debug, Clone)]
@@ -26,7 +27,6 @@ pub(super) struct Recording {
     path: PathBuf,
     ring: Option<Ring>,
     overwrite: bool,
-    readers: Readers,
     /// The severity from which incidents are kept, and how many.
     keep: Option<(Severity, u32)>,
     /// Set when it is started.
@@ -39,13 +39,20 @@ impl Recording {
         let Some(path) = arguments.write.clone() else { return Ok(None) };
         let ring = arguments.ring_size.map(|size| Ring { size, files: arguments.ring_files });
         check_path(&path, ring.is_some(), common)?;
+        destination::note_recording(&path, common);
+        if ring.is_some()
+            && let Some(last) = Recorder::last_of_ring(&path)?
+        {
+            let limit = arguments.ring_files.map(|count| format!("; earlier files count for --ring-files {count}"));
+            common::note(&format!("the ring continues after {}{}", last.display(), limit.unwrap_or_default()), common);
+        }
         let keep = arguments.keep_on.map(|severity| (severity, arguments.keep_max));
-        Ok(Some(Self { path, ring, overwrite: arguments.force, readers: common.readers, keep, keeper: Arc::default() }))
+        Ok(Some(Self { path, ring, overwrite: common.force, keep, keeper: Arc::default() }))
     }
 
     /// Creates the first file.
     pub(super) fn start(&self) -> io::Result<Recorder> {
-        let recorder = Recorder::create_for(self.readers, &self.path, self.ring, self.overwrite)?;
+        let recorder = Recorder::create(&self.path, self.ring, self.overwrite)?;
         self.keeper.get_or_init(|| recorder.keeper());
         Ok(recorder)
     }
@@ -69,7 +76,7 @@ pub(super) fn watch(
     let (Some((recording, keep, keeper)), Input::Captures(live)) = (keeping, &input) else {
         return findings::watch(input, watching, options, out, &mut |_, _| Ok(()));
     };
-    let reporter = &Reporter::new(live, &watching.thresholds, options, recording.readers);
+    let reporter = &Reporter::new(live, &watching.thresholds, options);
     thread::scope(|scope| {
         let mut flight = Flight::new(&recording.path, keep, keeper, reporter, scope);
         findings::watch(input, watching, options, out, &mut |round, out| flight.update(round, out))

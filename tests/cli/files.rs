@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::thread::{self, sleep};
@@ -88,6 +89,71 @@ fn finish(mut child: Child) -> Output {
 
 fn interrupt(child: &Child) {
     kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
+}
+
+#[test]
+fn captures_and_key_logs_are_only_replaced_by_force() {
+    let folder = Folder::new();
+    let packets = fs::read(capture("tour.pcapng")).unwrap();
+    let keys = format!("# agent\nCLIENT_RANDOM {} {}\n", "0a".repeat(32), "5b".repeat(48)).into_bytes();
+    let reading = ["", "list", "show", "records", "export", "stats", "describe", "check", "diff tour.pcapng"];
+    let others = ["explain 00", "layout Fetch", "schema list", "man", "completions zsh", "live no-such-0", "proxy"];
+    let commands = reading.map(|it| format!("{it} tour.pcapng")).into_iter().chain(others.map(str::to_owned));
+    let mut cases: Vec<_> = commands.map(|command| (format!("{command} -o keep"), "keep")).collect();
+    cases.push(("man --all .".to_owned(), "kafkascope.1"));
+    for (bytes, why) in [(&packets, "it is a capture"), (&keys, "it is a TLS key log")] {
+        for (arguments, name) in &cases {
+            fs::write(folder.path(name), bytes).unwrap();
+            let (code, error) = folder.run(arguments);
+            assert!(code == Some(2) && error.contains(why) && error.contains("--force"), "{arguments}: {error}");
+            assert!(fs::read(folder.path(name)).unwrap() == *bytes, "{arguments}");
+        }
+        assert_eq!(folder.run("slice tour.pcapng -c 1 -o keep").0, Some(if *bytes == keys { 2 } else { 0 }));
+        assert_eq!(folder.run("tour.pcapng -c 1 -o keep --force").0, Some(0));
+        assert!(folder.read("keep").contains("ApiVersions"));
+    }
+    assert!(folder.run("tour.pcapng -o tour.pcapng --force").1.contains("it is the input"));
+}
+
+#[test]
+fn slices_are_private() {
+    let folder = Folder::new();
+    fs::write(folder.path("old"), "").unwrap();
+    for name in ["old", "new"] {
+        assert_eq!(folder.run(&format!("slice tour.pcapng -c 1 -o {name}")).0, Some(0));
+        assert_eq!(folder.path(name).metadata().unwrap().mode() & 0o777, 0o600);
+    }
+}
+
+#[test]
+fn notes_an_extension_of_another_format() {
+    let note = |arguments: &str| {
+        let (_, error) = Folder::new().run(&arguments.replace("IN", "tour.pcapng -c 2"));
+        error.lines().find_map(|line| Some(line.split_once(" gets ")?.1.to_owned())).unwrap_or_default()
+    };
+    for (arguments, expected) in [
+        ("IN -o a.pcap.gz", "text, not a capture; to save packets, use `kafkascope slice`"),
+        ("check IN -o a.HTML", "text, not a web page; use --format html"),
+        ("check IN --format json -o a.xml", "JSON, not XML; use --format junit"),
+        ("export IN -o a.csv", "JSON, not CSV; use --format csv"),
+        ("export IN -o a.json.gz", "uncompressed data; leave out .gz, and run gzip on the file"),
+        ("records IN -o a.csv", "text, not CSV; use `kafkascope export --table records --format csv`"),
+        ("stats IN -o a.csv", "text, not CSV; use --format csv with --by or --interval"),
+        ("slice IN -o a.json", "a capture, not JSON; use `kafkascope export`"),
+        ("slice IN -o a.pcap", "pcapng; if a program needs pcap, convert with: editcap -F pcap IN OUT"),
+        ("schema show Fetch -o a.json", "text, not JSON; use --json"),
+        ("layout Fetch -o a.csv", "text, not CSV; this command has no such format"),
+        ("live no-such-0 -o a.pcap", "text, not a capture; to save packets, use -w"),
+        ("live no-such-0 -w a.json", "a capture, not JSON; -w saves packets, and -o what is printed"),
+        ("check IN --format sarif -o a.json", ""),
+        ("records IN --format value -o a.json", ""),
+        ("export IN -o a.jsonl", ""),
+        ("slice IN -o a.pcapng", ""),
+        ("IN -o a.out", ""),
+        ("IN -q -o a.csv", ""),
+    ] {
+        assert_eq!(note(arguments), expected, "{arguments}");
+    }
 }
 
 #[test]
@@ -235,6 +301,18 @@ fn live_capture_with_extreme_values() {
         assert!(error.contains("packets would replace it"), "{error}");
     }
     assert_eq!(folder.read("keys.log"), "# keys\n");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn output_file_is_written_on_a_terminal_too() {
+    let (folder, mut script) = (Folder::new(), Command::new("script"));
+    let command = format!("'{}' tour.pcapng -c 1 -o out", env!("CARGO_BIN_EXE_kafkascope"));
+    script.args(["-qec", &command, "/dev/null"]).current_dir(folder.0.path()).env("TERM", "xterm");
+    let child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let Ok(child) = child else { return kafkascope_testing::skip("`script` isn't installed") };
+    assert!(finish(child).status.success());
+    assert!(folder.read("out").contains("ApiVersions"));
 }
 
 /// The cells of this terminal would require 100 GB. It's created by `script` from util-linux.

@@ -46,3 +46,15 @@ fn help_pages_match_their_files() {
     check(env!("CARGO_BIN_EXE_kafkascope-capture"), "kafkascope-capture", &[], &mut different);
     report(&different);
 }
+
+#[cfg(unix)]
+#[test]
+fn help_is_the_same_under_the_name_on_windows() {
+    use std::os::unix::process::CommandExt;
+    let (main, capture) = (env!("CARGO_BIN_EXE_kafkascope"), env!("CARGO_BIN_EXE_kafkascope-capture"));
+    for (program, arguments) in [(main, &["schema", "diff", "-h"][..]), (capture, &["-h"])] {
+        let output = Command::new(program).arg0(format!("{program}.exe")).args(arguments).output().unwrap();
+        let page = String::from_utf8(output.stdout).unwrap();
+        assert!(page.contains("Usage: kafkascope") && !page.contains(".exe"), "{page}");
+    }
+}

@@ -214,11 +214,12 @@ fn blocked_output_costs_only_a_counted_gap() {
 #[test]
 fn forwarding_survives_a_failed_recording() {
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("a_00002.pcapng"), "old").unwrap();
-    let mut proxy = Proxy::start(&broker().to_string(), folder.path(), &["-w", "a.pcapng", "--ring-size", "1k"]);
+    fs::create_dir(folder.path().join("ring")).unwrap();
+    let mut proxy = Proxy::start(&broker().to_string(), folder.path(), &["-w", "ring/a.pcapng", "--ring-size", "1k"]);
+    fs::rename(folder.path().join("ring"), folder.path().join("moved")).unwrap();
     let mut client = proxy.client();
     client.metadata(2000);
-    proxy.wait_for("exists already; --force overwrites it; the recording ends here");
+    proxy.wait_for("no such folder; the recording ends here");
     client.metadata(5);
     let (printed, log) = proxy.interrupt(2);
     assert!(printed.matches("Metadata").count() == 4 && log.contains("the recording is incomplete"), "{printed}{log}");

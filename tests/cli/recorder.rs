@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
@@ -49,6 +50,19 @@ impl Session {
         // Without kafkascope-capture beside it.
         let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         fs::hard_link(env!("CARGO_BIN_EXE_kafkascope"), folder.path().join("kafkascope")).unwrap();
+        Self::start_in(folder, setup, arguments)
+    }
+
+    /// Ends the program with SIGKILL, and returns its folder.
+    fn kill(mut self) -> TempDir {
+        self.child.kill().unwrap();
+        self.child.wait().unwrap();
+        // The stand-in may still be reading it.
+        fs::remove_file(self.folder.path().join("input")).unwrap();
+        self.folder
+    }
+
+    fn start_in(folder: TempDir, setup: &str, arguments: &[&str]) -> Self {
         nix::unistd::mkfifo(&folder.path().join("input"), nix::sys::stat::Mode::S_IRWXU).unwrap();
         let script = format!(
             r#"printf '#!/bin/sh\nexec %s <input\n' "$(command -v cat)" >tcpdump; chmod +x tcpdump; {setup}
@@ -174,6 +188,53 @@ fn keeps_each_return_of_a_fault() {
         assert!(live.contains("[broker-outage]") && !live.contains("packets "), "{report}");
         assert!(checked.contains("[broker-outage]") && later.ends_with(&checked), "{report}\n{checked}");
         assert!(!report.contains("too small") && !report.contains("end before"), "{report}");
+    }
+}
+
+#[test]
+fn continues_after_sigkill_and_leaves_incidents_alone() {
+    let arguments = ["-w", "shop.pcap", "--ring-size", "20k", "--ring-files", "3", "--keep-on", "error"];
+    let contents = |folder: &Path| entries(folder).into_iter().map(|path| (read(&path), path)).collect::<Vec<_>>();
+    let mut session = Session::start("", &arguments);
+    session.send(&example("authorization-failed"), 0);
+    session.expect("Keeping incident");
+    let [incident] = session.incidents().try_into().unwrap();
+    let folder = session.kill();
+    let (kept, last) = (contents(&incident), captures(folder.path()).pop().unwrap());
+
+    // At the same time, so that the folder would get the same name.
+    let mut session = Session::start_in(folder, "", &arguments);
+    session.send(&example("authorization-failed"), 0);
+    session.expect("Keeping incident");
+    session.send(&outage(), 10);
+    let (code, _, errors) = session.end();
+    assert_eq!(code, Some(0), "{errors}");
+    assert!(errors.contains(&format!("the ring continues after {}", last.file_name().unwrap().display())), "{errors}");
+    let ring = captures(session.folder.path());
+    assert!(ring.len() == 3 && ring[0] > last, "{ring:?}");
+    assert!(contents(&incident) == kept);
+    let other = session.incidents().into_iter().find(|folder| *folder != incident).unwrap();
+    assert!(captures(&other)[0].file_name() > last.file_name());
+}
+
+/// Only root can give files away. For others, the variables must change nothing.
+#[test]
+fn files_are_private_and_the_callers_under_sudo() {
+    let setup = "umask 0; export SUDO_UID=64045 SUDO_GID=64046;";
+    let mut session = Session::start(setup, &[&RING[..], &["--keep-on", "error"]].concat());
+    session.send(&example("authorization-failed"), 0);
+    assert_eq!(session.end().0, Some(0));
+    let probe = tempfile::tempfile_in(session.folder.path()).unwrap();
+    let _ = std::os::unix::fs::fchown(&probe, Some(64_045), Some(64_046));
+    let expected = probe.metadata().unwrap();
+    let [incident] = session.incidents().try_into().unwrap();
+    for path in [captures(session.folder.path()), entries(&incident), vec![incident]].concat() {
+        let (about, mode) = (path.metadata().unwrap(), if path.is_dir() { 0o700 } else { 0o600 });
+        assert_eq!(
+            (about.uid(), about.gid(), about.mode() & 0o777),
+            (expected.uid(), expected.gid(), mode),
+            "{path:?}"
+        );
     }
 }
 

@@ -40,7 +40,7 @@ pub use arrival::enlarge_pipe;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
 pub use clocks::Overlap;
-pub(crate) use container::unpacked;
+pub use container::unpacked;
 pub use error::{Alteration, CaptureError};
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use names::{Interface, InterfaceId, Names};

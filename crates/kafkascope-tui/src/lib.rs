@@ -43,6 +43,8 @@ pub struct Subject {
     pub is_transient: bool,
     /// Files that the user can't save to because they are in use.
     pub inputs: Vec<PathBuf>,
+    /// Captures and key logs may be replaced by other kinds of files.
+    pub is_forced: bool,
     /// Set if the packets are those of a proxy. Saved files are then private.
     pub proxy: Option<ProxyInfo>,
 }

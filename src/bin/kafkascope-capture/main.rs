@@ -23,7 +23,7 @@ use kafkascope_base::quantity::duration;
 
 /// Capture packets from an interface and write them to standard output as pcapng
 #[derive(Debug, Parser)]
-#[command(name = "kafkascope-capture", version, max_term_width = 120)]
+#[command(name = "kafkascope-capture", bin_name = "kafkascope-capture", version, max_term_width = 120)]
 #[cfg_attr(not(all(feature = "live", libpcap)), allow(dead_code, reason = "without libpcap nothing is captured"))]
 struct Options {
     /// Interface to capture from, or `any`

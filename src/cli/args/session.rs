@@ -58,11 +58,12 @@ pub(crate) struct SessionArgs {
     pub(crate) write: Option<PathBuf>,
     /// Start a new file each time SIZE is reached: 100M, 2G
     ///
-    /// The files are called `FILE_00001`, `FILE_00002` and so on, with the number before the extension.
+    /// The files are called `FILE_00001`, `FILE_00002` and so on, with the number before the extension. After a
+    /// restart, the numbers continue.
     #[arg(long, value_name = "SIZE", value_parser = size, requires = "write", allow_negative_numbers = true,
           help_heading = RECORDING)]
     pub(crate) ring_size: Option<u64>,
-    /// Keep only the newest N of these files
+    /// Keep only the newest N of these files, counting earlier runs
     #[arg(long, value_name = "N", allow_negative_numbers = true, requires = "ring_size", help_heading = RECORDING,
           value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) ring_files: Option<u32>,
@@ -77,9 +78,6 @@ pub(crate) struct SessionArgs {
     #[arg(long, value_name = "N", default_value_t = 10, allow_negative_numbers = true, requires = "keep_on",
           value_parser = clap::value_parser!(u32).range(1..), help_heading = RECORDING)]
     pub(crate) keep_max: u32,
-    /// Overwrite existing files
-    #[arg(long, requires = "write", help_heading = RECORDING)]
-    pub(crate) force: bool,
     /// Stop after N packets
     #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = LIMITS,
           value_parser = clap::value_parser!(u64).range(1..))]

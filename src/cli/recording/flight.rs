@@ -2,16 +2,16 @@
 
 use std::io::{self, ErrorKind, Write};
 use std::ops::RangeInclusive;
+use std::panic;
 use std::path::{Path, PathBuf};
 use std::thread::{Scope, ScopedJoinHandle};
-use std::{fs, panic};
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_findings::Severity;
 use kafkascope_io::live::Keeper;
-use kafkascope_io::os::process;
+use kafkascope_io::os::{files, process};
 use kafkascope_report::findings::{Alert, QUIET, Round};
 
 use super::incident::{Incident, is_new};
@@ -103,15 +103,9 @@ impl<'scope, 'env> Flight<'scope, 'env> {
     fn create_folder(&self, round: &Round<'_>, finding: &str) -> io::Result<PathBuf> {
         let mut name = self.path.file_stem().unwrap_or_default().to_owned();
         name.push(format!("_{}_{finding}", self.reporter.time(round.now).replace(':', "")));
-        let mut builder = fs::DirBuilder::new();
-        builder.recursive(false);
-        #[cfg(unix)]
-        if self.reporter.readers == kafkascope_io::os::files::Readers::Owner {
-            std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-        }
         let (mut folder, mut number) = (self.path.with_file_name(&name), 1);
         loop {
-            match builder.create(&folder) {
+            match files::create_private_folder(&folder) {
                 Ok(()) => return Ok(folder),
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
                 Err(error) => {

@@ -11,7 +11,7 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_findings::Thresholds;
 use kafkascope_io::live::Kept;
-use kafkascope_io::os::files::{Output, Readers};
+use kafkascope_io::os::files::{Output, Readers, Replace};
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions};
 use kafkascope_report::format::FormatOptions;
@@ -32,7 +32,6 @@ pub(super) struct Reporter<'r> {
     keys: KeyLog,
     thresholds: &'r Thresholds,
     options: FormatOptions<'static>,
-    pub(super) readers: Readers,
 }
 
 impl<'r> Reporter<'r> {
@@ -40,10 +39,9 @@ impl<'r> Reporter<'r> {
         live: &CaptureInput<'static>,
         thresholds: &'r Thresholds,
         options: &FormatOptions<'static>,
-        readers: Readers,
     ) -> Self {
         let options = FormatOptions::plain(options.decoding, options.zone.clone());
-        Self { conversation: live.options.clone(), keys: live.keys.clone(), thresholds, options, readers }
+        Self { conversation: live.options.clone(), keys: live.keys.clone(), thresholds, options }
     }
 
     pub(super) fn time(&self, time: Time) -> String {
@@ -53,7 +51,7 @@ impl<'r> Reporter<'r> {
     /// Writes what is known at once, in case the program or the disk doesn't last.
     pub(super) fn write_findings(&self, incident: &Incident) -> io::Result<()> {
         let text = format!("{}\nThe incident wasn't over when this was written.\n", self.findings(incident));
-        self.save(&incident.folder.join(REPORT), &text)
+        save(&incident.folder.join(REPORT), &text)
     }
 
     /// Replaces that with the whole report. The files may be too short to have the names of their topics.
@@ -62,7 +60,7 @@ impl<'r> Reporter<'r> {
         topic_sources::give(&mut names, &pairs);
         let mut command = "kafkascope check".to_owned();
         if !pairs.is_empty() {
-            self.save(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
+            save(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
             command.extend([" --topics ", TOPICS]);
         }
         let extension = kept.files.first().and_then(|path| path.extension());
@@ -71,7 +69,7 @@ impl<'r> Reporter<'r> {
         let examined =
             examined.unwrap_or_else(|error| format!("They can't be read: {}\n", sanitize(&error.to_string())));
         let text = format!("{}\n--- In the kept files ({command} {pattern}) ---\n{examined}", self.findings(incident));
-        self.save(&incident.folder.join(REPORT), &text)
+        save(&incident.folder.join(REPORT), &text)
     }
 
     fn findings(&self, incident: &Incident) -> String {
@@ -128,11 +126,11 @@ impl<'r> Reporter<'r> {
         findings::write(Input::Captures(Box::new(input)), &check, &self.options, &mut text)?;
         Ok(String::from_utf8(text)?)
     }
+}
 
-    /// If this fails, an earlier version stays.
-    fn save(&self, path: &Path, text: &str) -> io::Result<()> {
-        let mut output = Output::create_for(self.readers, path, true)?;
-        output.write_all(text.as_bytes())?;
-        output.publish()
-    }
+/// If this fails, an earlier version stays.
+fn save(path: &Path, text: &str) -> io::Result<()> {
+    let mut output = Output::create_for(Readers::Owner, path, Replace::Name)?;
+    output.write_all(text.as_bytes())?;
+    output.publish()
 }

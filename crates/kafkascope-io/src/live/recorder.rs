@@ -1,6 +1,7 @@
 //! Saves live packets to files.
 
 mod keeper;
+mod numbering;
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -11,8 +12,9 @@ use kafkascope_traffic::capture::ByteOrder;
 
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
+use self::numbering::{Earlier, number_of, numbered};
 use super::lock;
-use crate::os::files::{Output, Readers};
+use crate::os::files::{Lock, Output, Readers, Replace, folder_of};
 
 /// Writes a live capture to a file or a ring of files.
 ///
@@ -25,14 +27,15 @@ pub struct Recorder(Arc<Mutex<Writer>>);
 struct Writer {
     path: PathBuf,
     ring: Option<Ring>,
-    overwrite: bool,
     readers: Readers,
     /// None after a failure.
     file: Option<Output>,
-    /// The files of the ring that still exist, oldest first; the last one is being written.
-    files: VecDeque<PathBuf>,
-    /// Files created so far.
-    file_count: u64,
+    lock: Option<Lock>,
+    /// The numbers of the ring's files, oldest first; the last one is being written.
+    files: VecDeque<u64>,
+    /// Those of this run's first file, and of the current one.
+    first_number: u64,
+    number: u64,
     /// Size of the current file.
     written: u64,
     /// The current file contains a packet.
@@ -85,25 +88,33 @@ const PREAMBLE_LIMIT: usize = 1 << 20;
 const BLOCK_LIMIT: usize = 128 << 20;
 
 impl Recorder {
-    /// Creates the file, or the first one of a ring.
+    /// Creates a file that only its owner can read. A ring continues after its highest file, and overwrites nothing.
     ///
     /// # Errors
-    /// When it exists already and `overwrite` isn't set, or can't be created.
+    /// When a single file exists already and `overwrite` isn't set, the ring is in use, or nothing can be created.
     pub fn create(path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
-        Self::create_for(Readers::Usual, path, ring, overwrite)
+        Self::create_for(Readers::Owner, path, ring, overwrite)
     }
 
     /// As [`Recorder::create`], for files with these readers.
     pub fn create_for(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
-        let first = if ring.is_some() { numbered(path, 1) } else { path.to_owned() };
-        let writer = Writer {
-            file: Some(create(readers, &first, overwrite)?),
+        let mut earlier = ring.map(|_| Earlier::find(path)).transpose()?;
+        let number = earlier.as_ref().map_or(0, Earlier::highest) + 1;
+        let (file, lock) = match ring {
+            Some(_) => create(readers, &numbered(path, number), Replace::Nothing)?,
+            None => create_single(readers, path, overwrite)?,
+        };
+        earlier.iter_mut().for_each(Earlier::remove_empty);
+        let counted = earlier.filter(|_| ring.is_some_and(|ring| ring.files.is_some()));
+        let mut writer = Writer {
+            file: Some(file),
+            lock,
             path: path.to_owned(),
             ring,
-            overwrite,
             readers,
-            files: VecDeque::from([first]),
-            file_count: 1,
+            files: counted.as_ref().map(Earlier::captures).unwrap_or_default(),
+            first_number: number,
+            number,
             written: 0,
             has_packets: false,
             is_sealed: false,
@@ -112,19 +123,24 @@ impl Recorder {
             preamble: Vec::new(),
             pending: Vec::new(),
         };
+        writer.add_to_ring();
         Ok(Self(Arc::new(Mutex::new(writer))))
+    }
+
+    /// The file after which a ring would continue.
+    ///
+    /// # Errors
+    /// When the ring is in use.
+    pub fn last_of_ring(path: &Path) -> io::Result<Option<PathBuf>> {
+        let earlier = Earlier::find(path)?;
+        Ok(Some(earlier.highest()).filter(|number| *number > 0).map(|number| numbered(path, number)))
     }
 
     /// Whether a recording to `path` may create or overwrite `other`.
     pub fn may_write(path: &Path, is_ring: bool, other: &Path) -> bool {
-        let folder = |path: &Path| {
-            let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-            std::fs::canonicalize(folder).unwrap_or_else(|_| folder.to_owned())
-        };
-        let stem = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let number = || stem(other).strip_prefix(&format!("{}_", stem(path)))?.parse().ok();
-        let written = if is_ring { number().map(|number| numbered(path, number)) } else { Some(path.to_owned()) };
-        written.is_some_and(|written| written.file_name() == other.file_name()) && folder(path) == folder(other)
+        let folder = |path| std::fs::canonicalize(folder_of(path)).unwrap_or_else(|_| folder_of(path).to_owned());
+        let has_name = if is_ring { number_of(path, other).is_some() } else { path.file_name() == other.file_name() };
+        has_name && folder(path) == folder(other)
     }
 
     /// Writes complete blocks and keeps the rest for later.
@@ -146,6 +162,7 @@ impl Recorder {
     pub(super) fn finish(&mut self) -> io::Result<()> {
         let mut writer = lock(&self.0);
         writer.pending.clear();
+        writer.lock = None;
         writer.file.as_mut().map_or(Ok(()), Output::flush)
     }
 }
@@ -237,26 +254,41 @@ impl Writer {
         self.has_packets && self.ring.is_some_and(|ring| self.written.saturating_add(more) > ring.size)
     }
 
-    fn begin_next(&mut self) -> io::Result<()> {
-        self.file_count += 1;
-        let path = numbered(&self.path, self.file_count);
-        self.file = Some(create(self.readers, &path, self.overwrite)?);
-        self.files.push_back(path.clone());
-        if let Some(max_files) = self.ring.and_then(|ring| ring.files) {
-            while self.files.len() > max_files.max(1) as usize {
-                if let Some(oldest) = self.files.pop_front() {
-                    // Someone else may have removed it.
-                    let _ = std::fs::remove_file(oldest);
-                }
-            }
+    /// Counts the current file, and deletes those that it pushes out.
+    fn add_to_ring(&mut self) {
+        self.files.push_back(self.number);
+        let Some(max_files) = self.ring.and_then(|ring| ring.files) else { return };
+        for oldest in self.files.drain(..self.files.len().saturating_sub(max_files.max(1) as usize)) {
+            // Someone else may have removed it.
+            let _ = std::fs::remove_file(numbered(&self.path, oldest));
         }
+    }
+
+    fn path_of(&self, number: u64) -> PathBuf {
+        if self.ring.is_none() && number == self.first_number {
+            self.path.clone()
+        } else {
+            numbered(&self.path, number)
+        }
+    }
+
+    fn begin_next(&mut self) -> io::Result<()> {
+        self.number += 1;
+        // A name that was taken in the meantime must not end a recording of hours.
+        while self.path_of(self.number).symlink_metadata().is_ok() {
+            self.number += 1;
+        }
+        let path = self.path_of(self.number);
+        let (file, lock) = create(self.readers, &path, Replace::Nothing)?;
+        (self.file, self.lock) = (Some(file), lock);
+        self.add_to_ring();
         (self.written, self.has_packets, self.is_sealed) = (0, false, false);
         if let Err(error) = self.write(&self.preamble.clone(), &[]) {
             // Without its header, it would be no capture.
             let _ = std::fs::remove_file(path);
             return Err(error);
         }
-        self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.file_count))
+        self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }
 
     /// Writes blocks that end at these positions.
@@ -275,7 +307,7 @@ impl Writer {
 
     fn truncate(&self, ends: &[usize]) -> io::Result<()> {
         // Opening a pipe would wait for its reader.
-        let Some(path) = self.files.back().filter(|path| path.is_file()) else { return Ok(()) };
+        let Some(path) = Some(self.path_of(self.number)).filter(|path| path.is_file()) else { return Ok(()) };
         let file = std::fs::OpenOptions::new().write(true).open(path)?;
         let length = file.metadata()?.len();
         let mut ends = [0].iter().chain(ends).map(|end| self.written + *end as u64);
@@ -298,23 +330,19 @@ fn format(bytes: &[u8]) -> Option<Format> {
     })
 }
 
-fn create(readers: Readers, path: &Path, overwrite: bool) -> io::Result<Output> {
-    let created = Output::create_for(readers, path, overwrite).and_then(|mut file| file.publish().map(|()| file));
+fn create(readers: Readers, path: &Path, replace: Replace) -> io::Result<(Output, Option<Lock>)> {
+    let mut file = Output::create_for(readers, path, replace)?;
+    let lock = file.lock();
+    file.publish()?;
+    Ok((file, lock))
+}
+
+fn create_single(readers: Readers, path: &Path, overwrite: bool) -> io::Result<(Output, Option<Lock>)> {
+    let created = create(readers, path, if overwrite { Replace::Anything } else { Replace::Nothing });
     created.map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => {
             io::Error::new(error.kind(), format!("{} exists already; --force overwrites it", path.display()))
         }
         _ => error,
     })
-}
-
-/// Inserts a number into a file name: `shop.pcapng` becomes `shop_00007.pcapng`.
-fn numbered(path: &Path, number: u64) -> PathBuf {
-    let mut name = path.file_stem().unwrap_or_default().to_owned();
-    name.push(format!("_{number:05}"));
-    if let Some(extension) = path.extension() {
-        name.push(".");
-        name.push(extension);
-    }
-    path.with_file_name(name)
 }

@@ -134,6 +134,63 @@ fn ring_buffer_removes_oldest_files() {
     assert_eq!(packets(&fs::read(folder.path().join("ring_00020")).unwrap()), [(19, 500)]);
 }
 
+fn names(folder: &Path) -> Vec<String> {
+    let mut names: Vec<_> =
+        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    names
+}
+
+const THREE_FILES: Option<Ring> = Some(Ring { size: 1000, files: Some(3) });
+
+#[test]
+fn ring_continues_and_counts_earlier_files() {
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["a_00007.pcap", "a_99999.pcap", "a_100000.pcap"] {
+        fs::write(folder.path().join(name), pcap_of(&[9])).unwrap();
+    }
+    let path = folder.path().join("a.pcap");
+    // Starts that record nothing take one place together.
+    for bytes in [Vec::new(), pcap_of(&[]), Vec::new(), pcap_of(&[500])] {
+        record(&path, THREE_FILES, &bytes, 300);
+    }
+    assert_eq!(names(folder.path()), ["a_100000.pcap", "a_100004.pcap", "a_99999.pcap"]);
+    Recorder::create(&path, THREE_FILES, true).unwrap().take(&pcap_of(&[500; 2])).unwrap();
+    assert_eq!(names(folder.path()), ["a_100004.pcap", "a_100005.pcap", "a_100006.pcap"]);
+    record(&path, Some(Ring { size: 1000, files: None }), &pcap_of(&[500]), 300);
+    assert_eq!(names(folder.path()).len(), 4);
+}
+
+#[test]
+fn ring_leaves_other_files_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["a.pcap", "a_1.pcap", "a_00001.pcapng", "a_b_00001.pcap", "a_20261129.pcap", "a_00001.pcap.gz"] {
+        fs::write(folder.path().join(name), pcap_of(&[9])).unwrap();
+    }
+    fs::create_dir(folder.path().join("a_00001.pcap")).unwrap();
+    fs::write(folder.path().join("a_00002.pcap"), "notes").unwrap();
+    let mut expected = names(folder.path());
+    let mut recorder = Recorder::create(&folder.path().join("a.pcap"), THREE_FILES, false).unwrap();
+    fs::write(folder.path().join("a_00004.pcap"), "late").unwrap();
+    recorder.take(&pcap_of(&[500; 6])).unwrap();
+    expected.extend([4, 7, 8, 9].map(|number| format!("a_0000{number}.pcap")));
+    expected.sort();
+    assert_eq!(names(folder.path()), expected);
+}
+
+#[cfg(unix)]
+#[test]
+fn ring_has_one_recorder_at_a_time() {
+    let folder = tempfile::tempdir().unwrap();
+    let create = || Recorder::create(&folder.path().join("a"), THREE_FILES, true);
+    let mut first = create().unwrap();
+    first.take(&pcap_of(&[500; 4])).unwrap();
+    assert!(create().unwrap_err().to_string().starts_with("another process is recording to "));
+    assert_eq!(names(folder.path()), ["a_00002", "a_00003", "a_00004"]);
+    drop(first);
+    create().unwrap();
+}
+
 #[test]
 fn ring_buffer_supports_several_sections() {
     let mut bytes = pcapng_of(&[100, 100]).0;

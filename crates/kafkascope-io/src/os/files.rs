@@ -4,13 +4,15 @@ use std::fmt;
 use std::fs::{self, OpenOptions};
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use same_file::Handle;
 use tempfile::TempPath;
 
+pub(crate) use self::content::Content;
 use crate::os::{progress, signals};
 
+mod content;
 #[cfg(test)]
 mod tests;
 
@@ -51,14 +53,118 @@ pub enum Readers {
     /// Those of the file that it replaces, or as the umask says.
     #[default]
     Usual,
-    /// On Unix only the user, even if it replaces a file.
+    /// On Unix only the user, even if it replaces a file. Under sudo, that is the caller.
     Owner,
+}
+
+/// What a file that is written may replace.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Replace {
+    Nothing,
+    /// Any file but a capture or a key log, which can't be made again.
+    #[default]
+    Results,
+    /// Captures, too.
+    Captures,
+    Anything,
+    /// Whatever has the name. A link isn't followed, because the folder may belong to another user.
+    Name,
+}
+
+impl Replace {
+    /// For a file that the user has named.
+    pub fn new(is_capture: bool, is_forced: bool) -> Self {
+        match (is_forced, is_capture) {
+            (true, _) => Self::Anything,
+            (false, true) => Self::Captures,
+            (false, false) => Self::Results,
+        }
+    }
+
+    /// Tells ahead of writing whether a file is protected by its content.
+    ///
+    /// # Errors
+    /// If it is.
+    pub fn check(self, path: &Path) -> io::Result<()> {
+        self.check_content(path).map_err(|error| cannot_write(Some(path), &error))
+    }
+
+    fn check_content(self, path: &Path) -> io::Result<()> {
+        let Some(why) = self.objection(path) else { return Ok(()) };
+        Err(io::Error::other(format!("it {why}; choose another name, or replace it with --force")))
+    }
+
+    /// Why the content of a file protects it: "is a capture".
+    pub fn objection(self, path: &Path) -> Option<&'static str> {
+        if !matches!(self, Self::Results | Self::Captures) || is_descriptor(path) {
+            return None;
+        }
+        match Content::of(path) {
+            Content::Capture if self == Self::Results => Some("is a capture"),
+            Content::KeyLog => Some("is a TLS key log"),
+            // If it can't be written either, --force is no help.
+            Content::Unknown if OpenOptions::new().write(true).open(path).is_ok() => {
+                Some("may contain a capture (it is an archive, or unreadable)")
+            }
+            _ => None,
+        }
+    }
 }
 
 struct Unpublished {
     file: TempPath,
+    handle: Arc<fs::File>,
     target: PathBuf,
-    may_replace: bool,
+    replace: Replace,
+}
+
+/// Tells other processes that a file is being written. The system releases it however the process ends.
+#[derive(Debug)]
+pub(crate) struct Lock(Arc<fs::File>);
+
+impl Lock {
+    pub(crate) fn is_held(path: &Path) -> bool {
+        let is_held = |file: fs::File| matches!(file.try_lock_shared(), Err(fs::TryLockError::WouldBlock));
+        path.is_file() && fs::File::open(path).is_ok_and(is_held)
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Closing isn't enough while a child that is being started has a copy of the descriptor.
+        let _ = self.0.unlock();
+    }
+}
+
+/// Creates a folder for [`Readers::Owner`].
+///
+/// # Errors
+/// When it exists, or can't be created.
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{DirBuilderExt, lchown};
+        fs::DirBuilder::new().mode(0o700).create(path)?;
+        if let Some((user, group)) = sudo_caller() {
+            // Some file systems have no owners.
+            let _ = lchown(path, Some(user), group);
+        }
+        Ok(())
+    }
+    #[cfg(not(unix))]
+    fs::create_dir(path)
+}
+
+/// The user who has become root with sudo, and their group.
+#[cfg(unix)]
+fn sudo_caller() -> Option<(u32, Option<u32>)> {
+    let number = |name: &str| std::env::var(name).ok()?.parse().ok();
+    nix::unistd::geteuid().is_root().then_some((number("SUDO_UID")?, number("SUDO_GID")))
+}
+
+/// The folder that a file is in.
+pub(crate) fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Temporary names of outputs. Stale entries do no harm: the names are random.
@@ -95,50 +201,53 @@ impl Output {
         Ok(Self { writer, path: None, unpublished: None, is_terminal })
     }
 
-    /// Opens a path for writing. `may_replace` allows replacing an existing file, which keeps its permissions.
+    /// Opens a path for writing. A file that is replaced keeps its permissions.
     ///
     /// Pipes and devices are written to directly.
     ///
     /// # Errors
     /// When nothing can be written there.
-    pub fn create(path: &Path, may_replace: bool) -> io::Result<Self> {
-        Self::create_for(Readers::Usual, path, may_replace)
+    pub fn create(path: &Path, replace: Replace) -> io::Result<Self> {
+        Self::create_for(Readers::Usual, path, replace)
     }
 
     /// As [`Output::create`], for a file with these readers.
     ///
     /// # Errors
     /// When nothing can be written there.
-    pub fn create_for(readers: Readers, path: &Path, may_replace: bool) -> io::Result<Self> {
-        Self::open(readers, path, may_replace).map_err(|error| cannot_write(Some(path), &error))
+    pub fn create_for(readers: Readers, path: &Path, replace: Replace) -> io::Result<Self> {
+        Self::open(readers, path, replace).map_err(|error| cannot_write(Some(path), &error))
     }
 
-    fn open(readers: Readers, path: &Path, may_replace: bool) -> io::Result<Self> {
-        let output = |file: fs::File, unpublished| {
+    fn open(readers: Readers, path: &Path, replace: Replace) -> io::Result<Self> {
+        let output = |file: Arc<fs::File>, unpublished| {
             let is_terminal = file.is_terminal();
             let writer: Box<dyn Write + Send> =
                 if is_terminal { Box::new(file) } else { Box::new(BufWriter::with_capacity(BUFFER, file)) };
             Self { writer, path: Some(path.to_owned()), unpublished, is_terminal }
         };
         let existing = match fs::metadata(path) {
+            _ if replace == Replace::Name => None,
             Ok(about) if about.is_file() && !is_descriptor(path) => Some(about),
-            Ok(_) => return Ok(output(OpenOptions::new().append(true).open(path)?, None)),
+            // Windows would only say that access is denied.
+            Ok(about) if about.is_dir() => return Err(io::ErrorKind::IsADirectory.into()),
+            Ok(_) => return Ok(output(OpenOptions::new().append(true).open(path)?.into(), None)),
             // The link itself would be replaced.
             Err(_) if path.is_symlink() => return Err(io::Error::other("it links to a missing file")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(error),
         };
         let target = match &existing {
-            Some(_) if !may_replace => return Err(io::ErrorKind::AlreadyExists.into()),
+            Some(_) if replace == Replace::Nothing => return Err(io::ErrorKind::AlreadyExists.into()),
             Some(_) => {
                 // A write-protected file isn't replaced either.
                 OpenOptions::new().write(true).open(path)?;
+                replace.check_content(path)?;
                 fs::canonicalize(path)?
             }
             // Without a slash at the end, which would only fail later.
             None => path.components().collect(),
         };
-        let folder = target.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let mut builder = tempfile::Builder::new();
         builder.prefix(".kafkascope-");
         // The umask applies, as to any new file.
@@ -150,7 +259,7 @@ impl Output {
         }));
         // Locked, so that a signal can't end the process between the two steps.
         let mut names = temporary();
-        let (file, temporary_path) = builder.tempfile_in(folder)?.into_parts();
+        let (file, temporary_path) = builder.tempfile_in(folder_of(&target))?.into_parts();
         names.push(temporary_path.to_path_buf());
         drop(names);
         if let Some(about) = existing.filter(|_| readers == Readers::Usual) {
@@ -162,7 +271,19 @@ impl Output {
             };
             file.set_permissions(about.permissions())?;
         }
-        Ok(output(file, Some(Unpublished { file: temporary_path, target, may_replace })))
+        #[cfg(unix)]
+        if let Some((user, group)) = sudo_caller().filter(|_| readers == Readers::Owner) {
+            // Some file systems have no owners.
+            let _ = std::os::unix::fs::fchown(&file, Some(user), group);
+        }
+        let handle = Arc::new(file);
+        Ok(output(Arc::clone(&handle), Some(Unpublished { file: temporary_path, handle, target, replace })))
+    }
+
+    /// Locks a file before it is published, if its file system can. On Windows, a lock would keep readers out.
+    pub(crate) fn lock(&self) -> Option<Lock> {
+        let handle = &self.unpublished.as_ref()?.handle;
+        (cfg!(unix) && handle.try_lock().is_ok()).then(|| Lock(Arc::clone(handle)))
     }
 
     /// Flushes the output and gives the file its name. Output that others read while it grows is published early, and
@@ -172,8 +293,11 @@ impl Output {
     /// When writing fails, or when another file took the name and must not be replaced.
     pub fn publish(&mut self) -> io::Result<()> {
         self.flush()?;
-        let Some(Unpublished { file, target, may_replace }) = self.unpublished.take() else { return Ok(()) };
-        let published = if may_replace { file.persist(&target) } else { file.persist_noclobber(&target) };
+        let Some(Unpublished { file, target, replace, .. }) = self.unpublished.take() else { return Ok(()) };
+        // A capture may have got the name in the meantime.
+        replace.check(&target)?;
+        let published =
+            if replace == Replace::Nothing { file.persist_noclobber(&target) } else { file.persist(&target) };
         published.map_err(|error| cannot_write(self.path.as_deref(), &error.error))
     }
 }

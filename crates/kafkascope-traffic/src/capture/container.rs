@@ -74,7 +74,7 @@ fn after_skippable(rest: &[u8]) -> Option<&[u8]> {
 ///
 /// # Errors
 /// When the first bytes can't be read.
-pub(crate) fn unpacked(reader: Input) -> io::Result<(Input, bool)> {
+pub fn unpacked(reader: Input) -> io::Result<(Input, bool)> {
     let (mut reader, mut found) = (reader, false);
     for _ in 0..MAX_DEPTH {
         let (start, whole) = peeked(reader)?;

@@ -2,7 +2,7 @@
 
 use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
-use kafkascope_io::os::files::Readers;
+use kafkascope_io::os::files::{Readers, Replace};
 use kafkascope_io::slice::Level;
 use kafkascope_report::ndjson::NdjsonWriter;
 use kafkascope_report::tables::TableFormat;
@@ -116,8 +116,9 @@ impl App<'_, '_> {
 
     /// The file with the name that the user has entered.
     pub(super) fn target(&self, name: &str) -> Result<Target, String> {
-        let mut target = Target::new(name, &self.subject.inputs)?;
-        if self.subject.proxy.is_some() {
+        let is_capture = matches!(self.export.pending, Some(Pending::Messages(_, SaveFormat::Pcapng(_))));
+        let mut target = Target::new(name, &self.subject.inputs, Replace::new(is_capture, self.subject.is_forced))?;
+        if is_capture || self.subject.proxy.is_some() {
             target.readers = Readers::Owner;
         }
         Ok(target)

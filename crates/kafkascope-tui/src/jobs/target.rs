@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use kafkascope_base::text::sanitize;
-use kafkascope_io::os::files::{Output, Readers, find_same};
+use kafkascope_io::os::files::{Output, Readers, Replace, find_same};
 
 /// A file to save to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,6 +17,7 @@ pub(crate) struct Target {
     /// The file exists and will be replaced.
     pub(crate) exists: bool,
     pub(crate) readers: Readers,
+    replace: Replace,
 }
 
 impl Target {
@@ -24,7 +25,7 @@ impl Target {
     ///
     /// # Errors
     /// Why the file can't be written, as a sentence.
-    pub(crate) fn new(text: &str, inputs: &[PathBuf]) -> Result<Self, String> {
+    pub(crate) fn new(text: &str, inputs: &[PathBuf], replace: Replace) -> Result<Self, String> {
         if text.is_empty() {
             return Err("not saved: no file name".to_owned());
         }
@@ -42,12 +43,16 @@ impl Target {
             }
             outcome => outcome.is_ok(),
         };
-        Ok(Self { path, shown, exists, readers: Readers::Usual })
+        if let Some(why) = replace.objection(&path) {
+            return Err(format!("{shown} {why}; choose another name"));
+        }
+        let replace = if exists { replace } else { Replace::Nothing };
+        Ok(Self { path, shown, exists, readers: Readers::Usual, replace })
     }
 
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
     pub(crate) fn create(&self) -> Result<Output, String> {
-        Output::create_for(self.readers, &self.path, self.exists).map_err(|error| sentence(&error))
+        Output::create_for(self.readers, &self.path, self.replace).map_err(|error| sentence(&error))
     }
 
     /// Writes the whole file.

@@ -3,6 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_io::os::files::Replace;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
 use kafkascope_protocol::protocol::{Catalog, Side, Type};
 use kafkascope_report::message::decoded::DecodedMessage;
@@ -106,10 +107,31 @@ fn saves_fields_and_asks_before_replacing_files() {
 }
 
 #[test]
+fn only_a_capture_replaces_a_capture() {
+    let folder = tempfile::tempdir().unwrap();
+    let (path, before) = (folder.path().join("keep"), fs::read(capture("tour.pcapng")).unwrap());
+    fs::write(&path, &before).unwrap();
+    with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
+        for keys in ["c H", "s m n"] {
+            ui.press(keys);
+            ui.enter_file_name(&path);
+            assert!(ui.notice().ends_with("keep is a capture; choose another name"), "{}", ui.notice());
+        }
+        assert!(fs::read(&path).unwrap() == before);
+        ui.press("s m p");
+        ui.enter_file_name(&path);
+        ui.press("y");
+        assert!(ui.notice().starts_with("saved 1 message"), "{}", ui.notice());
+    });
+    #[cfg(unix)]
+    assert_eq!(std::os::unix::fs::MetadataExt::mode(&path.metadata().unwrap()) & 0o777, 0o600);
+}
+
+#[test]
 fn never_replaces_files_without_asking() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("x");
-    let target = Target::new(path.to_str().unwrap(), &[]).unwrap();
+    let target = Target::new(path.to_str().unwrap(), &[], Replace::Anything).unwrap();
     fs::write(&path, "theirs").unwrap();
     let error = target.write(b"ours").unwrap_err();
     assert!(error.contains("choose another name"), "{error}");

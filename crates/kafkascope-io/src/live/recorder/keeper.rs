@@ -35,12 +35,15 @@ pub(super) struct Keeping {
 
 impl Keeper {
     /// Keeps the files with packets from a time on, and those that follow until [`Keeper::release`]. Further calls before
-    /// that add earlier files to the same folder.
+    /// that add earlier files to the same folder. Those of earlier runs aren't kept: the gap would look like an outage.
     ///
     /// # Errors
     /// When a file can neither be linked nor moved.
     pub fn keep(&self, folder: &Path, from: Time) -> io::Result<()> {
-        let Writer { files, file_count, ring, keeping, .. } = &mut *lock(&self.0);
+        let writer = &mut *lock(&self.0);
+        let own = writer.files.iter().filter(|number| **number >= writer.first_number);
+        let files: Vec<_> = own.map(|number| (*number, writer.path_of(*number))).collect();
+        let Writer { number: current, ring, keeping, .. } = writer;
         let room = ring.and_then(|ring| ring.files).unwrap_or(u32::MAX);
         let keeping = keeping.get_or_insert_with(|| Keeping {
             folder: folder.to_owned(),
@@ -48,9 +51,9 @@ impl Keeper {
             room,
             is_cut: false,
         });
-        let newest = keeping.files.last_key_value().map_or(*file_count, |(number, _)| *number);
-        for (number, path) in (1..=*file_count).rev().zip(files.iter().rev()).filter(|(number, _)| *number <= newest) {
-            keeping.add(path, number)?;
+        let newest = keeping.files.last_key_value().map_or(*current, |(number, _)| *number);
+        for (number, path) in files.into_iter().rev().filter(|(number, _)| *number <= newest) {
+            keeping.add(&path, number)?;
             if keeping.files.get(&number).and_then(|kept| first_time(kept)).is_some_and(|first| first <= from) {
                 break;
             }
@@ -62,7 +65,7 @@ impl Keeper {
     pub fn release(&self) -> Kept {
         let mut writer = lock(&self.0);
         let Some(Keeping { files, is_cut, .. }) = writer.keeping.take() else { return Kept::default() };
-        writer.is_sealed |= files.contains_key(&writer.file_count);
+        writer.is_sealed |= files.contains_key(&writer.number);
         Kept { files: files.into_values().collect(), is_cut }
     }
 }
