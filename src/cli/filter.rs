@@ -1,7 +1,7 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::filter::{FIELDS, Filter, Source};
+use kafkascope_analysis::filter::{FIELDS, Filter, Source, WIRESHARK_FIELDS};
 use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
@@ -70,7 +70,9 @@ Examples:
   client_id=\"billing-*\"
   records.headers.trace-id=4bf92f35 not replicated
 ";
-    fields.join("\n") + "\n\n" + more
+    let foreign: Vec<&str> = WIRESHARK_FIELDS.iter().map(|field| field.name).collect();
+    let foreign: Vec<String> = foreign.chunks(4).map(|names| names.join(" ")).collect();
+    format!("{}\n\nAs in Wireshark:\n  {}\n\n{more}", fields.join("\n"), foreign.join("\n  "))
 }
 
 /// How a format differs from others.

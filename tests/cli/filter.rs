@@ -256,3 +256,31 @@ fn files_pipes_and_slices_agree_across_midnight() {
         assert_eq!(count(run(&["export", "-"], run(&["slice", file], Vec::new()))), expected, "{range}");
     }
 }
+
+#[test]
+fn wiresharks_fields_are_about_one_message() {
+    let file = capture("44-java-txn.pcap");
+    let list = |filter| stdout(&["list", "-f", filter, &file]);
+    for (theirs, ours) in [
+        ("kafka.request_key == 0", "Produce request"),
+        ("kafka.response_key != 0", "response not Produce"),
+        ("kafka.len in {0..60}", "size <= 64"),
+        ("tcp.dstport == 9092 && ip.src == 127.0.0.0/8", "request broker = :9092"),
+        ("tcp.stream == 0", "connection = 1"),
+        ("kafka.required_acks", "acks request"),
+        ("kafka.message_key matches \"^KEY-3$\"", "records.key = key-3"),
+    ] {
+        assert!(list(ours).lines().count() > 1, "{ours}");
+        assert_eq!(list(theirs), list(ours), "{theirs}");
+    }
+}
+
+#[test]
+fn searches_in_bytes_skip_secrets() {
+    let file = capture("44-java-sasl-plain.pcap");
+    let count = |filter, option| messages(&["export", option, "-f", filter, &file]).len();
+    assert!(count("SaslAuthenticate frame contains \"alice\"", "-q") > 0);
+    for filter in [r#"frame contains "alice-secret""#, r#"tcp contains "alice\0a""#, r#"kafka matches "alice\\x00.""#] {
+        assert_eq!((count(filter, "-q"), count(filter, "--show-secrets") > 0), (0, true), "{filter}");
+    }
+}

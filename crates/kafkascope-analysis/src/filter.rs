@@ -22,6 +22,7 @@ mod rows;
 mod time;
 mod topic;
 mod value;
+mod wireshark;
 mod words;
 
 pub(crate) use connections::ConnectionConditions;
@@ -38,6 +39,7 @@ pub use rows::{RowBits, RowFilter, RowValues};
 pub use time::TimeRange;
 pub(crate) use topic::Topic;
 pub use value::{Pattern, Value};
+pub use wireshark::{WIRESHARK_FIELDS, WiresharkField};
 
 use kafkascope_protocol::protocol::Catalog;
 
@@ -59,8 +61,8 @@ pub struct Filter {
     binding: Binding,
     /// Words that are searched for as text, although something else may have been meant.
     searched: Vec<String>,
-    /// A condition is on `key`: see [`KEY_HINT`].
-    has_key: bool,
+    /// About fields that may not mean what was expected.
+    notes: Vec<String>,
     /// Time zone of times of day.
     zone: Zone,
 }
@@ -126,11 +128,11 @@ impl Filter {
     /// or about the metadata log.
     pub(crate) fn accepts_place(&self, topic: &[u8], partition: Option<i64>) -> Option<bool> {
         let by_name = |it: &Condition| {
-            it.field == Field::Topic && !it.values.iter().any(|value| matches!(value, Value::TopicId(_)))
+            *it.field.own() == Field::Topic && !it.values.iter().any(|value| matches!(value, Value::TopicId(_)))
         };
-        let evaluated = self.bits(|it| by_name(it) || it.field == Field::Partition && partition.is_some());
+        let evaluated = self.bits(|it| by_name(it) || *it.field.own() == Field::Partition && partition.is_some());
         let met = self.bits(|it| {
-            if it.field == Field::Topic {
+            if *it.field.own() == Field::Topic {
                 it.accepts_text(topic)
             } else {
                 partition.is_some_and(|number| it.accepts_number(number))
@@ -161,12 +163,12 @@ impl Filter {
         self
     }
 
-    /// Says what may have been meant otherwise: words that became a text search without being quoted, and `key`.
+    /// Says what may have been meant otherwise: words that became a text search without being quoted, and fields
+    /// such as `key`.
     pub fn note(&self) -> Option<String> {
         let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
         let search = (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")));
-        let key = self.has_key.then(|| format!("key is the API key; {KEY_HINT}"));
-        search.into_iter().chain(key).reduce(|search, key| format!("{search}; {key}"))
+        search.into_iter().chain(self.notes.iter().cloned()).reduce(|all, note| format!("{all}; {note}"))
     }
 
     /// Whether a condition is about the keys or values of records.
@@ -192,7 +194,7 @@ impl Filter {
     }
 
     fn range(&self) -> u64 {
-        self.bits(|condition| matches!(condition.field, Field::Time | Field::Index | Field::Packet))
+        self.bits(|condition| matches!(condition.field.own(), Field::Time | Field::Index | Field::Packet))
     }
 
     /// The conditions on a field, as bits.

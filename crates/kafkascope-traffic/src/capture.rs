@@ -33,6 +33,7 @@ mod segment;
 mod segments;
 mod signals;
 mod source;
+mod stream_numbers;
 mod window;
 
 #[cfg(target_os = "linux")]
@@ -51,6 +52,7 @@ pub use segment::{PacketCounters, Segment, SkipReason};
 pub use segments::{Segments, segment};
 pub(crate) use signals::Signals;
 pub use source::{Source, Spool};
+pub use stream_numbers::StreamNumbers;
 
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,9 @@ impl<'f> ExchangeFilter<'f> {
             filter,
             unanswered: filter.conditions_on(&Field::Unanswered),
             resent: filter.conditions_on(&Field::Resent),
-            separate: filter.bits(|condition| matches!(condition.field, Field::Side | Field::Index | Field::Packet)),
+            separate: filter.bits(|condition| {
+                matches!(condition.field, Field::Side | Field::Index | Field::Packet | Field::Wireshark(_))
+            }),
             connections: ConnectionConditions::new(filter),
         }
     }

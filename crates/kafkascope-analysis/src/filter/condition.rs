@@ -24,6 +24,7 @@ impl Condition {
         };
         self.accepts(|value| match value {
             Value::Number(expected) | Value::Any(_, Some(expected)) => accepts(*expected),
+            Value::Range(low, high) => first <= *high && last >= *low,
             Value::Time(range) => range.accepts_timestamp(self.operator, first),
             _ => false,
         })

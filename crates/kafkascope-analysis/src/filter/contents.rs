@@ -172,11 +172,14 @@ impl<'m, 'p> Contents<'m, 'p> {
         let meaning = member.field().or(self.array).and_then(|field| field.meaning).filter(|_| !self.in_batch);
         // Without a key, the value of a field is the length of its array.
         let meaning = meaning.filter(|_| key.is_some() || member.field().is_none());
-        let keys = &self.keys;
+        let (keys, in_batch) = (&self.keys, self.in_batch);
         let evaluate =
             |evaluation: &mut Evaluation<'m, 'p>, number, condition: &Condition| match (&condition.field, value) {
                 (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
                     evaluation.note_any(number, member, value);
+                }
+                (Field::Wireshark(field), _) if in_batch && key.is_some_and(|key| field.is_in_batch_at(keys, key)) => {
+                    evaluation.note_plain(number, value);
                 }
                 (Field::Topic | Field::Partition, _) if let Some(place) = place => {
                     evaluation.note_in_payload(number, place, member, value);
@@ -297,7 +300,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             self.each(|evaluation, keys, number, condition| {
                 let is_named = |path: &FieldPath| path.is_end_of(keys.iter().copied().chain([key]));
                 if matches!(&condition.field, Field::Path(path) if is_named(path))
-                    || condition.field == Field::Offset && key == "offset"
+                    || *condition.field.own() == Field::Offset && key == "offset"
                 {
                     evaluation.note(number, true, |condition| condition.accepts_number(value));
                 }
@@ -310,6 +313,13 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {
+        self.each(|evaluation, keys, number, condition| {
+            if let (Field::Wireshark(field), [outer @ .., key]) = (&condition.field, keys)
+                && field.is_in_batch_at(outer, key)
+            {
+                evaluation.note_plain(number, plain);
+            }
+        });
         self.measure(member, plain);
         self.value_of(None, member, plain);
     }

@@ -24,6 +24,7 @@ impl Field {
             Self::Delay => request?.delay(),
             Self::Transfer => request?.transfer(),
             Self::RoundTrip => request?.round_trip(),
+            Self::Wireshark(field) => field.number_in(message),
             _ => None,
         }
     }

@@ -37,6 +37,8 @@ pub(super) struct Target {
 pub(crate) enum Role {
     /// Any value, named by its path.
     Any,
+    /// A number or bytes as they are. Even null is present.
+    Plain,
     /// Text; empty if absent.
     Text,
     /// The name or id of a topic.
@@ -56,6 +58,8 @@ pub(crate) enum Role {
     SoftwareVersion,
     // From the headers of record batches.
     ProducerIds,
+    /// Including -1.
+    AllProducerIds,
     Codecs,
     RecordCount,
     Offsets,
@@ -114,6 +118,7 @@ pub(crate) fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type,
     let is_coordinator_key = plan.name.starts_with("FindCoordinator") && matches!(key, "key" | "coordinatorKeys");
     match wanted {
         Wanted::Path(path) => is(path.is_end_of(keys.iter().map(|key| &**key)), Role::Any),
+        Wanted::Wireshark(wanted) => wanted.role(plan, field, ty, keys),
         Wanted::Topic => is(means(Meaning::Topic) || means(Meaning::TopicId), Role::Topic),
         Wanted::Partition => is(means(Meaning::Partition), Role::Number),
         Wanted::Group => is(means(Meaning::Group) || is_coordinator_key, Role::Text),
@@ -312,6 +317,15 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         });
     }
 
+    /// Evaluates a condition on a field of Wireshark.
+    pub(super) fn note_plain(&mut self, number: u8, value: Value<'_>) {
+        self.note(number, true, |condition| match value {
+            Value::Int(value) => condition.accepts_number(value),
+            Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) => condition.accepts_text(bytes),
+            _ => condition.operator == filter::Operator::Exists,
+        });
+    }
+
     /// Evaluates a condition on a value in a payload. For an array element, `field` is the array.
     pub(super) fn note_in_payload(
         &mut self,
@@ -349,9 +363,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     }
 
     fn records(&mut self, number: u8, role: Role, records: &[u8]) {
-        if role == Role::ProducerIds {
+        if matches!(role, Role::ProducerIds | Role::AllProducerIds) {
             for id in producer_ids(records) {
-                self.note(number, id >= 0, |condition| condition.accepts_number(id));
+                self.note(number, id >= 0 || role == Role::AllProducerIds, |condition| condition.accepts_number(id));
             }
             return;
         }
@@ -376,6 +390,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     fn value(&mut self, number: u8, role: Role, member: Member<'p>, value: Value<'_>) {
         match (role, value) {
             (Role::Any, value) => self.note_any(number, member, value),
+            (Role::Plain, value) => self.note_plain(number, value),
             (Role::Text, Value::String(Some(text))) => {
                 self.note(number, !text.is_empty(), |condition| condition.accepts_text(text));
             }

@@ -8,6 +8,8 @@ use kafkascope_protocol::protocol::{
 };
 use kafkascope_protocol::select::FieldPath;
 
+use super::wireshark::{self, WiresharkField};
+
 /// A property of messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Field {
@@ -61,6 +63,7 @@ pub enum Field {
     Header(Box<str>),
     /// A field of the message itself, by the end of its JSON path.
     Path(FieldPath),
+    Wireshark(&'static WiresharkField),
 }
 
 /// Type of a field's values.
@@ -177,11 +180,14 @@ pub static FIELDS: &[FieldInfo] = {
     ]
 };
 
-/// Other names of fields, and names that Wireshark uses.
+/// Other names of fields.
 static ALIASES: &str = include_str!("../../data/filter-aliases.tsv");
 
-/// Finds a field by its name or an alias, ignoring case.
+/// Finds a field by its name or an alias, ignoring case. For a field of Wireshark, it is the closest of ours.
 pub fn find(name: &str) -> Option<&'static FieldInfo> {
+    if let Some(field) = wireshark::find(name) {
+        return FIELDS.iter().find(|info| Some(&info.field) == field.own.as_ref());
+    }
     let name = aliases().find(|(alias, _)| alias.eq_ignore_ascii_case(name)).map_or(name, |(_, name)| name);
     FIELDS.iter().find(|info| info.name.eq_ignore_ascii_case(name))
 }
@@ -211,11 +217,20 @@ impl Field {
     pub(crate) fn is_in_contents(&self, catalog: &Catalog) -> bool {
         match self {
             Self::Path(path) => is_in_contents(path, catalog),
+            Self::Wireshark(field) => field.is_in_records(),
             field => matches!(field, Self::Header(_) | Self::RecordSize | Self::RecordAge),
         }
     }
 
+    /// Itself, or what stands in for a field of Wireshark.
+    pub(crate) fn own(&self) -> &Self {
+        if let Self::Wireshark(WiresharkField { own: Some(own), .. }) = self { own } else { self }
+    }
+
     pub fn source(&self) -> Source {
+        if let Self::Wireshark(field) = self {
+            return field.source();
+        }
         FIELDS.iter().find(|info| info.field == *self).map_or(Source::Body, |info| info.source)
     }
 }
@@ -224,6 +239,7 @@ impl fmt::Display for Field {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Path(path) => f.write_str(&path.keys.join(".")),
+            Self::Wireshark(field) => f.write_str(field.name),
             Self::Header(name) => write!(f, "records.headers.{name}"),
             _ => f.write_str(FIELDS.iter().find(|info| info.field == *self).map_or("text", |info| info.name)),
         }

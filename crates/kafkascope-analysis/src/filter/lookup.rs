@@ -5,11 +5,20 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::FieldPath;
 
 use super::field::{self, Field, FieldType};
+use super::wireshark::{self, Kind, hints};
 
 /// The error suggests a similar name.
 pub(crate) fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
     if let Some(info) = field::find(name) {
         return Ok((info.field.clone(), info.ty));
+    }
+    if let Some(field) = wireshark::find(name) {
+        return match field.kind {
+            Kind::Length | Kind::Stream | Kind::Port(_) => Ok((field.field(), field.ty)),
+            _ => {
+                Err(format!("{name} only works in filters; use a field such as host, broker, software or records.key"))
+            }
+        };
     }
     match path(name, catalog) {
         Some(Field::Path(path)) => {
@@ -18,6 +27,9 @@ pub(crate) fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType),
         }
         Some(header) => return Ok((header, FieldType::Datum)),
         None => {}
+    }
+    if let Some(problem) = hints::unsupported(name, catalog) {
+        return Err(problem);
     }
     let last = name.rsplit('.').next().unwrap_or(name);
     let named = field::FIELDS.iter().map(|info| info.name).chain(["records.key", "records.value", "records.timestamp"]);

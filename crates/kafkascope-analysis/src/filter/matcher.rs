@@ -10,6 +10,7 @@ use kafkascope_traffic::conversation::Message;
 use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
 use super::topic::Topics;
+use super::wireshark::bytes;
 use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, Source, Tree};
 use crate::row::RowBuilder;
 
@@ -37,6 +38,8 @@ struct Stages {
     /// The conditions in `body` on topics, and those on topics or partitions.
     topics: u64,
     places: u64,
+    /// The conditions in `body` that search the bytes of the message.
+    bytes: u64,
     line: u64,
 }
 
@@ -64,6 +67,7 @@ impl<'p> Matcher<'p> {
                 | filter.in_contents,
             topics: filter.conditions_on(&Field::Topic),
             places: filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition)),
+            bytes: filter.bits(|condition| matches!(condition.field, Field::Wireshark(it) if it.is_whole_message())),
             line,
         };
         Self {
@@ -103,6 +107,7 @@ impl<'p> Matcher<'p> {
         let number = |number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
         match condition.field {
             Field::Packet => message.packets.iter().any(|packet| condition.accepts_number(packet.cast_signed())),
+            Field::Wireshark(field) => field.is_met(condition, message, self.decoding.show_secrets),
             Field::Time => condition.accepts_time(message.time, &self.filter.zone),
             Field::Client => condition.accepts_address(message.client),
             Field::Broker => condition.accepts_address(message.broker),
@@ -256,6 +261,14 @@ impl<'p> Matcher<'p> {
             met |= contents.evaluation.met;
             present |= contents.evaluation.present;
             *elements = contents.take_elements();
+        }
+        if wanted & stages.bytes != 0 {
+            for (number, condition) in filter.conditions.iter().enumerate() {
+                if wanted & stages.bytes & 1 << number != 0 && bytes::is_met(condition, message, *decoding) {
+                    met |= 1 << number;
+                }
+            }
+            present |= stages.bytes;
         }
         self.add_findings(present, 0);
         met

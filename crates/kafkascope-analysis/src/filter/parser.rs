@@ -3,7 +3,8 @@
 //! ```text
 //! any       = all { ("or" | "||") all }
 //! all       = term { ["and" | "&&"] term }
-//! term      = ("not" | "!") term | "(" any ")" | FIELD OPERATOR VALUE | FIELD "in" "{" VALUE { "," VALUE } "}" | WORD
+//! term      = ("not" | "!") term | "(" any ")" | FIELD OPERATOR VALUE | FIELD ["not"] "in" set | WORD
+//! set       = "{" VALUE [".." VALUE] { "," VALUE [".." VALUE] } "}"
 //! ```
 
 use std::mem;
@@ -23,6 +24,7 @@ use nom::{IResult, Parser as _};
 use super::binding::Binding;
 use super::field::{self, Field, FieldType};
 use super::value::{Names, Pattern, Value, convert};
+use super::wireshark::{self, Kind, WiresharkField, hints};
 use super::words::{self, After, is_lookalike};
 use super::{Condition, Expression, Filter, FilterError, KEY_HINT, MAX_CONDITIONS, Operator, lookup};
 use crate::zone::Zone;
@@ -54,6 +56,7 @@ enum Comparison {
     Is(Operator),
     IsNot(Operator),
     In,
+    NotIn,
 }
 
 impl Token<'_> {
@@ -61,8 +64,8 @@ impl Token<'_> {
     fn comparison(&self) -> Option<Comparison> {
         Some(match self {
             Self::Compare(comparison) => *comparison,
-            Self::Word("eq") => Comparison::Is(Operator::Equal),
-            Self::Word("ne") => Comparison::IsNot(Operator::Equal),
+            Self::Word("eq" | "any_eq") => Comparison::Is(Operator::Equal),
+            Self::Word("ne" | "all_ne") => Comparison::IsNot(Operator::Equal),
             Self::Word("lt") => Comparison::Is(Operator::Less),
             Self::Word("le") => Comparison::Is(Operator::LessOrEqual),
             Self::Word("gt") => Comparison::Is(Operator::Greater),
@@ -91,7 +94,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         depth: 0,
         after: After::Other,
         searched: Vec::new(),
-        has_key: false,
+        notes: Vec::new(),
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
@@ -104,7 +107,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         conditions: parser.conditions,
         in_contents: 0,
         searched: parser.searched,
-        has_key: parser.has_key,
+        notes: parser.notes,
         zone: zone.clone(),
     };
     filter.in_contents = filter.bits(|condition| condition.field.is_in_contents(catalog));
@@ -114,7 +117,8 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
 /// Whether a text compares a field, so that it is a filter itself.
 fn has_comparison(text: &str) -> bool {
     tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
-        let is_field = |name: &str| field::find(name).is_some() || name.starts_with("records.");
+        let is_field =
+            |name: &str| field::find(name).is_some() || wireshark::find(name).is_some() || name.starts_with("records.");
         matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
     }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])
 }
@@ -124,16 +128,26 @@ fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, FilterError> {
     let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let start = text.len() - rest.len();
+        if let Some(message) = rest.get(..3).filter(|start| start.ends_with("==")).and_then(hints::operator) {
+            return Err(FilterError { text: text.into(), message, at: start..start + 3 });
+        }
         let Ok((after, token)) = token(rest) else {
             let first = rest.chars().next().unwrap_or_default();
             let message = match first {
                 _ if is_quote(first) => "missing closing quote".to_owned(),
+                '&' => hints::operator("&").unwrap_or_default(),
                 _ if first.is_ascii_graphic() => "unexpected character".to_owned(),
                 _ => format!("unexpected character U+{:04X}; type it again, or quote it", u32::from(first)),
             };
             return Err(FilterError { text: text.into(), message, at: start..start + first.len_utf8() });
         };
-        tokens.push((token, start..text.len() - after.len()));
+        let end = text.len() - after.len();
+        match (tokens.last_mut(), token) {
+            (Some((last @ Token::Not, Range { end: last_end, .. })), Token::Compare(Comparison::In)) => {
+                (*last, *last_end) = (Token::Compare(Comparison::NotIn), end);
+            }
+            (_, token) => tokens.push((token, start..end)),
+        }
         rest = after.trim_start();
     }
     Ok(tokens)
@@ -160,6 +174,7 @@ fn token(text: &str) -> IResult<&str, Token<'_>> {
         value(Token::CloseSet, char('}')),
         value(Token::Comma, char(',')),
         map(alt((quoted('"', "\\\""), quoted('\'', "\\'"))), Token::Quoted),
+        map(delimited(tag("r\""), take_till(|c| c == '"'), char('"')), |raw: &str| Token::Quoted(raw.to_owned())),
         map(alt(OTHER_QUOTES.map(verbatim)), |text| Token::Quoted(text.to_owned())),
         map(take_while1(|c: char| !(c.is_whitespace() || SPECIAL.contains(c) || is_quote(c) || is_lookalike(c))), word),
     ))
@@ -238,7 +253,7 @@ struct Parser<'t> {
     /// What the next term follows.
     after: After<'t>,
     searched: Vec<String>,
-    has_key: bool,
+    notes: Vec<String>,
 }
 
 impl<'t> Parser<'t> {
@@ -318,6 +333,10 @@ impl<'t> Parser<'t> {
             Token::Word("-") if matches!(self.peek(), Some(Token::Quoted(_))) => {
                 Expression::Not(Box::new(self.term()?))
             }
+            Token::Word("any") if self.is_before_wireshark_field() => self.term()?,
+            Token::Word(word) if let Some(problem) = hints::operator(word).filter(|_| self.is_operator(word)) => {
+                return Err(self.error_at(place, problem));
+            }
             Token::Word(word) => match self.peek().and_then(Token::comparison) {
                 Some(comparison) => {
                     self.next += 1;
@@ -341,6 +360,38 @@ impl<'t> Parser<'t> {
         Ok(expression)
     }
 
+    fn is_before_wireshark_field(&self) -> bool {
+        matches!(self.peek(), Some(Token::Word(name)) if name.contains('.') && wireshark::find(name).is_some())
+    }
+
+    /// Whether the word that was just read is used as one of Wireshark's operators or functions, not as text.
+    fn is_operator(&self, word: &str) -> bool {
+        let is_call = matches!(self.tokens.get(self.next..), Some([(Token::Open, _), _, (Token::Close, _), (next, _), ..])
+            if next.comparison().is_some());
+        is_call
+            || matches!(self.after, After::Field(_)) && word.contains('_')
+            || matches!(word, "all" | "xor" | "^^") && self.is_before_wireshark_field()
+    }
+
+    fn note(&mut self, note: String) {
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+    }
+
+    /// Points out where Wireshark's meaning leaves out messages that users expect.
+    fn note_pitfall(&mut self, field: &WiresharkField, comparison: Comparison) {
+        let pitfall = match field.own {
+            Some(Field::Error) if comparison == Comparison::IsNot(Operator::Equal) => {
+                "!= only matches if all codes of a message differ; for any error, use `error`"
+            }
+            Some(Field::Topic) => "doesn't match topics that are sent by id; `topic` does",
+            Some(Field::ClientId) => "only matches requests; `client_id` includes their responses",
+            _ => return,
+        };
+        self.note(format!("as in Wireshark, {} {pitfall}", field.name));
+    }
+
     /// A condition after its field and operator.
     fn comparison(
         &mut self,
@@ -348,30 +399,46 @@ impl<'t> Parser<'t> {
         place: Range<usize>,
         comparison: Comparison,
     ) -> Result<Expression, FilterError> {
-        let (field, ty) =
-            lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?;
+        let foreign = wireshark::find(name);
+        let (field, ty) = match foreign {
+            Some(foreign) => {
+                self.note_pitfall(foreign, comparison);
+                (foreign.field(), foreign.ty)
+            }
+            None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
+        };
         let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
             operator
         } else {
             Operator::Equal
         };
-        if !ty.allows(operator) {
-            return Err(self.error_at(self.place(self.next - 1), format!("{name} doesn't support this operator")));
+        if !foreign.map_or(ty.allows(operator), |foreign| foreign.allows(operator)) {
+            let hint = match ty {
+                FieldType::Address => "; use = with a network such as 10.0.0.0/8",
+                FieldType::Text | FieldType::Topic => "; use contains or matches",
+                _ => "",
+            };
+            return Err(self.error_at(self.place(self.next - 1), format!("{name} doesn't support this operator{hint}")));
         }
         let mut values = Vec::new();
-        let mut is_negated = matches!(comparison, Comparison::IsNot(_));
+        let mut is_negated = matches!(comparison, Comparison::IsNot(_) | Comparison::NotIn);
+        let is_set = matches!(comparison, Comparison::In | Comparison::NotIn);
         self.after = if operator.is_ordering() { After::Other } else { After::Value(name) };
-        if comparison == Comparison::In && self.accept(&Token::OpenSet) {
+        if is_set && self.accept(&Token::OpenSet) {
             loop {
-                values.extend(self.value(name, ty, operator)?);
+                match self.range(name, ty)? {
+                    Some(range) => values.push(range),
+                    None => values.extend(self.value(name, ty, operator)?),
+                }
                 if self.accept(&Token::CloseSet) {
                     break;
                 }
-                if !self.accept(&Token::Comma) {
+                // Older versions of Wireshark have no commas.
+                if !self.accept(&Token::Comma) && (foreign.is_none() || self.peek().is_none()) {
                     return Err(self.error("expected , or }".to_owned()));
                 }
             }
-        } else if comparison == Comparison::In {
+        } else if is_set {
             return Err(self.error("expected a set such as {orders, payments}".to_owned()));
         } else if ty == FieldType::Flag {
             match self.literal()?.to_ascii_lowercase().as_str() {
@@ -399,11 +466,87 @@ impl<'t> Parser<'t> {
             }
             _ => operator,
         };
-        let condition = self.condition(Condition { field, operator, values }, place)?;
+        let condition = self.condition(Condition { field: field.clone(), operator, values }, place.clone())?;
+        // In Wireshark, `!=` also says that the field is there.
+        let may_lack = |it: &WiresharkField| !matches!(it.kind, Kind::Time(_) | Kind::Packet | Kind::Port(_));
+        if comparison == Comparison::IsNot(operator) && foreign.is_some_and(may_lack) {
+            let present = self.presence(field, place)?;
+            return Ok(Expression::And(vec![present, Expression::Not(Box::new(condition))]));
+        }
         Ok(if is_negated { Expression::Not(Box::new(condition)) } else { condition })
     }
 
+    /// The condition that a message has a field. It counts only once towards the limit.
+    fn presence(&mut self, field: Field, place: Range<usize>) -> Result<Expression, FilterError> {
+        match self.conditions.iter().position(|it| it.field == field && it.operator == Operator::Exists) {
+            Some(number) => Ok(Expression::Condition(number as u8)),
+            None => self.condition(Condition { field, operator: Operator::Exists, values: Vec::new() }, place),
+        }
+    }
+
+    /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
+    fn range(&mut self, name: &str, ty: FieldType) -> Result<Option<Value>, FilterError> {
+        let (first, last, tokens) = match self.tokens.get(self.next..).unwrap_or_default() {
+            _ if matches!(ty, FieldType::Text | FieldType::Topic | FieldType::Any | FieldType::Datum) => {
+                return Ok(None);
+            }
+            [(Token::Word(first), _), (Token::Word(".."), _), (Token::Word(last), _), ..] => (*first, *last, 3),
+            [(Token::Word(word), _), ..] if let Some((first, last)) = word.split_once("..") => (first, last, 1),
+            _ => return Ok(None),
+        };
+        let end = |text| self.convert(name, ty, Operator::Equal, text, None).map_err(|message| self.error(message));
+        let range = match (&*end(first)?, &*end(last)?) {
+            (
+                [Value::Number(first) | Value::Any(_, Some(first))],
+                [Value::Number(last) | Value::Any(_, Some(last))],
+            ) => (first <= last).then_some(Value::Range(*first, *last)),
+            ([Value::Time(first)], [Value::Time(last)]) => first.through(*last).map(Value::Time),
+            ([Value::Address(_)], _) => return Err(self.error("use a network such as 10.0.0.0/28".to_owned())),
+            _ => None,
+        };
+        let range = range.ok_or_else(|| self.error("expected a rising range such as 1..5".to_owned()))?;
+        self.next += tokens;
+        Ok(Some(range))
+    }
+
+    fn convert(
+        &self,
+        name: &str,
+        ty: FieldType,
+        operator: Operator,
+        text: &str,
+        quoted: Option<&str>,
+    ) -> Result<Vec<Value>, String> {
+        match wireshark::find(name) {
+            Some(field) => field.values(text, quoted, operator, self.names),
+            None => convert(text, ty, operator, self.names),
+        }
+    }
+
+    /// The next value as it is between Wireshark's double quotes, with its escapes.
+    fn quoted_source(&self) -> Option<String> {
+        let source = |token| self.text.get(self.place(token));
+        let (prefix, quoted) = source(self.next)?.strip_suffix('"')?.split_once('"')?;
+        // Wireshark has no `=`, so `*` keeps our meaning after it.
+        let is_pattern = source(self.next - 1) == Some("=") && quoted.contains('*');
+        (!is_pattern).then(|| if prefix == "r" { quoted.replace('\\', r"\\") } else { quoted.to_owned() })
+    }
+
     fn value(&mut self, name: &str, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
+        let is_foreign = wireshark::find(name).is_some();
+        if is_foreign && self.is_before_wireshark_field() {
+            return Err(self.error("two fields can't be compared; give a value, or quote this text".to_owned()));
+        }
+        let quoted = self.quoted_source();
+        if is_foreign
+            && operator == Operator::Equal
+            && ty == FieldType::Text
+            && quoted.as_ref().is_some_and(|it| it.contains('*'))
+        {
+            self.note(format!("as in Wireshark, * is no wildcard in {name} == \"…\"; use matches"));
+        }
+        // Spaces may separate the values of a set.
+        let is_listed = is_foreign && self.tokens.get(self.next - 1).is_some_and(|(it, _)| it.comparison().is_none());
         let mut literal = self.literal()?;
         let units = match ty {
             FieldType::Size => Some(SIZES),
@@ -426,13 +569,15 @@ impl<'t> Parser<'t> {
         if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
             self.after = After::Quantity;
         } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
-            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok())
+            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok() && !is_listed)
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
         let is_key = name.eq_ignore_ascii_case("key");
-        self.has_key |= is_key;
-        convert(&literal, ty, operator, self.names).map_err(|mut message| {
+        if is_key {
+            self.note(format!("key is the API key; {KEY_HINT}"));
+        }
+        self.convert(name, ty, operator, &literal, quoted.as_deref()).map_err(|mut message| {
             if is_key {
                 message = format!("{message}; {KEY_HINT}");
             }
@@ -464,6 +609,17 @@ impl<'t> Parser<'t> {
             "response" | "responses" => is(Field::Side, 1),
             _ if words::matches_all(word) && !matches!(after, After::Field(_) | After::Alternative(_)) => {
                 return Ok(Expression::And(Vec::new()));
+            }
+            _ if let Some(field) = wireshark::find(word)
+                && (word.contains('.')
+                    || word == lower && !matches!(after, After::Field(_) | After::Alternative(_))) =>
+            {
+                self.after = if field.ty == FieldType::Flag || field.kind == Kind::Error {
+                    After::Flag
+                } else {
+                    After::Field(word)
+                };
+                return self.presence(field.field(), place);
             }
             "odd" => {
                 let fields = [Field::Fault, Field::Gap, Field::Guessed, Field::Assumed];
@@ -500,6 +656,9 @@ impl<'t> Parser<'t> {
                 // A number is more likely a port or an id.
                 (None, Some(api)) if word.parse::<i64>().is_err() => is(Field::Api, api.key.0.into()),
                 _ if let Some(problem) = words::objection(&lower, after, self.tokens.len() == 1) => {
+                    let hint =
+                        hints::unsupported(&lower, self.names.catalog).filter(|_| !matches!(after, After::Field(_)));
+                    let problem = hint.map_or(problem, |hint| format!("{hint} (to search for this text, quote it)"));
                     return Err(self.error_at(place, problem));
                 }
                 _ => {
@@ -533,7 +692,7 @@ fn joined(mut operands: Vec<Expression>, join: fn(Vec<Expression>) -> Expression
 }
 
 impl FieldType {
-    fn allows(self, operator: Operator) -> bool {
+    pub(super) fn allows(self, operator: Operator) -> bool {
         match operator {
             Operator::Exists | Operator::Equal => true,
             _ if operator.is_ordering() => {

@@ -30,8 +30,8 @@ impl RowBits {
         let headers = filter.bits(is_on_any_header) & filter.binding.bound;
         let on_fields = filter.bits(|condition| matches!(condition.field, Field::Error | Field::Path(_)));
         Self {
-            place: filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition)),
-            batch: filter.bits(|condition| matches!(condition.field, Field::ProducerId | Field::Codec)),
+            place: filter.bits(|condition| matches!(condition.field.own(), Field::Topic | Field::Partition)),
+            batch: filter.bits(|condition| matches!(condition.field.own(), Field::ProducerId | Field::Codec)),
             offset,
             contents: filter.in_contents & !offset,
             headers: if headers.count_ones() > 1 { headers } else { 0 },
@@ -56,7 +56,7 @@ impl RowBits {
 }
 
 fn is_on_offset(condition: &Condition) -> bool {
-    match &condition.field {
+    match condition.field.own() {
         Field::Path(path) => {
             matches!(&*path.keys, [.., records, offset] if &**records == "records" && &**offset == "offset")
         }
@@ -139,7 +139,9 @@ impl<'f> RowFilter<'f> {
         let topic = || row.topic_id.map(Topic::Id).or(row.topic.map(Topic::Name));
         let number =
             |condition: &Condition, number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
-        let mut met = filter.bits(|condition| match condition.field {
+        let mut met = filter.bits(|condition| match condition.field.own() {
+            // Wireshark doesn't know the names of ids.
+            Field::Topic if condition.field != Field::Topic && row.topic_id.is_some() => false,
             Field::Topic => topic().is_some_and(|topic| topics.accepts(condition, topic)),
             Field::Partition => number(condition, row.partition),
             Field::Codec => number(condition, row.codec),

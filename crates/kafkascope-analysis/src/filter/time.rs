@@ -54,6 +54,22 @@ impl TimeRange {
         Some(absolute((zone.parse(date, since_midnight, if offset == "UTC" { "Z" } else { offset })?, length)))
     }
 
+    /// Only its first nanosecond.
+    pub(super) fn instant(self) -> Self {
+        Self { length: 1, ..self }
+    }
+
+    /// Counts a time such as `+5s` from 1970 instead.
+    pub(super) fn since_epoch(self) -> Self {
+        Self { origin: Origin::Epoch, ..self }
+    }
+
+    /// Extends it to the end of a later time of the same kind.
+    pub(super) fn through(self, last: Self) -> Option<Self> {
+        let length = last.start.checked_sub(self.start)?.checked_add(last.length)?;
+        (self.origin == last.origin && length > 0).then_some(Self { length, ..self })
+    }
+
     /// The moment that is meant in a capture that starts at `first`.
     ///
     /// A time of day is on the first day, unless it had passed by then and the capture goes on after midnight. Then it

@@ -20,6 +20,8 @@ use crate::zone::Zone;
 pub enum Value {
     /// A number, code, API key, size in bytes or duration in nanoseconds. For `type`, 0 is a request and 1 a response.
     Number(i64),
+    /// All numbers from the first to the second.
+    Range(i64, i64),
     Time(TimeRange),
     Text(Pattern),
     /// Follows the same literal as text, because a name can look like an id.
@@ -70,7 +72,7 @@ impl Pattern {
     }
 
     /// Parses a value. `*` stands for any characters.
-    fn parse(text: &str, operator: Operator, ignores_case: bool) -> Result<Self, String> {
+    pub(super) fn parse(text: &str, operator: Operator, ignores_case: bool) -> Result<Self, String> {
         let source = match operator {
             Operator::Matches => text.to_owned(),
             Operator::Contains => regex::escape(text),

@@ -22,7 +22,7 @@ pub(super) enum After<'t> {
 
 /// In Wireshark, these select what all Kafka messages have in common.
 pub(super) fn matches_all(word: &str) -> bool {
-    matches!(word, "kafka" | "tcp")
+    matches!(word, "frame" | "kafka" | "tcp")
 }
 
 /// Why text can't follow, even in quotes.
@@ -46,7 +46,7 @@ pub(super) fn objection(word: &str, after: After<'_>, is_alone: bool) -> Option<
         After::Alternative(name) => format!("expected a condition; for several values, write {name} in {{a, b}}"),
         After::Flag | After::Value(_) if is_number => "expected a field and an operator before the number".to_owned(),
         _ if PROTOCOLS.contains(&word.split('.').next().unwrap_or(word)) && (!is_alone || word.contains('.')) => {
-            "this name of Wireshark isn't supported".to_owned()
+            "filters only select Kafka messages; `-f help` lists their fields".to_owned()
         }
         _ if word.contains('*') => "* only works in values, as in topic=orders-*".to_owned(),
         _ if is_alone => return None,

@@ -8,6 +8,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use foldhash::HashMap;
 
+use super::StreamNumbers;
+
 /// Maximum number of hosts, and of interfaces.
 const MAX_NAMES: usize = 65_536;
 /// Maximum length of all names together.
@@ -36,6 +38,7 @@ struct Shared {
     hosts: AtomicUsize,
     interfaces: AtomicUsize,
     names: RwLock<Tables>,
+    streams: Arc<StreamNumbers>,
 }
 
 #[derive(Debug, Default)]
@@ -96,6 +99,11 @@ impl Names {
         }
         let names = self.shared.names.read().unwrap_or_else(PoisonError::into_inner);
         names.hosts.get(&address).filter(|(number, _)| *number <= self.hosts()).map(|(_, name)| name.clone())
+    }
+
+    /// What Wireshark calls the connections that were read so far.
+    pub fn streams(&self) -> &Arc<StreamNumbers> {
+        &self.shared.streams
     }
 
     /// Number of hosts with a name so far.

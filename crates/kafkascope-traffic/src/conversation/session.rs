@@ -146,6 +146,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Attaches names of hosts and interfaces to messages.
     pub fn use_names(&mut self, names: Names) {
+        self.reassembler.use_numbers(names.streams());
         self.tls_stage().sink_mut().use_names(names);
     }
 

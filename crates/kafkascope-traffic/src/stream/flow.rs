@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 
@@ -10,7 +11,7 @@ use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::transport::Watch;
 use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport};
-use crate::capture::Segment;
+use crate::capture::{Segment, StreamNumbers};
 
 /// A connection is closed this many packets after a RST.
 const RESET_PACKETS: u64 = 32;
@@ -130,7 +131,13 @@ struct Reset {
 
 impl Flow {
     /// Creates the connection that starts with `segment`.
-    pub(super) fn new(key: Key, side: Endpoint, segment: &Segment<'_>) -> Self {
+    pub(super) fn new(
+        key: Key,
+        side: Endpoint,
+        segment: &Segment<'_>,
+        stream: u32,
+        numbers: Arc<StreamNumbers>,
+    ) -> Self {
         let connection = Connection {
             id: ConnectionId(0),
             initiator: segment.source,
@@ -142,7 +149,7 @@ impl Flow {
         };
         Self {
             key,
-            notifier: ConnectionNotifier::new(connection),
+            notifier: ConnectionNotifier::new(connection, stream, numbers),
             initiator: side,
             halves: Halves::default(),
             packets: 0,
@@ -175,6 +182,11 @@ impl Flow {
 
     pub(super) fn id(&self) -> ConnectionId {
         self.notifier.connection.id
+    }
+
+    /// Its number in Wireshark.
+    pub(super) fn stream(&self) -> u32 {
+        self.notifier.stream
     }
 
     /// Of two connections that turn out to be one, that with the greater value is kept.

@@ -1,10 +1,13 @@
 //! Delivers streams to the sink.
 #![allow(clippy::inline_always, reason = "the outputs would be copied for each packet")]
 
+use std::sync::Arc;
+
 use kafkascope_base::time::Time;
 
 use super::transport::{Watch, Watcher};
 use super::{Connection, ConnectionId, Counters, Direction, End, Extent, Gap, GapCause, Limits, Origin, StreamSink};
+use crate::capture::StreamNumbers;
 
 /// The current packet, and where results go.
 pub(super) struct Output<'a, S: ?Sized> {
@@ -44,6 +47,9 @@ impl<S: StreamSink + ?Sized> Output<'_, S> {
 #[derive(Debug)]
 pub(super) struct ConnectionNotifier {
     pub(super) connection: Connection,
+    /// Wireshark's number, and where to note it once the connection has ours.
+    pub(super) stream: u32,
+    numbers: Arc<StreamNumbers>,
     is_numbered: bool,
     is_open: bool,
     /// The sink ignores the rest of the connection.
@@ -52,8 +58,8 @@ pub(super) struct ConnectionNotifier {
 }
 
 impl ConnectionNotifier {
-    pub(super) fn new(connection: Connection) -> Self {
-        Self { connection, is_numbered: false, is_open: false, is_refused: false, watch: None }
+    pub(super) fn new(connection: Connection, stream: u32, numbers: Arc<StreamNumbers>) -> Self {
+        Self { connection, stream, numbers, is_numbered: false, is_open: false, is_refused: false, watch: None }
     }
 
     /// Whether the sink knows the connection.
@@ -71,6 +77,7 @@ impl ConnectionNotifier {
             self.is_numbered = true;
             counters.connections += 1;
             self.connection.id = ConnectionId(counters.connections);
+            self.numbers.add(counters.connections, self.stream);
         }
     }
 

@@ -1,6 +1,7 @@
 //! The table of connections, with timeouts and eviction.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
@@ -10,10 +11,11 @@ use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::transport::Watcher;
 use super::{Close, Counters, Limits, StreamSink, Transport};
-use crate::capture::{Packet, Segment, Signals};
+use crate::capture::{Packet, Segment, Signals, StreamNumbers};
 use crate::holds::{Hold, Holds};
 
 mod nat;
+mod numbering;
 
 /// Number of closed and unused connections to remember.
 const MAX_IDLE: usize = 65_536;
@@ -47,6 +49,7 @@ pub struct Reassembler {
     /// Number and time of the last packet.
     now: (u64, Time),
     nat: nat::Nat,
+    numbering: numbering::Numbering,
     holds: Holds,
     watcher: Watcher,
 }
@@ -76,6 +79,11 @@ impl Reassembler {
     /// Returns the memory used by early segments.
     pub fn buffered_bytes(&self) -> usize {
         self.buffered_bytes
+    }
+
+    /// Notes Wireshark's numbers of the connections there. Call this before the first segment.
+    pub(crate) fn use_numbers(&mut self, numbers: &Arc<StreamNumbers>) {
+        self.numbering.numbers = Arc::clone(numbers);
     }
 
     /// Measures how the connections fare that start from now on.
@@ -118,6 +126,9 @@ impl Reassembler {
         }
         let (key, side) = Key::of(segment);
         let known = self.find(key);
+        if known.is_none() || segment.syn {
+            self.numbering.count(segment);
+        }
         let may_be_copy = known.is_none() || segment.syn || segment.packet < self.nat.compare_until;
         if may_be_copy && packet.is_some_and(|packet| self.push_if_copy(segment, packet, known, sink)) {
             return;
@@ -188,7 +199,7 @@ impl Reassembler {
             Some(slot) if replaced => {
                 self.with_flow(slot, sink, |flow, out| flow.close(Close::Reused, out));
                 self.forget_copies(slot);
-                self.place(slot, Flow::new(key, side, segment));
+                self.place(slot, segment);
                 Some(slot)
             }
             Some(slot) => Some(slot),
@@ -196,7 +207,7 @@ impl Reassembler {
             None if segment.syn || segment.has_data() => {
                 let slot = self.free_slot(sink);
                 self.index.insert(key, slot);
-                self.place(slot, Flow::new(key, side, segment));
+                self.place(slot, segment);
                 Some(slot)
             }
             None => None,
@@ -207,7 +218,10 @@ impl Reassembler {
         self.slots.get(slot as usize)?.flow.as_ref()
     }
 
-    fn place(&mut self, slot: u32, flow: Flow) {
+    #[inline(never)]
+    fn place(&mut self, slot: u32, segment: &Segment<'_>) {
+        let (key, side) = Key::of(segment);
+        let flow = Flow::new(key, side, segment, self.numbering.count(segment), Arc::clone(&self.numbering.numbers));
         if let Some(place) = self.slots.get_mut(slot as usize) {
             place.flow = Some(flow);
         }

@@ -29,7 +29,7 @@ fn parses_expressions() {
         ("size != 5kB", "!0"),
         ("gap == false", "!0"),
         ("topic ne eq latency gt 1s", "(!0 1)"),
-        ("kafka.error != 0 error == 0", "(0 !1)"),
+        ("kafka.error != 0 error == 0", "((1 !0) !2)"),
         ("odd", "[0 1 2 3]"),
         ("records.value contains x", "0"),
         ("kafka.api_key == 3 tcp.stream == 1", "(0 1)"),
@@ -92,7 +92,14 @@ fn means_what_was_meant() {
         format!("{:?} {results:?}", filter.conditions)
     };
     for (typed, meant) in [
-        ("tcp.port==9092 && kafka", "address=:9092"),
+        ("tcp.port==9092 && kafka", "tcp.port==9092"),
+        ("any kafka.api_key in {0 010 3 .. 5}", "kafka.api_key in {0, 8, 3..5}"),
+        ("topic not in {a..b}", "topic != a..b"),
+        (r#"frame contains "a\x00\n\377""#, "frame contains 61:00:0a:ff"),
+        (r#"frame matches r"\xff\d""#, r#"frame matches "\\xff\\d""#),
+        ("kafka.member_id = \"a*\"", "kafka.member_id == a*"),
+        ("kafka.throttle_time > 1s", "kafka.throttle_time > 1000"),
+        ("frame.time > \"Jan  2, 1970 00:00:01.5 UTC\"", "frame.time_epoch > 86401.5"),
         ("127.0.0.1:9192", "address=127.0.0.1:9192"),
         ("size > 500 bytes", "size>500"),
         ("latency ≥ 1 min 30 s", "latency>=90s"),
@@ -140,6 +147,42 @@ fn other_languages_are_not_searched_as_text() {
         ["orders", "error orders", "api=Produce orders", "latency>1s orders", "partition=3 orders", "size>5 -orders"]
     {
         assert_eq!(parse(text).unwrap().note().unwrap(), "searching for the text \"orders\"");
+    }
+}
+
+#[test]
+fn what_only_wireshark_has_leads_on() {
+    for (text, hint) in [
+        ("tcp.analysis.retransmission", "stats --by connection"),
+        ("tcp.flags.reset==1", "stats --by connection"),
+        ("tcp.flags & 4", "stats --by connection"),
+        ("_ws.malformed", "fault"),
+        ("frame.len > 1000", "use size"),
+        ("ip.ttl < 5", "ip.src"),
+        ("kafka.min_bytes > 1", "minBytes"),
+        ("kafka.topic == a", "kafka.topic_name"),
+        ("frame[0:2] == 00:01", "contains"),
+        ("lower(kafka.client_id) == a", "matches"),
+        ("all kafka.error > 0", "any value"),
+        ("kafka.error !== 0", "any error"),
+        ("ip.src in {10.0.0.1..10.0.0.9}", "network"),
+    ] {
+        let message = parse(text).expect_err(text).message;
+        assert!(message.contains(hint), "{text}: {message}");
+    }
+}
+
+#[test]
+fn values_of_wiresharks_fields_never_panic() {
+    let (catalog, mut random) = (Catalog::builtin(), fastrand::Rng::with_seed(6));
+    let pieces: Vec<&str> = r#"0 7 ff x \ " r" é .. : - , Jan 9223372036854775807 }"#.split(' ').chain([" "]).collect();
+    for _ in 0..3000 {
+        let name = random.choice(wireshark::WIRESHARK_FIELDS).unwrap().name;
+        let form = random.choice(["== @", "!= \"@\"", "contains @", "matches \"@\"", "in {@}"]).unwrap();
+        let value: String = (0..random.usize(..6)).map(|_| *random.choice(&pieces).unwrap()).collect();
+        if let Err(error) = super::parse(&format!("{name} {}", form.replace('@', &value)), &catalog, &Zone::utc()) {
+            assert!(error.text.get(error.at.clone()).is_some(), "{}", error.text);
+        }
     }
 }
 

@@ -169,6 +169,10 @@ impl Reassembler {
         self.counters.translated += u64::from(place.copies.is_empty());
         place.copies.reserve_exact(1);
         place.copies.push(key);
+        if let Some(flow) = &place.flow {
+            let stream = self.numbering.count(copy);
+            self.numbering.numbers.add_copy(flow.stream(), stream);
+        }
         let endpoints = oriented((original.source, original.destination), side);
         self.nat.originals.insert(key, (slot, endpoints));
 
