@@ -12,6 +12,8 @@ mod diff;
 mod explain;
 mod export;
 mod filter;
+mod folders;
+mod habits;
 mod input;
 mod layout;
 mod live;
@@ -56,6 +58,17 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
     destination::prepare(command, common)?;
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);
+    }
+    let files = folders::expand(&common.capture.files)?;
+    if files != common.capture.files {
+        if common.capture.follow {
+            common::note("--follow doesn't read files that are added to a folder later", common);
+        }
+        common.inputs.extend_from_slice(&files);
+        // There, each folder is one side.
+        if !matches!(command, Command::Diff(_)) {
+            common.capture.files = files;
+        }
     }
     match command {
         Command::Open(_) => open::run(common),

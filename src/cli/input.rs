@@ -22,7 +22,7 @@ use kafkascope_traffic::topic_sources;
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
-use super::{summary, topics, values};
+use super::{folders, summary, topics, values};
 
 /// Writes messages, or something about them: [`Format::write`].
 pub(super) type Write<'w> =
@@ -72,12 +72,12 @@ fn prepare(traits: FormatTraits, common: &Common) -> anyhow::Result<KeyLog> {
 
 /// Whether packets are still arriving: from an interface, a file that is followed, or a pipe.
 fn grows(options: &CaptureOptions) -> bool {
-    options.follow || options.files.is_empty() || options.files.iter().any(|path| !path.is_file())
+    options.follow || options.files.is_empty() || options.files.iter().any(|path| !path.is_file() && !path.is_dir())
 }
 
 /// Reads ahead to find out whether files have a packet at or after a time.
 fn reaches(options: &CaptureOptions, time: Time) -> Option<bool> {
-    let mut captures = (!grows(options)).then(|| Captures::open(&options.files, Reread::No))?.ok()?;
+    let mut captures = (!grows(options)).then(|| open(options, Reread::No, Arc::default()))?.ok()?;
     loop {
         match captures.next() {
             Ok(Some(packet)) if packet.time >= time => return Some(true),
@@ -91,7 +91,7 @@ fn reaches(options: &CaptureOptions, time: Time) -> Option<bool> {
 /// Opens the captures. Setting `stop` ends those that are followed.
 pub(super) fn open(options: &CaptureOptions, again: Reread, stop: Arc<AtomicBool>) -> Result<Captures, OpenError> {
     let mut captures = if options.follow { Captures::following(stop) } else { Captures::new() };
-    captures.add_all(&options.files, again)?;
+    captures.add_all(folders::expand(&options.files)?, again)?;
     Ok(captures)
 }
 

@@ -16,6 +16,7 @@ use super::args::{
 };
 use super::describe::DescribeArgs;
 use super::diff::DiffArgs;
+use super::habits::{self, Rewrite};
 use super::normalize::normalize;
 use super::{topics, values};
 
@@ -24,11 +25,26 @@ pub(crate) fn parse(
     arguments: impl Iterator<Item = OsString>,
     default_command: fn(Files) -> Command,
 ) -> Result<(Command, Common), clap::Error> {
-    let parser = &mut parser();
-    let arguments = normalize(parser, arguments);
-    let mut matches = parser.try_get_matches_from_mut(&arguments).or_else(|error| {
+    let root = parser();
+    let arguments = normalize(&root, arguments);
+    let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
+    let parsed = parse(&arguments);
+    let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
+    match habits::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| parse(&rewrite.arguments()).is_ok()) {
+        Some(rewrite) if rewrite.is_certain => parse(&rewrite.arguments()),
+        Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
+        None => parsed,
+    }
+}
+
+fn parse_normalized(
+    parser: &mut clap::Command,
+    arguments: &[OsString],
+    default_command: fn(Files) -> Command,
+) -> Result<(Command, Common), clap::Error> {
+    let mut matches = parser.try_get_matches_from_mut(arguments).or_else(|error| {
         // `-f help` needs no file.
-        let lenient = self::parser().ignore_errors(true).try_get_matches_from(&arguments).ok();
+        let lenient = self::parser().ignore_errors(true).try_get_matches_from(arguments).ok();
         let is_help = |matches: &ArgMatches| matches.get_one::<String>("filter").is_some_and(|filter| filter == "help");
         lenient.filter(|matches| error.kind() == ErrorKind::MissingRequiredArgument && is_help(matches)).ok_or(error)
     })?;

@@ -254,7 +254,6 @@ fn special_files_never_block() {
         ("list tour.pcapng --schemas nobody", "cannot read nobody"),
         ("explain -r nobody", "cannot read nobody: it isn't a regular file"),
         ("list /dev/zero", "not a capture file"),
-        ("list .", "cannot open .: is a directory"),
         ("list tour.pcapng -o .", "cannot write .: it is a folder"),
         ("list tour.pcapng -o no/such/file", "cannot write no/such/file: no such folder"),
     ] {

@@ -24,6 +24,8 @@ mod filter;
 mod follow;
 mod grouping;
 mod guides;
+#[cfg(unix)]
+mod habits;
 mod help;
 mod html;
 mod incidents;

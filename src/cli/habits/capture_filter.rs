@@ -1,0 +1,84 @@
+//! Capture filters, see pcap-filter(7), where a filter of ours is expected.
+
+use std::net::IpAddr;
+
+/// Whether a text is a capture filter, and can't be one of ours.
+pub(super) fn is_capture_filter(text: &str) -> bool {
+    let words = words(text);
+    let is_value = |word: &str| {
+        let is_keyword = |it: &str| it.eq_ignore_ascii_case(word);
+        word.chars().all(|it| it.is_ascii_alphanumeric() || ".:/-_".contains(it))
+            && !"and or not in eq ne lt le gt ge contains matches".split(' ').any(is_keyword)
+    };
+    let is_primitive = |[kind, value]: &[String; 2]| {
+        matches!(&**kind, "host" | "net" | "port" | "portrange" | "src" | "dst") && is_value(value)
+    };
+    let compares = text.contains(['=', '<', '>', '~']) && !text.contains('[');
+    !compares && !text.contains(['"', '\'']) && words.array_windows().any(is_primitive)
+}
+
+/// The same as a filter of ours, if it only names addresses and ports.
+pub(super) fn translate(text: &str) -> Option<String> {
+    let (mut filter, mut groups) = (String::new(), vec![(0, false)]);
+    let (mut direction, mut is_complete) = (None, false);
+    let words = words(text);
+    let mut words = words.iter().map(String::as_str).peekable();
+    while let Some(word) = words.next() {
+        match word {
+            "(" => {
+                filter.push('(');
+                groups.push((filter.len(), false));
+            }
+            ")" => {
+                filter.push(')');
+                groups.pop();
+            }
+            "not" | "!" => filter.push_str("not "),
+            "and" | "&&" | "or" | "||" if !is_complete => return None,
+            "or" | "||" => {
+                groups.last_mut()?.1 = true;
+                filter.push_str(" or ");
+            }
+            "and" | "&&" => {
+                // There, `and` doesn't take precedence.
+                let (start, has_or) = groups.last_mut()?;
+                if std::mem::take(has_or) {
+                    filter.insert(*start, '(');
+                    filter.push(')');
+                }
+                filter.push_str(" and ");
+            }
+            "tcp" | "ip" | "ip6" if matches!(words.peek(), None | Some(&("and" | "&&" | "or" | "||" | ")"))) => {
+                filter.push_str(if word == "ip6" { "ipv6" } else { word });
+                is_complete = true;
+            }
+            "host" | "net" if !words.peek()?.contains(['.', ':']) => return None,
+            "src" | "dst" => (direction, is_complete) = (Some(word), false),
+            // A value without these has the direction of the previous one.
+            "tcp" | "ip" | "ip6" | "host" | "net" | "port" | "portrange" => {
+                (direction, is_complete) = (direction.filter(|_| !is_complete), false);
+            }
+            _ => {
+                filter.push_str(&condition(word, direction)?);
+                is_complete = true;
+            }
+        }
+    }
+    (is_complete && groups.len() == 1).then_some(filter)
+}
+
+fn condition(value: &str, direction: Option<&str>) -> Option<String> {
+    if let Ok(address) = value.split('/').next()?.parse::<IpAddr>() {
+        let protocol = if address.is_ipv4() { "ip" } else { "ipv6" };
+        return Some(format!("{protocol}.{}=={value}", direction.unwrap_or("addr")));
+    }
+    let (field, port) = (format!("tcp.{}port", direction.unwrap_or_default()), |text: &str| text.parse::<u16>().ok());
+    Some(match value.split_once('-') {
+        Some((first, last)) => format!("{field} in {{{}..{}}}", port(first)?, port(last)?),
+        None => format!("{field}=={}", port(value)?),
+    })
+}
+
+fn words(text: &str) -> Vec<String> {
+    text.replace('(', " ( ").replace(')', " ) ").replace('!', " ! ").split_whitespace().map(str::to_owned).collect()
+}
