@@ -38,7 +38,7 @@ kafka.client_id matches "^RD|SARAMA"
 kafka.topic_name contains "a" and not kafka.topic_name == "*"
 kafka.api_key in {0..2, 010, 0xb} or kafka.api_key == "Metadata" and kafka.len gt 100
 kafka.api_key > 8 and kafka.request_key not in {12}
-kafka.error == 0 and any kafka.error > 0
+any kafka.error > 0 or kafka.throttle_time ne 0
 kafka.partition_id > 1 and kafka.partition_id < 1
 kafka.message_value contains "1" and kafka.message_key ~ "KEY"
 """

@@ -280,7 +280,7 @@ fn searches_in_bytes_skip_secrets() {
     let file = capture("44-java-sasl-plain.pcap");
     let count = |filter, option| messages(&["export", option, "-f", filter, &file]).len();
     assert!(count("SaslAuthenticate frame contains \"alice\"", "-q") > 0);
-    for filter in [r#"frame contains "alice-secret""#, r#"tcp contains "alice\0a""#, r#"kafka matches "alice\\x00.""#] {
+    for filter in [r#"frame contains "throwaway""#, r#"tcp contains "alice\0t""#, r#"kafka matches "alice\\x00.""#] {
         assert_eq!((count(filter, "-q"), count(filter, "--show-secrets") > 0), (0, true), "{filter}");
     }
 }
