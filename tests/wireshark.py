@@ -80,7 +80,7 @@ def compare(program: str, capture: str, needs_all: bool) -> int:
     messages = [json.loads(line) for line in run(program, "export", capture).split("\n") if line]
     ports = {message["broker"].rsplit(":", 1)[1] for message in messages}
     tshark = ["tshark", "-n", "-r", capture, *(f"-dtcp.port=={port},kafka" for port in ports)]
-    columns = [f"-e{field}" for field in [*listed, "frame.time", "_ws.expert"]]
+    columns = [f"-e{field}" for field in [*listed, "frame.time", "kafka.message_magic", "_ws.expert"]]
     layers = [it["_source"]["layers"] for it in json.loads(run(*tshark, "-Ykafka", "-Tjson", *columns))]
     shared = Counter(packet for message in messages for packet in message["packets"])
     ours = {max(it["packets"]): it for it in messages if shared[max(it["packets"])] == 1 and not it.get("gap")}
@@ -88,6 +88,8 @@ def compare(program: str, capture: str, needs_all: bool) -> int:
     framed: Packets = {int(it["frame.number"][0]): it for it in layers if len(it.get("kafka.len", [])) == 1}
     framed = {number: packet for number, packet in framed.items() if number in ours}
     decoded = {number: packet for number, packet in framed.items() if "_ws.expert" not in packet}
+    # Of a message set in the formats before Kafka 0.11, tshark reads only the first message.
+    decoded = {number: it for number, it in decoded.items() if set(it.get("kafka.message_magic", [])) <= {"2"}}
     # tshark searches the bytes of a packet, and we those of a message.
     whole = {number: packet for number, packet in decoded.items() if len(ours[number]["packets"]) == 1}
 

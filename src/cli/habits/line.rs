@@ -171,7 +171,11 @@ impl Line {
 
     /// How badly the tool fits: the wrong one takes values for files, or files for values.
     pub(super) fn misfit(&self) -> usize {
-        self.positional.iter().filter(|word| !exists(word)).count() + 2 * usize::from(!self.has_input())
+        let starts_filter = |word: &str| {
+            matches!(word.split(' ').next(), Some("tcp" | "port" | "host" | "net" | "src" | "dst" | "not"))
+        };
+        let files = self.positional.iter().take_while(|word| !starts_filter(word));
+        files.filter(|word| !exists(word)).count() + 2 * usize::from(!self.has_input())
     }
 
     /// The arguments for kafkascope.

@@ -18,6 +18,7 @@ fn rewrites_lines_for_live_traffic() {
         ("-i lo -f tcp~port~9092 -Y error -w a -c 9", "live -i lo -w a -c 9 -f error 'tcp port 9092'"),
         ("live lo -a duration:3", "live --duration 3s lo"),
         ("-i lo -b filesize:500 -b files:3 -w a", "live -i lo --ring-size 500kB --ring-files 3 -w a"),
+        ("-i lo -t port 9092", "live -i lo port 9092"),
         ("-i lo -V", "live -i lo --export=tree"),
         ("-i lo -t orders", "live -i lo --records -f topic=orders"),
         ("-b localhost:9092 -L", "proxy -- kcat -b localhost:9092 -L"),

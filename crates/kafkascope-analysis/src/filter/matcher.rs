@@ -296,6 +296,9 @@ impl<'p> Matcher<'p> {
             .collect();
         names.dedup();
         Some(match names.as_slice() {
+            [] if !self.filter.searched.is_empty() => {
+                "no message matches the filter; to search in records, use records.value contains TEXT".to_owned()
+            }
             [] => "no message matches the filter".to_owned(),
             _ => format!("no message matches the filter; none has the field {}", names.join(" or ")),
         })
