@@ -2,8 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::batch::{length_and_magic, offset_and_length};
 use kafkascope_protocol::wire::frame::{RequestHead, frame_size};
-use kafkascope_protocol::wire::{self, batch::batch_header};
 use memchr::{memchr_iter, memmem};
 
 use super::pcap::{NEAR_SECONDS, YEAR_2000};
@@ -108,11 +109,11 @@ fn has_hex_dump(text: &[u8]) -> bool {
     String::from_utf8_lossy(text).lines().any(|line| line.split_whitespace().skip(1).take_while(is_group).count() >= 8)
 }
 
-/// Whether an input starts like a record batch: offset, length, leader epoch, magic 2, CRC, attributes.
+/// Whether an input starts like a record batch: offset, length, leader epoch, magic 2.
 fn is_log_segment(bytes: &[u8]) -> bool {
     const LENGTHS: RangeInclusive<i32> = 49..=1 << 30;
-    wire::read(bytes, batch_header)
-        .is_some_and(|it| it.base_offset >> 48 == 0 && LENGTHS.contains(&it.batch_length) && it.attributes >> 8 == 0)
+    wire::read(bytes, offset_and_length).is_some_and(|(offset, length)| offset >> 48 == 0 && LENGTHS.contains(&length))
+        && matches!(wire::read(bytes, length_and_magic), Some((_, 2)))
 }
 
 /// Whether an input starts like a Kafka request: size, API key, version, correlation id, a readable client id.
