@@ -28,9 +28,9 @@ BYTES = {"kafka.message_key", "kafka.message_value", "kafka.header_value"}
 UNLISTED = {"frame", "frame.time", "ip", "ipv6", "tcp", "tcp.payload", "kafka"}
 FILTERS = r"""
 ip && !ipv6 && ip.src == 127.0.0.0/8 && tcp.dstport in {9000 .. 9092}
-frame contains "key-1"
+frame contains "sarama"
 tcp contains ff:ff:ff:ff:00 and tcp.payload contains "\x00\001"
-kafka matches "KEY-\\d" or frame matches r"\xff{12}"
+kafka matches "T-\\d" or frame matches r"\xff{12}"
 frame.time >= "{time}"
 frame.time > "{time}"
 frame.time_relative in {0.5..100} or frame.number le 20
@@ -40,7 +40,7 @@ kafka.api_key in {0..2, 010, 0xb} or kafka.api_key == "Metadata" and kafka.len g
 kafka.api_key > 8 and kafka.request_key not in {12}
 any kafka.error > 0 or kafka.throttle_time ne 0
 kafka.partition_id > 1 and kafka.partition_id < 1
-kafka.message_value contains "1" and kafka.message_key ~ "KEY"
+kafka.message_value contains "1" and kafka.message_key ~ "^K"
 """
 
 
