@@ -16,6 +16,7 @@ use super::args::{
 };
 use super::describe::DescribeArgs;
 use super::diff::DiffArgs;
+use super::habits::{self, Rewrite};
 use super::normalize::normalize;
 use super::{topics, values};
 
@@ -24,11 +25,26 @@ pub(crate) fn parse(
     arguments: impl Iterator<Item = OsString>,
     default_command: fn(Files) -> Command,
 ) -> Result<(Command, Common), clap::Error> {
-    let parser = &mut parser();
-    let arguments = normalize(parser, arguments);
-    let mut matches = parser.try_get_matches_from_mut(&arguments).or_else(|error| {
+    let root = parser();
+    let arguments = normalize(&root, arguments);
+    let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
+    let parsed = parse(&arguments);
+    let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
+    match habits::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| parse(&rewrite.arguments()).is_ok()) {
+        Some(rewrite) if rewrite.is_certain => parse(&rewrite.arguments()),
+        Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
+        None => parsed,
+    }
+}
+
+fn parse_normalized(
+    parser: &mut clap::Command,
+    arguments: &[OsString],
+    default_command: fn(Files) -> Command,
+) -> Result<(Command, Common), clap::Error> {
+    let mut matches = parser.try_get_matches_from_mut(arguments).or_else(|error| {
         // `-f help` needs no file.
-        let lenient = self::parser().ignore_errors(true).try_get_matches_from(&arguments).ok();
+        let lenient = self::parser().ignore_errors(true).try_get_matches_from(arguments).ok();
         let is_help = |matches: &ArgMatches| matches.get_one::<String>("filter").is_some_and(|filter| filter == "help");
         lenient.filter(|matches| error.kind() == ErrorKind::MissingRequiredArgument && is_help(matches)).ok_or(error)
     })?;
@@ -51,6 +67,8 @@ pub(crate) fn parse(
         let text = format!("no file or command '{}'; did you mean '{name}'?", word.display());
         return Err(parser.error(ErrorKind::InvalidSubcommand, text));
     }
+    // The terminal UI would write nothing.
+    let default_command = if common.output.is_some() { Command::list } else { default_command };
     let mut command = command.unwrap_or_else(|| default_command(files));
     if let Command::Open(files)
     | Command::List(ListArgs { files, .. })
@@ -110,6 +128,8 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ("records", "count") => Some("Stop after COUNT records"),
         ("records", "filter") => Some("Only records that match FILTER: 'topic=orders records.key=user-42'"),
         ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
+        ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
+        ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),
         ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),
         _ => None,
     }

@@ -332,7 +332,8 @@ fn reports_position_of_invalid_hex() {
     }
     let found = run(&["-r", "no/such/file"]);
     assert_eq!(found.code, 2);
-    assert!(found.err.contains("cannot read no/such/file: No such file"), "{}", found.err);
+    let expected = format!("cannot read no/such/file: {}", crate::open_error("no/such/file"));
+    assert!(found.err.contains(&expected), "{}", found.err);
 }
 
 #[test]
@@ -569,7 +570,7 @@ fn file_names_as_input_are_an_error() {
 fn numbers_from_error_messages() {
     let tls = "369295616 is not a frame size, but the bytes 16 03 01 00: the start of a TLS handshake. A client with \
                TLS is connecting to a plaintext listener: use the port of a TLS listener, or set security.protocol to \
-               PLAINTEXT or SASL_PLAINTEXT.\n";
+               PLAINTEXT or SASL_PLAINTEXT if records and logins may be unencrypted.\n";
     for input in ["Invalid receive (size = 369295616 larger than 104857600)", "369295616"] {
         let found = run(&[input]);
         assert_eq!((found.out.as_str(), found.err.as_str(), found.code), (tls, "", 0), "{input}");

@@ -25,6 +25,8 @@ mod filter;
 mod follow;
 mod grouping;
 mod guides;
+#[cfg(unix)]
+mod habits;
 mod help;
 mod html;
 mod incidents;
@@ -40,6 +42,8 @@ mod live_ssh;
 mod manual;
 mod midstream;
 mod order;
+#[cfg(unix)]
+mod packages;
 #[cfg(unix)]
 mod proxy;
 #[cfg(unix)]
@@ -78,6 +82,11 @@ fn stdout(arguments: &[&str]) -> String {
 
 fn stderr_of_usage_error(arguments: &[&str]) -> String {
     String::from_utf8(kafkascope(arguments).assert().code(2).get_output().stderr.clone()).unwrap()
+}
+
+/// Why a file can't be opened, in the words of this system.
+fn open_error(path: impl AsRef<std::path::Path>) -> std::io::Error {
+    std::fs::File::open(path).unwrap_err()
 }
 
 /// A request or response with its length in front.

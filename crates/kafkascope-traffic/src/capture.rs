@@ -33,6 +33,7 @@ mod segment;
 mod segments;
 mod signals;
 mod source;
+mod stream_numbers;
 mod window;
 
 #[cfg(target_os = "linux")]
@@ -40,7 +41,7 @@ pub use arrival::enlarge_pipe;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
 pub use clocks::Overlap;
-pub(crate) use container::unpacked;
+pub use container::unpacked;
 pub use error::{Alteration, CaptureError};
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use names::{Interface, InterfaceId, Names};
@@ -51,6 +52,7 @@ pub use segment::{PacketCounters, Segment, SkipReason};
 pub use segments::{Segments, segment};
 pub(crate) use signals::Signals;
 pub use source::{Source, Spool};
+pub use stream_numbers::StreamNumbers;
 
 #[cfg(test)]
 mod tests;

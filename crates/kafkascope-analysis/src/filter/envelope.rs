@@ -29,6 +29,7 @@ impl Field {
             Self::Transfer => request?.transfer(),
             Self::RoundTrip => request?.round_trip(),
             Self::ProxyTime => message.proxy_time(),
+            Self::Wireshark(field) => field.number_in(message),
             _ => None,
         }
     }

@@ -2,6 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::batch::{length_and_magic, offset_and_length};
+use kafkascope_protocol::wire::frame::{RequestHead, frame_size};
 use memchr::{memchr_iter, memmem};
 
 use super::pcap::{NEAR_SECONDS, YEAR_2000};
@@ -106,22 +109,20 @@ fn has_hex_dump(text: &[u8]) -> bool {
     String::from_utf8_lossy(text).lines().any(|line| line.split_whitespace().skip(1).take_while(is_group).count() >= 8)
 }
 
-/// Whether an input starts like a record batch: offset, length, leader epoch, magic 2, CRC, attributes.
+/// Whether an input starts like a record batch: offset, length, leader epoch, magic 2.
 fn is_log_segment(bytes: &[u8]) -> bool {
-    const LENGTHS: RangeInclusive<u32> = 49..=1 << 30;
-    let Some(&[0, 0, _, _, _, _, _, _, a, b, c, d, _, _, _, _, 2, _, _, _, _, 0]) = bytes.first_chunk() else {
-        return false;
-    };
-    LENGTHS.contains(&u32::from_be_bytes([a, b, c, d]))
+    const LENGTHS: RangeInclusive<i32> = 49..=1 << 30;
+    wire::read(bytes, offset_and_length).is_some_and(|(offset, length)| offset >> 48 == 0 && LENGTHS.contains(&length))
+        && matches!(wire::read(bytes, length_and_magic), Some((_, 2)))
 }
 
 /// Whether an input starts like a Kafka request: size, API key, version, correlation id, a readable client id.
 fn is_request(bytes: &[u8]) -> bool {
-    let Some((&[0, a, b, c, 0, 0..128, 0, 0..32, _, _, _, _, 0, length @ 1..=255], rest)) = bytes.split_first_chunk()
-    else {
-        return false;
-    };
-    u32::from_be_bytes([0, a, b, c]) >= 10 + u32::from(length) && rest.get(..length.into()).is_some_and(is_text)
+    let Some((size, head)) = frame_size(bytes).zip(bytes.get(4..).and_then(RequestHead::read)) else { return false };
+    let fits = |id: &[u8]| (1..256).contains(&id.len()) && (10 + id.len()..1 << 24).contains(&(size as usize));
+    (0..128).contains(&head.key.0)
+        && (0..32).contains(&head.version)
+        && head.client_id.is_some_and(|id| fits(id) && is_text(id))
 }
 
 /// Looks for the version of pcap and the byte-order magic of pcapng. They are ASCII, which all code pages preserve.
