@@ -114,6 +114,7 @@ impl TopicNames {
                 Server { first_proof: first @ None, .. } => *first = Some((version, cluster)),
                 known => known.later_proofs.extend([((connection, version), cluster)]),
             });
+            self.change(|table, _| table.rehome(server, cluster));
         }
     }
 
@@ -123,6 +124,16 @@ impl TopicNames {
             self.change_clusters(|all, version| {
                 all.servers.entry(server).or_default().guesses.push((version, cluster));
             });
+            self.change(|table, _| table.rehome(server, cluster));
+        }
+    }
+
+    /// Notes at which server the names since a version were learned, so that they follow it if its cluster turns out to be
+    /// another one.
+    #[cold]
+    pub fn note_source(&mut self, server: SocketAddr, version: u64) {
+        if self.proven_cluster(server, 0).is_none() {
+            self.change(|table, _| table.loosen(server, version));
         }
     }
 

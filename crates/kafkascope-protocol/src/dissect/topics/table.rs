@@ -1,5 +1,6 @@
 //! Maps ids to topics, and names to topics over time.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
@@ -17,6 +18,9 @@ pub(super) struct Table {
     ids: HashMap<TopicId, Entry>,
     names: HashMap<ClusterKey, HashMap<Arc<str>, Name>>,
     pub(super) clusters: Clusters,
+    /// Ids that got their names at a server whose cluster isn't proven, by server and all together.
+    loose: HashMap<SocketAddr, Vec<TopicId>>,
+    all_loose: HashSet<TopicId>,
     /// The id that each version has changed, or [`NO_TOPIC`].
     changes: Vec<TopicId>,
     /// Ids that were used and have no name.
@@ -196,6 +200,14 @@ impl Table {
                 self.succeed(&mut topics, own, time)
             }
             (None, _) => current,
+            // The other topic may be that of another cluster, which its server has yet to show.
+            (Some((holder, entry)), Evidence::Current(_)) if entry.is_inferred && self.all_loose.contains(&holder) => {
+                self.set(
+                    holder,
+                    Entry { topic: entry.topic.clone(), cluster: ClusterKey::UNKNOWN, before: None, ..*entry },
+                );
+                current
+            }
             // Nothing shows that the other topic still existed during the capture.
             (Some((holder, entry)), Evidence::Stored | Evidence::Inferred(_) | Evidence::Current(_))
                 if !entry.is_used && (!entry.is_given || evidence != Evidence::Stored) =>
@@ -230,6 +242,29 @@ impl Table {
         self.changes.push(id);
         let before = self.ids.remove(&id).map(Box::new);
         self.ids.insert(id, Entry { since: self.version(), before, ..entry });
+    }
+
+    /// Notes that the ids which have changed since a version got their names at a server without a proven cluster.
+    pub(super) fn loosen(&mut self, server: SocketAddr, version: u64) {
+        let ids =
+            self.changes.iter().skip(version as usize).filter(|id| self.ids.get(*id).is_some_and(|it| !it.is_at_home));
+        for id in ids.filter(|id| self.all_loose.insert(**id)) {
+            self.loose.entry(server).or_default().push(*id);
+        }
+    }
+
+    /// Moves such topics to the cluster of their server. They keep their generations, which messages have been given.
+    pub(super) fn rehome(&mut self, server: SocketAddr, cluster: ClusterKey) {
+        for id in self.loose.remove(&server).unwrap_or_default() {
+            self.all_loose.remove(&id);
+            let Some(entry) = self.ids.get(&id).filter(|it| !it.is_at_home && it.cluster != cluster) else { continue };
+            let topics =
+                self.names.entry(cluster).or_default().entry(entry.topic.name.clone()).or_insert_with(Name::new);
+            if let Some(slot @ None) = topics.ids.get_mut(entry.topic.generation as usize) {
+                *slot = Some(id);
+            }
+            self.set(id, Entry { topic: entry.topic.clone(), cluster, before: None, ..*entry });
+        }
     }
 
     fn take(&mut self, (cluster, name): Scoped<'_>) -> (Arc<str>, Name) {

@@ -160,3 +160,17 @@ fn looks_ahead_only_for_unknown_ids_and_only_as_far_as_needed() {
     let list = names.add_ids(&[id(20), id(3), id(0)]).unwrap();
     assert_eq!(names.list(list).unwrap().join(" "), format!("given topic-3 {}", uuid_text(id(20))));
 }
+
+#[test]
+fn a_name_follows_its_server_to_another_cluster() {
+    let (mut names, server) = (TopicNames::default(), ([10, 0, 0, 2], 9092).into());
+    names.learn(id(2), b"orders", Evidence::Inferred(at(1)));
+    names.note_source(server, 0);
+    let first = names.add_cluster(b"a");
+    names.learn(id(1), b"orders", Evidence::Current(at(2)));
+    let second = names.add_cluster(b"b");
+    names.prove_cluster(server, 1, second);
+    let found =
+        [first, second].map(|it| (names.generation_in(it, b"orders", at(3)), names.known_id_in(it, "orders", 0)));
+    assert_eq!(found, [(0, Some(id(1))), (0, Some(id(2)))]);
+}

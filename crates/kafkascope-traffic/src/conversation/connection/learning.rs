@@ -37,10 +37,14 @@ impl KafkaConnection {
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
             let lesson =
                 Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };
+            let version = topics.version();
             topics.select_cluster(cluster);
             topic_learner.learn(topics, catalog, &lesson);
             // Messages of all connections share these names.
             topics.select_cluster(ClusterKey::FIRST);
+            if topics.version() != version {
+                topics.note_source(server, version);
+            }
         }
     }
 }
