@@ -70,7 +70,7 @@ pub mod output {
 
     #[cfg(feature = "cli")]
     pub use {
-        kafkascope_analysis::{summary, zone},
+        kafkascope_query::{summary, zone},
         kafkascope_report::{colors, hex_dump, list, ndjson, reference_page, tree_json},
     };
 

@@ -1,7 +1,7 @@
 //! `kafkascope describe`: what each client did.
 
 use clap::Args;
-use kafkascope_analysis::filter::Pattern;
+use kafkascope_query::filter::Pattern;
 use kafkascope_report::describe::{self, DescribeFormat, Scope};
 
 use super::args::{Common, Files};

@@ -8,7 +8,6 @@ use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
-use kafkascope_analysis::log_messages;
 use kafkascope_io::os::files::Output;
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
 use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
@@ -16,6 +15,7 @@ use kafkascope_protocol::paste::{self, PasteFormat, PastedBytes, PastedLog, Traf
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
+use kafkascope_query::log_messages;
 use kafkascope_report::ndjson::{self, PastedMessage};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;

@@ -1,10 +1,10 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::filter::{FIELDS, Filter, Source, WIRESHARK_FIELDS};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
+use kafkascope_query::filter::{FIELDS, Filter, Source, WIRESHARK_FIELDS};
+use kafkascope_query::zone::Zone;
 use kafkascope_report::html::Subject;
 
 use super::args::{CaptureOptions, Common};

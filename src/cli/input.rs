@@ -8,12 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::available_parallelism;
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_io::live::RecordingError;
 use kafkascope_io::os::{progress, signals};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_report::format::{Format, FormatOptions};
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::matching::matching;
 use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_base::units::counted;
 use kafkascope_io::os::{progress, signals};
 use kafkascope_io::slice::{self, Withheld};
+use kafkascope_query::filter::Filter;
 use kafkascope_report::tls_notes::tls_notes;
 use kafkascope_traffic::capture::Reread;
 

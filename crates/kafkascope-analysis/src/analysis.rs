@@ -6,18 +6,18 @@ mod window;
 use std::io;
 use std::sync::Arc;
 
+use kafkascope_models::model::{Coverage, Follower, Models};
+use kafkascope_models::observation::Needs;
+use kafkascope_models::stats::{Intervals, Statistics};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::{Filter, RowBits};
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 pub use self::renderer::{AnalysisPart, AnalysisRenderer};
 pub use self::window::Window;
-use crate::filter::{Filter, RowBits};
-use crate::model::{Coverage, Follower, Models};
-use crate::observation::Needs;
 use crate::pipeline::{Report, Unit};
-use crate::stats::{Intervals, Statistics};
 
 #[derive(Debug)]
 pub struct Analysis<'p> {

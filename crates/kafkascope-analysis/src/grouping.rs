@@ -14,15 +14,15 @@ mod table;
 use std::io;
 
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::{Filter, RowBits};
+use kafkascope_query::sheet::Sheet;
 
 pub use self::dimension::Grouping;
 use self::dimension::Level;
 use self::part::GroupingPart;
 use self::reader::GroupingRenderer;
 use self::table::Table;
-use crate::filter::{Filter, RowBits};
 use crate::pipeline::{Report, Unit};
-use crate::sheet::Sheet;
 
 /// The rows of a [`Grouping`].
 #[derive(Debug)]

@@ -8,15 +8,15 @@ mod reader;
 #[cfg(test)]
 mod tests;
 
+use kafkascope_models::model::{Cause, GroupProtocol, Groups};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::row::Row;
 
 pub use self::folding::Fold;
 use self::membership::Membership;
 use self::reader::Reader;
 use crate::index::{Entry, MessageIndex};
-use crate::model::{Cause, GroupProtocol, Groups};
-use crate::row::Row;
 
 /// What the ladder shows: the clients of some messages, or the group of the first one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -21,15 +21,15 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_models::history::History;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::{Matcher, RowFilter};
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters};
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
 use kafkascope_traffic::stream::{Spans, Transport};
 
-use crate::filter::{Matcher, RowFilter};
-use crate::history::History;
 pub(crate) use feed::run_fed;
 pub use relay::run_relayed;
 pub use replay::Replay;

@@ -9,7 +9,7 @@
 //! `[with linger.ms]`, `[without linger.ms]`, `[Java, kafka-python]` or `[not KafkaJS]`. It is followed by what
 //! `constraints.tsv` has for its keys: what else the library needs for the change to work.
 
-use kafkascope_analysis::model::Library;
+use kafkascope_models::model::Library;
 
 /// Checked against kafka-clients 4.1, librdkafka 2.15, kafka-python 3.0, KafkaJS 2.2, Sarama 1.62 and franz-go 1.22.
 const SETTINGS: &str = include_str!("settings.tsv");

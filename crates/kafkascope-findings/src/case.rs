@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 
-use kafkascope_analysis::model::{Subject, Tally};
-use kafkascope_analysis::observation::{Client, Symbol};
 use kafkascope_base::time::Time;
+use kafkascope_models::model::{Subject, Tally};
+use kafkascope_models::observation::{Client, Symbol};
 
 use crate::info::{Info, Severity};
 

@@ -3,9 +3,9 @@
 use std::net::{IpAddr, SocketAddr};
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::model::Peers;
-use kafkascope_analysis::observation::{Client, Symbol};
 use kafkascope_base::time::Time;
+use kafkascope_models::model::Peers;
+use kafkascope_models::observation::{Client, Symbol};
 use kafkascope_protocol::dissect::ClusterKey;
 
 use crate::case::Case;

@@ -7,10 +7,10 @@ use std::iter::successors;
 use foldhash::{HashMap, HashSet};
 use indexmap::map::Entry;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::description::{Description, story};
-use kafkascope_analysis::model::{Connection, Peers};
-use kafkascope_analysis::survey::{Survey, is_generated};
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::description::{Description, story};
+use kafkascope_models::model::{Connection, Peers};
+use kafkascope_models::survey::{Survey, is_generated};
 
 use crate::case::{Case, Cases};
 use crate::causes::{self, Cause};
@@ -38,7 +38,7 @@ pub struct Checked {
     pub limit: Option<&'static str>,
 }
 
-/// The analysis must have [`Needs::FINDINGS`](kafkascope_analysis::observation::Needs::FINDINGS).
+/// The analysis must have [`Needs::FINDINGS`](kafkascope_models::observation::Needs::FINDINGS).
 pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
     let survey = &Survey::new(analysis.models());
     let cx = &Context {

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::ops::Deref;
 
-use kafkascope_analysis::description::{Description, Limit, Profile, Reader, Role, Written, percent};
-use kafkascope_analysis::model::{Library, Mishaps, Models, Subject, Tally};
-use kafkascope_analysis::observation::{Place, Symbol};
-use kafkascope_analysis::survey::Survey;
 use kafkascope_base::time::Time;
+use kafkascope_models::description::{Description, Limit, Profile, Reader, Role, Written, percent};
+use kafkascope_models::model::{Library, Mishaps, Models, Subject, Tally};
+use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
@@ -66,7 +66,7 @@ impl Context<'_> {
     }
 
     pub(crate) fn api(&self, key: ApiKey) -> String {
-        kafkascope_analysis::codes::api(self.catalog, key)
+        kafkascope_query::codes::api(self.catalog, key)
     }
 
     /// `Produce, Fetch`.
@@ -75,7 +75,7 @@ impl Context<'_> {
     }
 
     pub(crate) fn error(&self, code: i64) -> String {
-        kafkascope_analysis::codes::name(self.catalog, code)
+        kafkascope_query::codes::name(self.catalog, code)
     }
 
     /// The cluster that a case is about, if it is a single one.

@@ -2,9 +2,9 @@
 
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
-use kafkascope_analysis::model::{Citation, Library, Subject};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_models::model::{Citation, Library, Subject};
 use kafkascope_traffic::stream::Mark;
 
 use crate::case::{Case, Duration, Figure};

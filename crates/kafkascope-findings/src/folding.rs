@@ -1,9 +1,9 @@
 //! Makes one finding of cases that only differ in the instance that they are about.
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::filter::{literal, pattern_of};
-use kafkascope_analysis::model::{Subject, without_number};
-use kafkascope_analysis::observation::Symbols;
+use kafkascope_models::model::{Subject, without_number};
+use kafkascope_models::observation::Symbols;
+use kafkascope_query::filter::{literal, pattern_of};
 
 use crate::case::Case;
 use crate::prelude::Ordered;

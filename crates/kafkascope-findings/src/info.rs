@@ -1,6 +1,6 @@
 //! What the page of a rule says.
 
-use kafkascope_analysis::model::Groups;
+use kafkascope_models::model::Groups;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::advice::Advice;

@@ -1,9 +1,9 @@
 //! What changed just before a problem began.
 
-use kafkascope_analysis::description::{Evidence, Folded, StoryEvent, fold};
-use kafkascope_analysis::observation::{EventType, Symbols};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_models::description::{Evidence, Folded, StoryEvent, fold};
+use kafkascope_models::observation::{EventType, Symbols};
 
 use crate::case::Case;
 use crate::context::Context;
@@ -53,7 +53,7 @@ pub(crate) fn precursors(changes: &[Folded<'_>], case: &Case, cx: &Context<'_>) 
 /// partitions.
 fn distance(change: &Folded<'_>, case: &Case, names: &Symbols) -> Option<u8> {
     let (subject, topic) = (change.first.subject, case.subject.topic.or(case.also.topic));
-    let is_own = |(it, _): &(kafkascope_analysis::model::Peers, u64)| {
+    let is_own = |(it, _): &(kafkascope_models::model::Peers, u64)| {
         subject.host == Some(it.instance.host)
             && subject.client_id().zip(it.instance.id).is_none_or(|(one, other)| one == other)
     };

@@ -1,13 +1,13 @@
 //! What most rules use.
 
 pub(crate) use foldhash::{HashMap, HashSet};
-pub(crate) use kafkascope_analysis::codes::*;
-pub(crate) use kafkascope_analysis::model::{Connection, Progress, Subject, Tally, Watched};
-pub(crate) use kafkascope_analysis::observation::{Client, Instance};
-pub(crate) use kafkascope_analysis::survey::{is_generated, progress, transports};
 pub(crate) use kafkascope_base::sort::ColdSort;
 pub(crate) use kafkascope_base::time::Time;
+pub(crate) use kafkascope_models::model::{Connection, Progress, Subject, Tally, Watched};
+pub(crate) use kafkascope_models::observation::{Client, Instance};
+pub(crate) use kafkascope_models::survey::{is_generated, progress, transports};
 pub(crate) use kafkascope_protocol::protocol::ApiKey;
+pub(crate) use kafkascope_query::codes::*;
 
 pub(crate) use crate::case::{Case, Cases, Duration, numbers, some};
 pub(crate) use crate::context::Context;

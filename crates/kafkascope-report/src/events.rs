@@ -4,13 +4,13 @@ use std::io::{self, Write};
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_analysis::analysis::{Analysis, Window};
-use kafkascope_analysis::description::{Description, Evidence, StoryEvent, fold, story};
-use kafkascope_analysis::filter::Matcher;
-use kafkascope_analysis::model::Subject;
-use kafkascope_analysis::observation::{EventType, Needs};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
-use kafkascope_analysis::survey::Survey;
 use kafkascope_base::time::Time;
+use kafkascope_models::description::{Description, Evidence, StoryEvent, fold, story};
+use kafkascope_models::model::Subject;
+use kafkascope_models::observation::{EventType, Needs};
+use kafkascope_models::survey::Survey;
+use kafkascope_query::filter::Matcher;
 
 use crate::colors::Colors;
 use crate::format::{Format, FormatOptions};

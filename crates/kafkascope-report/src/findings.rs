@@ -12,12 +12,12 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::filter::Matcher;
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
-use kafkascope_analysis::stats::Intervals;
 use kafkascope_base::units;
 use kafkascope_findings::{Checked, Finding, Severity, Thresholds};
+use kafkascope_models::observation::Needs;
+use kafkascope_models::stats::Intervals;
+use kafkascope_query::filter::Matcher;
 
 pub use self::baseline::Baseline;
 pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};

@@ -4,8 +4,8 @@ use std::fmt;
 use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::{self, Input, Renderer, Report, Summary};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::zone::Zone;
 
 use super::time_format::TimeFormat;
 

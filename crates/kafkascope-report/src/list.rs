@@ -6,13 +6,13 @@ use std::io::{self, Write};
 
 use arrayvec::ArrayString;
 use kafkascope_analysis::pipeline::{self, Part, Renderer, Report};
-use kafkascope_analysis::row::{Cell, Row, RowBuilder};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::row::{Cell, Row, RowBuilder};
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use self::layout::{Canvas, Column, Ink, Layout, Widths};

@@ -3,7 +3,6 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_analysis::names::{interface_name, message_interfaces};
 use kafkascope_analysis::pipeline::Renderer;
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
@@ -12,6 +11,7 @@ use kafkascope_protocol::render::json::{
     JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
 use kafkascope_protocol::render::tree_formatter::WITHHELD_NOTE;
+use kafkascope_query::names::{interface_name, message_interfaces};
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
 

@@ -6,19 +6,19 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use kafkascope_analysis::history::History;
-use kafkascope_analysis::names::code_name;
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
-use kafkascope_analysis::records::{self, Batch, Decoded, Decoding, Found, Record};
-use kafkascope_analysis::row::MAX_CLIENT_ID;
-use kafkascope_analysis::sheet::Contents;
 use kafkascope_base::json_syntax::is_json;
 use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
+use kafkascope_models::history::History;
+use kafkascope_models::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
 use kafkascope_protocol::values::Tally;
+use kafkascope_query::names::code_name;
+use kafkascope_query::row::MAX_CLIENT_ID;
+use kafkascope_query::sheet::Contents;
 use kafkascope_traffic::conversation::Message;
 
 use super::format::FormatOptions;

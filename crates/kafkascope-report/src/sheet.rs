@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_base::table::{Align, Table};
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::{start, width};
 use kafkascope_protocol::render::json::close_bracket;
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use crate::colors::Colors;
 use crate::{escape, rows};

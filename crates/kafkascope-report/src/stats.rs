@@ -14,17 +14,17 @@ use std::ops::Range;
 
 use clap::ValueEnum;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::filter::{Filter, Matcher, Pattern, literal, pattern_of};
 use kafkascope_analysis::index::Status;
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
-use kafkascope_analysis::sheet::{Cell, Sheet};
-use kafkascope_analysis::stats::Intervals;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_models::observation::Needs;
+use kafkascope_models::stats::Intervals;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::json::{close_bracket, integer, string};
+use kafkascope_query::filter::{Filter, Matcher, Pattern, literal, pattern_of};
+use kafkascope_query::sheet::{Cell, Sheet};
+use kafkascope_query::zone::Zone;
 
 pub use self::connections::{ConnectionKey, ConnectionTable};
 pub(crate) use self::digest::Digest;

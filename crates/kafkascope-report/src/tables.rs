@@ -30,7 +30,7 @@ pub use self::schema::Table;
 pub(crate) use self::stored::StoredRow;
 use super::format::FormatOptions;
 use super::rows;
-pub(crate) use kafkascope_analysis::sheet::{CellRef, ColumnType};
+pub(crate) use kafkascope_query::sheet::{CellRef, ColumnType};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -1,9 +1,9 @@
 //! Times in lists and on time axes.
 
 use arrayvec::ArrayString;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::seconds;
+use kafkascope_query::zone::Zone;
 
 /// How the time column is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]

@@ -2,15 +2,15 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::names::{host_name, interface_label, message_interfaces};
 use kafkascope_analysis::pipeline::{LARGE, Renderer};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::exact_milliseconds;
 use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_query::names::{host_name, interface_label, message_interfaces};
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use crate::format::{Format, FormatOptions, write_text};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
-use kafkascope_analysis::filter::Matcher;
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
 use kafkascope_base::time::Time;
+use kafkascope_models::observation::Needs;
+use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 

@@ -5,12 +5,12 @@ use std::ops::Range;
 use std::thread::{Scope, ScopedJoinHandle, sleep};
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::matching::Matches as FilterReply;
 use kafkascope_analysis::index::{MessageIndex, Status, Step};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::values::FailureKind;
+use kafkascope_query::filter::Filter;
 use kafkascope_report::message::decoded::DecodedMessage;
 
 use self::rate::Rate;

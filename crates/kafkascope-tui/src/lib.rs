@@ -9,10 +9,10 @@
 
 use std::path::PathBuf;
 
-use kafkascope_analysis::filter::Filter;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_config::Config;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
 
 mod app;
 mod draw;

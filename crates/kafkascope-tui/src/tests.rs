@@ -13,13 +13,13 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_config::keys::Key;
 use kafkascope_config::screen::{Background, ColorDepth};
 use kafkascope_config::{Config, action};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::registry::SavedRegistry;
+use kafkascope_query::zone::Zone;
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation;

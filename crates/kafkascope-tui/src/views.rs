@@ -17,14 +17,14 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::{self, MessageIndex};
 use kafkascope_analysis::ladder::LadderScope;
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Report};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_findings::Severity;
+use kafkascope_models::observation::Needs;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
 use kafkascope_report::format::FormatOptions;
 
 use self::description::Described;

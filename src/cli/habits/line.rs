@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::{Arg, Command};
-use kafkascope_analysis::filter::literal;
+use kafkascope_query::filter::literal;
 
 use super::capture_filter::{self, is_capture_filter};
 use super::table::{HABITS, Habit};

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use foldhash::HashMap;
+use kafkascope_models::model::{Observations, Observer};
+use kafkascope_models::observation::{Needs, Observation};
+use kafkascope_models::records::{self, Found};
+use kafkascope_models::stats;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::filter::{Conditions, Filter, RowBits, RowFilter};
 use kafkascope_traffic::conversation::{Event, Message};
 
-use crate::filter::{Conditions, Filter, RowBits, RowFilter};
-use crate::model::{Observations, Observer};
-use crate::observation::{Needs, Observation};
 use crate::pipeline::{Part, Renderer, Rows};
-use crate::records::{self, Found};
-use crate::stats;
 
 /// What is kept of consecutive messages.
 #[derive(Debug, Default)]

@@ -8,12 +8,12 @@ use std::io;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_models::stats::Statistics;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::{Analysis, AnalysisPart, AnalysisRenderer};
 use crate::pipeline::{Report, Unit};
-use crate::stats::Statistics;
 
 #[derive(Debug)]
 pub struct Window<'p> {

@@ -2,11 +2,11 @@
 
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::framing::RecordPart;
+use kafkascope_query::filter::datum::{self, Target};
+use kafkascope_query::filter::{Field, FieldType, Source, lookup};
+use kafkascope_query::sheet::Column;
 
 use super::measure::Measure;
-use crate::filter::datum::{self, Target};
-use crate::filter::{Field, FieldType, Source, lookup};
-use crate::sheet::Column;
 
 /// Including the interval.
 pub(super) const MAX_DIMENSIONS: usize = 8;

@@ -1,7 +1,7 @@
 //! What a row counts.
 
-use crate::model::Spread;
-use crate::sheet::{Cell, Column};
+use kafkascope_models::model::Spread;
+use kafkascope_query::sheet::{Cell, Column};
 
 #[derive(Debug, Default)]
 pub(super) struct Totals {

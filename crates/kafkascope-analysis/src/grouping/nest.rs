@@ -4,12 +4,12 @@
 //! become entries, and take their other values from the nodes around them.
 
 use kafkascope_protocol::render::datum::Scalar;
+use kafkascope_query::filter::Condition;
+use kafkascope_query::filter::datum::Receiver;
 
 use super::dimension::MAX_DIMENSIONS;
 use super::key::{self, Atom, NULL};
 use super::part::Load;
-use crate::filter::Condition;
-use crate::filter::datum::Receiver;
 
 /// For each dimension, a position in [`Nest::values`]. Null is at 0.
 type Slots = [u32; MAX_DIMENSIONS];

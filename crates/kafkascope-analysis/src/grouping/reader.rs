@@ -10,6 +10,8 @@ use kafkascope_protocol::dissect::{
     Span, TopicId, Value, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{self, Plan, Side};
+use kafkascope_query::filter::datum::Receiver;
+use kafkascope_query::filter::{Field, record, scope_key};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Event, Message};
 
 use self::records::{OpenBatch, Selected};
@@ -17,8 +19,6 @@ use super::dimension::{Dimension, Grouping, Level, Origin};
 use super::key::Atom;
 use super::nest::Nest;
 use super::part::{GroupingPart, Head, Item, Record};
-use crate::filter::datum::Receiver;
-use crate::filter::{Field, record, scope_key};
 use crate::pipeline::{LARGE, Part, Renderer, Rows};
 
 /// Entries of a message wait for its end, where there may be more values, unless there are more than this.

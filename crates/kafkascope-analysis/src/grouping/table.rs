@@ -8,14 +8,14 @@ use std::cmp::Ordering;
 
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use kafkascope_models::bounded::Recent;
+use kafkascope_query::filter::Source;
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use super::dimension::{Grouping, Level, Origin};
 use super::key::{self, NULL};
 use super::measure::{Measure, Totals};
 use super::part::{Head, Item, Load};
-use crate::bounded::Recent;
-use crate::filter::Source;
-use crate::sheet::{Cell, Column, Sheet};
 
 const MAX_ROWS: usize = 1 << 17;
 /// Bytes of keys and histograms.

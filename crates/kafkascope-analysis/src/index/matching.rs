@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use kafkascope_base::text::one_line;
+use kafkascope_models::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader, Outcome};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Side;
+use kafkascope_query::filter::{Conditions, Field, Filter, Matcher, Source};
 use kafkascope_traffic::conversation::{Event, Message};
 
 use super::scan::scan;
 use super::{Entry, MessageIndex, Status, Step};
-use crate::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader, Outcome};
-use crate::filter::{Conditions, Field, Filter, Matcher, Source};
 use crate::pipeline::{Part, Renderer, Report};
 
 /// Messages that were checked since the changes were last taken.

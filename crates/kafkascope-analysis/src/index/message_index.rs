@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGua
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_models::exchange::Outcome;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::capture::{CommentsAt, Names, Notice, PacketCounters, Source};
@@ -22,7 +23,6 @@ use super::page::{PackedPage, Page};
 use super::read::{IndexedMessage, MessageBuffer, read_comments};
 use super::transports::TransportLog;
 use super::unanswered::UnansweredRequests;
-use crate::exchange::Outcome;
 use crate::pipeline::Summary;
 
 /// Number of pages that stay unpacked, of up to 200 kB each.

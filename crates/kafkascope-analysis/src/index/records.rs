@@ -5,15 +5,15 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use kafkascope_models::history::History;
+use kafkascope_models::records::{self, Decoding, Found};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::filter::Filter;
 use kafkascope_traffic::conversation::Message;
 
 use super::matching::{INTERVAL, matcher};
 use super::{MessageBuffer, MessageIndex};
-use crate::filter::Filter;
-use crate::history::History;
 use crate::pipeline::{Part, Renderer, Report, Rows, Unit, run_fed};
-use crate::records::{self, Decoding, Found};
 
 /// Consecutive matching records of a batch.
 #[derive(Debug, Clone)]

@@ -6,6 +6,9 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_query::summary::Summarizer;
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::{Captures, InterfaceId, Location, Reread};
 use kafkascope_traffic::conversation::{Chunk, Message, Options, Timing, Wait};
 use kafkascope_traffic::stream::ConnectionId;
@@ -14,10 +17,7 @@ use proptest::prelude::*;
 use super::entry::{Entry, MessageType, Record};
 use super::page::{Packer, Page};
 use super::{Indexer, MessageBuffer, MessageIndex, Step, Wanted};
-use crate::filter::{Filter, Matcher};
 use crate::pipeline::{Renderer, Report, run_fed};
-use crate::summary::Summarizer;
-use crate::zone::Zone;
 
 fn types() -> [MessageType<'static>; 2] {
     [Side::Request, Side::Response].map(|side| MessageType {

@@ -2,9 +2,9 @@
 
 use foldhash::HashMap;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::row::{Cell, Pace};
 
 use super::{Arrow, Ladder};
-use crate::row::{Cell, Pace};
 
 const FETCHES: [ApiKey; 2] = [ApiKey::FETCH, ApiKey::SHARE_FETCH];
 const HEARTBEATS: [ApiKey; 5] = [

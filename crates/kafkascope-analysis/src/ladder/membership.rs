@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_models::model::{Follower, Groups, Listener, Models, Observations, Observer, Rebalance};
+use kafkascope_models::observation::{Field, Needs, Observation, Symbol};
 use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::Generation;
 use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
-use crate::model::{Follower, Groups, Listener, Models, Observations, Observer, Rebalance};
-use crate::observation::{Field, Needs, Observation, Symbol};
 
 /// Messages between two checks whether the rest of the capture matters.
 const CHECK_INTERVAL: u64 = 64;

@@ -6,17 +6,17 @@ use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt};
 use indexmap::IndexMap;
 use kafkascope_base::text::{escaped, sanitize};
+use kafkascope_models::model::{Groups, Observations, Observer};
+use kafkascope_models::observation::Field;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::names::host_name;
+use kafkascope_query::row::{NO_RESPONSE, Row, RowBuilder};
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::membership::{Membership, follower};
 use super::{Arrow, Ladder, LadderScope, LadderSubject, Lane, concerns_group};
 use crate::index::{Entry, MessageBuffer, MessageIndex, Step};
-use crate::model::{Groups, Observations, Observer};
-use crate::names::host_name;
-use crate::observation::Field;
-use crate::row::{NO_RESPONSE, Row, RowBuilder};
 
 /// Maximum number of messages, half of them before the selected one.
 const MAX_ARROWS: usize = 2000;

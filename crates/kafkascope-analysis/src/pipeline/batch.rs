@@ -2,12 +2,11 @@
 
 use std::ops::Range;
 
+use kafkascope_models::history::History;
 use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_query::filter::Known;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuffer};
-
-use crate::filter::Known;
-use crate::history::History;
 
 /// Bytes after which a batch is full.
 const FULL: usize = 384 << 10;

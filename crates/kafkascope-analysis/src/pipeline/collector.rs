@@ -3,7 +3,9 @@
 use std::io;
 
 use kafkascope_base::time::Time;
+use kafkascope_models::history::{Historian, History, Patience};
 use kafkascope_protocol::protocol::{Catalog, Plan};
+use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
 };
@@ -12,8 +14,6 @@ use super::batch::Batch;
 use super::filtering::Tracker;
 use super::rendering::{Demands, Destination};
 use super::{Selection, Summary, UNKNOWN_PROTOCOL, Unit};
-use crate::filter::{Known, Matcher};
-use crate::history::{Historian, History, Patience};
 
 /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
 const MAX_BATCHED: usize = 16 << 20;

@@ -4,14 +4,14 @@ use std::io;
 use std::num::NonZeroUsize;
 
 use foldhash::HashMap;
+use kafkascope_models::history::Patience;
 use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::conversation::{Event, Message, MessageSink};
 
 use super::collector::Collector;
 use super::rendering::{self, Destination};
 use super::{Report, Selection, Summary};
-use crate::filter::Matcher;
-use crate::history::Patience;
 
 /// Receives messages and events in capture order.
 pub(crate) struct Feed<'q, 'p> {

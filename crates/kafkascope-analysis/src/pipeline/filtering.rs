@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use kafkascope_models::exchange::has_acks_0;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::filter::{Conditions, ConnectionConditions, Elements, Field, Known, Matcher, Source};
 use kafkascope_traffic::conversation::{Message, MessageKind};
-
-use crate::exchange::has_acks_0;
-use crate::filter::{Conditions, ConnectionConditions, Elements, Field, Known, Matcher, Source};
 
 /// Evaluates conditions that depend on earlier messages: on the request of a response, and on the user and software of
 /// a connection.

@@ -3,6 +3,8 @@
 use std::io;
 
 use kafkascope_base::time::Time;
+use kafkascope_models::history::Patience;
+use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::capture::{Damage, Packet};
 use kafkascope_traffic::conversation::MessageReader;
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
@@ -11,8 +13,6 @@ use super::collector::Collector;
 use super::feed::feed;
 use super::rendering::{Demands, Destination};
 use super::{CaptureInput, Input, MessageInput, Summary};
-use crate::filter::Matcher;
-use crate::history::Patience;
 
 /// What is known once the first packet was found.
 #[derive(Debug, Clone, Copy)]

@@ -5,15 +5,15 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_models::history::History;
 use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter};
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item, Message};
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::batch::Batch;
 use super::{LARGE, Part, Renderer, Report, Rows, Summary, Unit};
-use crate::filter::{Known, Matcher, RowBits, RowFilter};
-use crate::history::History;
 use crate::pool::{Feeder, Pool, Turn};
 
 /// A report with its renderers. This hides its type, so that the earlier stages are only compiled once.

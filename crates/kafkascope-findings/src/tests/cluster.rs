@@ -1,8 +1,8 @@
 //! Traffic for the rules about the cluster and about peers: with the problem, and nearly with it.
 
-use kafkascope_analysis::codes::INVALID_VOTER_KEY;
 use kafkascope_protocol::encode::Datum;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::INVALID_VOTER_KEY;
 
 use super::scenario::{Link, Scenario, check, int, summaries, text};
 

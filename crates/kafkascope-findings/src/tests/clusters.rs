@@ -1,6 +1,6 @@
 //! Servers are assigned to clusters, and addresses to nodes.
 
-use kafkascope_analysis::description::nodes;
+use kafkascope_models::description::nodes;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::produce::{produce, rejected};

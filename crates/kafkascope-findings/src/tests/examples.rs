@@ -1,9 +1,9 @@
 //! Every rule has traffic in which it fires, and similar traffic in which it doesn't.
 
-use kafkascope_analysis::codes::NOT_COORDINATOR;
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::NOT_COORDINATOR;
 use kafkascope_testing::project_path;
 
 use super::scenario::{Link, Scenario, analyze, check, check_with, int, summaries, text};

@@ -1,8 +1,8 @@
 //! Thresholds and causes apply to instances, and findings count them.
 
-use kafkascope_analysis::codes::{NOT_COORDINATOR, UNKNOWN_TOPIC_OR_PARTITION};
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::{NOT_COORDINATOR, UNKNOWN_TOPIC_OR_PARTITION};
 
 use super::scenario::{Link, Scenario, analyze, int, text};
 use crate::{Finding, Thresholds};

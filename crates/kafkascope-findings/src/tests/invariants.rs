@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use kafkascope_analysis::description::Description;
-use kafkascope_analysis::model::Fate;
-use kafkascope_analysis::survey::Survey;
+use kafkascope_models::description::Description;
+use kafkascope_models::model::Fate;
+use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_testing::{project_path, read, report, thoroughness};

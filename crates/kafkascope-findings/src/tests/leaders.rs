@@ -1,7 +1,7 @@
 //! The cluster model follows leaders through all messages that show them.
 
-use kafkascope_analysis::codes::{MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::{MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER};
 
 use super::produce::{produce, rejected};
 use super::scenario::{Link, Scenario, Set, int, text};

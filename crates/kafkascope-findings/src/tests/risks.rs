@@ -1,6 +1,6 @@
 //! Advice that can lose data, lower durability or keep a client from starting states that condition.
 
-use kafkascope_analysis::model::Library;
+use kafkascope_models::model::Library;
 
 use crate::infos;
 

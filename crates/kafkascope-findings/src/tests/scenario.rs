@@ -5,13 +5,13 @@ use std::io::Cursor;
 use std::num::NonZeroUsize;
 
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::filter::{Filter, Matcher};
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Report, Selection};
-use kafkascope_analysis::zone::Zone;
+use kafkascope_models::observation::Needs;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;

@@ -1,8 +1,8 @@
 //! Rules on models that forget.
 
 use kafkascope_analysis::analysis::{Analysis, Window};
-use kafkascope_analysis::observation::Needs;
 use kafkascope_base::time::Time;
+use kafkascope_models::observation::Needs;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 

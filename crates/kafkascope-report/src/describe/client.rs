@@ -2,13 +2,13 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_analysis::codes;
-use kafkascope_analysis::description::{Profile, Role, percent};
-use kafkascope_analysis::model::{Lane, Subject, Timestamp};
-use kafkascope_analysis::observation::Place;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, brief, duration};
+use kafkascope_models::description::{Profile, Role, percent};
+use kafkascope_models::model::{Lane, Subject, Timestamp};
+use kafkascope_models::observation::Place;
+use kafkascope_query::codes;
 
 use super::ledger::{Read, Sent};
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number, settings, size};

@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 
-use kafkascope_analysis::description::{Follower, Node, followers, nodes, percent, replicated, unreachable};
-use kafkascope_analysis::model::{Cluster, Leadership, Models, Subject};
-use kafkascope_analysis::observation::{NodeState, Place};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
+use kafkascope_models::description::{Follower, Node, followers, nodes, percent, replicated, unreachable};
+use kafkascope_models::model::{Cluster, Leadership, Models, Subject};
+use kafkascope_models::observation::{NodeState, Place};
 use serde_json::{Value, json};
 
 use super::json::{milliseconds, name};

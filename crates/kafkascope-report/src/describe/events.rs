@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::description::{Profile, StoryEvent};
-use kafkascope_analysis::model::{Subject, address_of};
-use kafkascope_analysis::observation::{Client, EventType};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_models::description::{Profile, StoryEvent};
+use kafkascope_models::model::{Subject, address_of};
+use kafkascope_models::observation::{Client, EventType};
 
 use super::{Facts, Ordered, Section, Weight};
 

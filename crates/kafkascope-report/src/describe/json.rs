@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 
 use foldhash::HashSet;
-use kafkascope_analysis::codes;
-use kafkascope_analysis::description::{Account, Again, Profile, Reader, Role, Setting, StoryEvent};
-use kafkascope_analysis::model::{Fate, Subject};
-use kafkascope_analysis::observation::{Place, Symbol};
 use kafkascope_analysis::pipeline::Summary;
+use kafkascope_models::description::{Account, Again, Profile, Reader, Role, Setting, StoryEvent};
+use kafkascope_models::model::{Fate, Subject};
+use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_query::codes;
 use serde_json::{Map, Value, json};
 
 use super::ledger::Sent;

@@ -1,10 +1,10 @@
 //! Sums of the ledger in words, and the sections of topics and groups.
 
-use kafkascope_analysis::description::{Account, Again, Reader, Written};
-use kafkascope_analysis::model::{Fate, Fates, Subject};
-use kafkascope_analysis::observation::{Instance, Place, Symbol};
-use kafkascope_analysis::survey::Blind;
 use kafkascope_base::units::amount;
+use kafkascope_models::description::{Account, Again, Reader, Written};
+use kafkascope_models::model::{Fate, Fates, Subject};
+use kafkascope_models::observation::{Instance, Place, Symbol};
+use kafkascope_models::survey::Blind;
 
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number};
 

@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_analysis::description::{Account, Profile, Reader};
-use kafkascope_analysis::filter::Pattern;
-use kafkascope_analysis::observation::{Instance, Place, Symbol};
+use kafkascope_models::description::{Account, Profile, Reader};
+use kafkascope_models::observation::{Instance, Place, Symbol};
+use kafkascope_query::filter::Pattern;
 
 use super::Facts;
 

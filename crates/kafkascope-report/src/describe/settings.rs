@@ -1,9 +1,9 @@
 //! The settings of a client, as its library names them.
 
-use kafkascope_analysis::description::{Profile, Setting};
-use kafkascope_analysis::model::{Library, SettingValue};
-use kafkascope_analysis::observation::{Symbol, Symbols};
 use kafkascope_findings::{default, setting};
+use kafkascope_models::description::{Profile, Setting};
+use kafkascope_models::model::{Library, SettingValue};
+use kafkascope_models::observation::{Symbol, Symbols};
 use serde_json::{Value, json};
 
 use super::Facts;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use kafkascope_analysis::codes;
-use kafkascope_analysis::description::{Profile, Role, Setting};
-use kafkascope_analysis::model::{Fate, Groups, Library, Models, Progress, SettingValue, State};
-use kafkascope_analysis::observation::{Symbol, Symbols};
 use kafkascope_base::time::Time;
+use kafkascope_models::description::{Profile, Role, Setting};
+use kafkascope_models::model::{Fate, Groups, Library, Models, Progress, SettingValue, State};
+use kafkascope_models::observation::{Symbol, Symbols};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_query::codes;
 
 use super::fact::{Facts, Kind};
 use super::matching::{Identity, stem};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kafkascope_analysis::description::{Description, nodes, replicated};
-use kafkascope_analysis::model::Leadership;
+use kafkascope_models::description::{Description, nodes, replicated};
+use kafkascope_models::model::Leadership;
 use kafkascope_protocol::protocol::Catalog;
 
 use super::fact::{Facts, Kind};

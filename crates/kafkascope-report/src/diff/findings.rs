@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::observation::Symbols;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_findings::{Finding, Severity};
+use kafkascope_models::observation::Symbols;
 
 use super::matching::stem;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use kafkascope_analysis::model::without_number;
+use kafkascope_models::model::without_number;
 
 /// What a client can be recognized by.
 #[derive(Debug)]

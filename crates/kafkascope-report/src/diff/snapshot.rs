@@ -4,13 +4,13 @@ use std::io;
 
 use foldhash::HashMap;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::description::Description;
-use kafkascope_analysis::filter::Matcher;
-use kafkascope_analysis::model::Subject;
-use kafkascope_analysis::observation::Needs;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
-use kafkascope_analysis::survey::Survey;
 use kafkascope_findings::Thresholds;
+use kafkascope_models::description::Description;
+use kafkascope_models::model::Subject;
+use kafkascope_models::observation::Needs;
+use kafkascope_models::survey::Survey;
+use kafkascope_query::filter::Matcher;
 
 use super::client::Client;
 use super::cluster::{self, Parts};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kafkascope_analysis::model::Sample;
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::model::Sample;
 
 /// What a capture shows of a fact. Those of several instances can be added up.
 #[derive(Debug, Clone)]

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
-use kafkascope_analysis::model::Library;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::{amount, brief, duration};
+use kafkascope_models::model::Library;
 
 use super::client::Client;
 use super::comparison::{Comparison, Subject};

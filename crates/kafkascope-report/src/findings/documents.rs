@@ -3,9 +3,9 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use kafkascope_analysis::model::{Citation, Library};
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Severity, infos};
+use kafkascope_models::model::{Citation, Library};
 use kafkascope_traffic::stream::Mark;
 use serde_json::{Value, json};
 

@@ -8,13 +8,13 @@ use std::io;
 
 use askama::Template;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::observation::EventType;
 use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
-use kafkascope_analysis::summary::Summarizer;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 use kafkascope_findings::{Area, Finding, Severity};
+use kafkascope_models::observation::EventType;
 use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
 use super::{CheckOptions, Results, documents};

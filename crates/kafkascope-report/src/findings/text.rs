@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::model::Library;
 use kafkascope_base::table::wrap;
 use kafkascope_base::units;
 use kafkascope_findings::{Area, Finding, Severity, Thresholds, infos, setting};
+use kafkascope_models::model::Library;
 
 use super::{CheckOptions, Results};
 use crate::colors::Colors;

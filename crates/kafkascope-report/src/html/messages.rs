@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use askama::Template;
 use kafkascope_analysis::pipeline::{self, Input, LARGE, Part, Renderer, Report, Summary};
-use kafkascope_analysis::summary::Summarizer;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
 use super::dissection::{self, Focus};

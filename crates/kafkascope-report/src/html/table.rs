@@ -1,7 +1,7 @@
 //! Sheets as tables.
 
 use askama::Template;
-use kafkascope_analysis::sheet::{Cell, Sheet};
+use kafkascope_query::sheet::{Cell, Sheet};
 
 use crate::sheet;
 

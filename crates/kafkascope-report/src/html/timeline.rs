@@ -1,11 +1,11 @@
 //! Requests, delay and errors over time, with the periods of events and findings.
 
 use askama::Template;
-use kafkascope_analysis::stats::{Interval, Intervals, Table, round_lengths};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
+use kafkascope_models::stats::{Interval, Intervals, Table, round_lengths};
+use kafkascope_query::zone::Zone;
 
 use crate::time_format::interval_label;
 

@@ -3,10 +3,10 @@
 
 use std::borrow::Cow;
 
-use kafkascope_analysis::row::Pace;
-use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_base::width::{end, start, width};
 use kafkascope_protocol::protocol::Side;
+use kafkascope_query::row::Pace;
+use kafkascope_query::row::{Cell, Row};
 
 /// A column before the summary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

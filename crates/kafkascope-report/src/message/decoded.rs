@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Member, Node, NodeKind, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::regions::{Region, region_of};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Message};
 

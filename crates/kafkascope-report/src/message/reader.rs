@@ -4,8 +4,8 @@ use std::io;
 use std::sync::Arc;
 
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
-use kafkascope_analysis::summary::Summarizer;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
+use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Envelope, Message};
 

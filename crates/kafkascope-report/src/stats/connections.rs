@@ -1,9 +1,9 @@
 //! The table of connections: their messages, and how they fared in TCP and TLS.
 
 use foldhash::HashSet;
-use kafkascope_analysis::model::{Connection, Library};
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
-use kafkascope_analysis::stats::ConnectionStats;
+use kafkascope_models::model::{Connection, Library};
+use kafkascope_models::stats::ConnectionStats;
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 use kafkascope_traffic::stream::{Direction, Handshake, Peer, Sent, Stage, Stall, Start, Transport};
 
 use super::tables::{Tables, column, duration, lossy};

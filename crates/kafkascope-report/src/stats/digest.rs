@@ -2,7 +2,7 @@
 
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::Summary;
-use kafkascope_analysis::sheet::Sheet;
+use kafkascope_query::sheet::Sheet;
 
 use super::{ConnectionTable, brief, tables_of, totals};
 use crate::format::FormatOptions;

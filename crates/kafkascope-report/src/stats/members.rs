@@ -1,10 +1,10 @@
 //! The table of the members of groups.
 
 use foldhash::HashMap;
-use kafkascope_analysis::model::Membership;
-use kafkascope_analysis::observation::{Place, Symbol};
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::model::Membership;
+use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use super::tables::{Tables, column};
 

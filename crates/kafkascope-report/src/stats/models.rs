@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
-use kafkascope_analysis::model::{Group, Partition, Rebalance, Topic, Volume};
-use kafkascope_analysis::observation::{Client, Place, Symbol};
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
-use kafkascope_analysis::stats::Links;
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::model::{Group, Partition, Rebalance, Topic, Volume};
+use kafkascope_models::observation::{Client, Place, Symbol};
+use kafkascope_models::stats::Links;
 use kafkascope_protocol::dissect::{Codec, uuid_text};
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use super::tables::{CLUSTER, DETAIL, Tables, column, duration, lossy, others, sheet};
 

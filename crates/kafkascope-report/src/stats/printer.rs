@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::filter::Matcher;
 use kafkascope_analysis::grouping::{Grouped, Grouping};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
-use kafkascope_analysis::sheet::{Cell, Sheet};
 use kafkascope_base::time::Time;
+use kafkascope_query::filter::Matcher;
+use kafkascope_query::sheet::{Cell, Sheet};
 
 use super::tables::time_in;
 use super::{Query, StatsFormat};

@@ -2,9 +2,9 @@
 
 use clap::ValueEnum;
 use kafkascope_analysis::grouping::Grouping;
-use kafkascope_analysis::sheet::Column;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::sheet::Column;
 
 use super::{StatsTable, StatsView, connections, members, models, tables, transactions};
 

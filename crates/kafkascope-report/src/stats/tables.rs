@@ -3,18 +3,18 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
-use kafkascope_analysis::description::percent;
-use kafkascope_analysis::model::Models;
-use kafkascope_analysis::names::code_name;
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
-use kafkascope_analysis::stats::{
-    ApiStats, Client, ConnectionStats, ErrorStats, Interval, Links, Name, Statistics, Table, Traffic,
-};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_models::description::percent;
+use kafkascope_models::model::Models;
+use kafkascope_models::stats::{
+    ApiStats, Client, ConnectionStats, ErrorStats, Interval, Links, Name, Statistics, Table, Traffic,
+};
 use kafkascope_protocol::dissect::{ClientId, ClusterKey};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_query::names::code_name;
+use kafkascope_query::sheet::{Cell, Column, Sheet};
+use kafkascope_query::zone::Zone;
 
 use crate::sheet::text as shown;
 

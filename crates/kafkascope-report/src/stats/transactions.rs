@@ -1,8 +1,8 @@
 //! The table of transactions.
 
-use kafkascope_analysis::model::{Ender, JournalEntry, TransactionOutcome};
-use kafkascope_analysis::sheet::{Cell, Column, Sheet};
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::model::{Ender, JournalEntry, TransactionOutcome};
+use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use super::tables::{Tables, column, duration};
 

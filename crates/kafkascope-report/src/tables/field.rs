@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::filter::is_known_path;
-use kafkascope_analysis::sheet::Cell;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::select::FieldPath;
+use kafkascope_query::filter::is_known_path;
+use kafkascope_query::sheet::Cell;
 
 use super::json_path;
 use super::schema::Table;

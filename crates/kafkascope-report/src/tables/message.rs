@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use indexmap::IndexSet;
-use kafkascope_analysis::records::topic_name;
+use kafkascope_models::records::topic_name;
 use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, dissect};
 use kafkascope_protocol::protocol::{Catalog, Meaning};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};

@@ -5,9 +5,9 @@ use std::sync::{Arc, LazyLock};
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_analysis::pipeline::Rows;
-use kafkascope_analysis::records::{self, Batch, Decoding, Found, Record};
-use kafkascope_analysis::sheet::Cell;
+use kafkascope_models::records::{self, Batch, Decoding, Found, Record};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::sheet::Cell;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 use memchr::memmem::Finder;

@@ -1,14 +1,14 @@
 //! The columns of each table.
 
 use clap::ValueEnum;
-use kafkascope_analysis::history::History;
-use kafkascope_analysis::names::code_name;
-use kafkascope_analysis::records::{Batch, Decoded, Record};
-use kafkascope_analysis::sheet::{Cell, CellRef, ColumnType};
+use kafkascope_models::history::History;
+use kafkascope_models::records::{Batch, Decoded, Record};
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::json;
 use kafkascope_protocol::values::Tally;
+use kafkascope_query::names::code_name;
+use kafkascope_query::sheet::{Cell, CellRef, ColumnType};
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;

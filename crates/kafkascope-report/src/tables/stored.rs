@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use kafkascope_analysis::pipeline::LARGE;
-use kafkascope_analysis::sheet::CellRef;
+use kafkascope_query::sheet::CellRef;
 
 use super::schema::Row;
 

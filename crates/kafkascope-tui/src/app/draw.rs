@@ -1,10 +1,10 @@
 //! Drawing the UI.
 
-use kafkascope_analysis::filter::find_field;
-use kafkascope_analysis::row::NO_RESPONSE;
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::action::Action;
+use kafkascope_query::filter::find_field;
+use kafkascope_query::row::NO_RESPONSE;
 use kafkascope_report::tls_notes::tls_notes;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};

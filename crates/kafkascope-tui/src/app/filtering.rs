@@ -1,8 +1,8 @@
 //! Filtering.
 
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
+use kafkascope_query::filter::Filter;
 
 use super::{App, Mode};
 use crate::draw::layout::Pane;

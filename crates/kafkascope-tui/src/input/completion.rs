@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use kafkascope_analysis::filter::{FIELDS, FieldType, SPECIAL, find_field, literal, quote};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::{FIELDS, FieldType, SPECIAL, find_field, literal, quote};
 use regex::Regex;
 
 use super::seen::SeenValues;

@@ -1,9 +1,9 @@
 //! Places that the user can go to: a message, a time, a correlation id, or a byte.
 
-use kafkascope_analysis::filter::TimeRange;
 use kafkascope_analysis::index::{MessageIndex, Step};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
+use kafkascope_query::filter::TimeRange;
+use kafkascope_query::zone::Zone;
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Text input in the bottom line.
 
 use crossterm::event::KeyCode;
-use kafkascope_analysis::filter::FilterError;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::keys::Key;
+use kafkascope_query::filter::FilterError;
 
 use super::completion::Completion;
 

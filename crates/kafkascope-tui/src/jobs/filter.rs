@@ -1,9 +1,9 @@
 //! Filtering all messages in the background.
 
-use kafkascope_analysis::filter::Filter;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::matching::{self, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
 
 use super::messages::MessageList;
 use super::worker::{JobContext, Worker};

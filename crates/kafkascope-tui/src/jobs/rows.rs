@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use kafkascope_analysis::index::matching::comments;
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
-use kafkascope_analysis::row::{Cell, Row, RowBuilder};
-use kafkascope_analysis::summary::shows_member;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::row::{Cell, Row, RowBuilder};
+use kafkascope_query::summary::shows_member;
 use kafkascope_traffic::conversation::Message;
 
 use super::worker::JobContext;

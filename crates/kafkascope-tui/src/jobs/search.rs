@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use kafkascope_analysis::index::scan::scan;
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_analysis::pipeline::{Part, Renderer, Report};
-use kafkascope_analysis::row::{Row, RowBuilder};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::row::{Row, RowBuilder};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::conversation::Message;
 

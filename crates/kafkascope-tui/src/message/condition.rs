@@ -1,9 +1,9 @@
 //! Filter conditions for selected messages and fields.
 
-use kafkascope_analysis::filter::{entity_field, find_field, is_header_name, literal, pattern_of, quote};
 use kafkascope_base::text::is_unsafe;
 use kafkascope_protocol::dissect::{NodeKind, TopicId, Value, uuid_text, value_of};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Type};
+use kafkascope_query::filter::{entity_field, find_field, is_header_name, literal, pattern_of, quote};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_report::message::node_path::field_path;
 use kafkascope_traffic::conversation::Message;

@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use kafkascope_analysis::row::{Cell, Row};
 use kafkascope_base::text::one_line;
 use kafkascope_protocol::dissect::NodeKind;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_query::row::{Cell, Row};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::conversation::Message;
 use regex::bytes::{Regex, RegexBuilder};

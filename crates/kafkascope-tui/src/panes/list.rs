@@ -5,12 +5,12 @@ use std::collections::{BTreeSet, HashMap};
 
 use arrayvec::ArrayString;
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::row::{Cell, NO_RESPONSE, Row};
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::regions::Region;
+use kafkascope_query::row::{Cell, NO_RESPONSE, Row};
+use kafkascope_query::zone::Zone;
 use kafkascope_report::exchanges::describe_halves;
 use kafkascope_report::list::TimeFormat;
 use kafkascope_report::list::layout::{Canvas, Column, Ink, Layout, Widths};

@@ -2,8 +2,8 @@
 
 use std::num::NonZeroUsize;
 
-use kafkascope_analysis::filter::{Filter, Matcher};
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Selection};
+use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_report::format::FormatOptions;
 use kafkascope_report::records::{self, RecordsFormat};
 use ratatui::buffer::Cell;

@@ -1,6 +1,6 @@
 //! Names of topics that arrive after their messages.
 
-use kafkascope_analysis::filter::Filter;
+use kafkascope_query::filter::Filter;
 
 use super::*;
 

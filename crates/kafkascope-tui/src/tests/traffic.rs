@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope_analysis::row::{Cell, RowBuilder};
 use kafkascope_base::units;
 use kafkascope_protocol::protocol::Side;
+use kafkascope_query::row::{Cell, RowBuilder};
 
 use super::*;
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::stats::Intervals;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::table::{columns, wrap};
+use kafkascope_models::stats::Intervals;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::zone::Zone;
 use kafkascope_report::colors::Colors;
 use kafkascope_report::stats::{ConnectionKey, ConnectionTable, StatsTable, StatsView, connection_table};
 use kafkascope_report::tls_notes::tls_notes;

@@ -1,11 +1,11 @@
 //! The changes that `list --events` prints.
 
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::description::Evidence;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::wrap;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_models::description::Evidence;
 use kafkascope_report::events::{self, EventRow};
 use ratatui::style::Style;
 

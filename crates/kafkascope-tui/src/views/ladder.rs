@@ -4,12 +4,12 @@ use std::borrow::Cow;
 
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::ladder::{Arrow, Fold, Generation, Ladder, LadderSubject, Lane};
-use kafkascope_analysis::model::{Cause, GroupProtocol};
-use kafkascope_analysis::row::Cell;
 use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::{end, start, width};
+use kafkascope_models::model::{Cause, GroupProtocol};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::regions::Region;
+use kafkascope_query::row::Cell;
 use ratatui::style::Style;
 
 use super::page::{Page, Target};

@@ -1,9 +1,9 @@
 //! The tables of `stats`.
 
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::stats::Intervals;
-use kafkascope_analysis::zone::Zone;
+use kafkascope_models::stats::Intervals;
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::zone::Zone;
 use kafkascope_report::stats::{OverviewTable, StatsView, overview_tables};
 use ratatui::style::Style;
 

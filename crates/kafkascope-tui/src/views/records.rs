@@ -1,13 +1,13 @@
 //! The lines of `records`. One worker finds the records, and another formats those that are visible.
 
 use foldhash::HashMap;
-use kafkascope_analysis::filter::{Filter, RowFilter, Source};
 use kafkascope_analysis::index::records::{MAX_RUNS, Run, Update};
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
-use kafkascope_analysis::records::{self, Decoding, Found};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::Motion;
+use kafkascope_models::records::{self, Decoding, Found};
+use kafkascope_query::filter::{Filter, RowFilter, Source};
 use kafkascope_report::format::FormatOptions;
 use kafkascope_report::records::RecordLines;
 use kafkascope_report::time_format::TimeFormat;

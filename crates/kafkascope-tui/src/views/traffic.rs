@@ -6,11 +6,11 @@ use std::ops::{Range, RangeInclusive};
 
 use kafkascope_analysis::index::histogram::{Bucket, Histogram, Intervals};
 use kafkascope_analysis::index::{MessageIndex, Step};
-use kafkascope_analysis::stats::round_lengths;
-use kafkascope_analysis::zone::Zone;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_config::action::Motion;
+use kafkascope_models::stats::round_lengths;
+use kafkascope_query::zone::Zone;
 use kafkascope_report::time_format::{TimeFormat, with_milliseconds};
 use ratatui::layout::Rect;
 

@@ -1,15 +1,15 @@
 //! The values in the envelope and in the fields of a message.
 
 use kafkascope_base::time::Time;
+use kafkascope_models::records::topic_name;
 use kafkascope_protocol::dissect::{Member, Value, Withheld, sasl_name, uuid_text};
 use kafkascope_protocol::protocol::{self, ApiKey, Meaning, Side, Type};
+use kafkascope_query::filter::{Field, FieldType, Role, Topic, role, topic_in};
 use kafkascope_traffic::conversation::MessageKind;
 
 use super::Reader;
-use crate::filter::{Field, FieldType, Role, Topic, role, topic_in};
 use crate::grouping::dimension::{Dimension, Origin};
 use crate::grouping::key::Atom;
-use crate::records::topic_name;
 
 impl<'p> Reader<'_, 'p> {
     pub(super) fn envelope(&mut self) {

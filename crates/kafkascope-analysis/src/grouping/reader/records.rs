@@ -1,5 +1,6 @@
 //! The values in batches and records.
 
+use kafkascope_models::records::{self, Decoding, Found, produced_offset};
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, DecodedValue, Format, Member, PlainRecord, RecordsOverview, SchemaValue, Value, Withheld,
     producer_ids,
@@ -7,16 +8,15 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{self, Side};
 use kafkascope_protocol::render::{datum, json};
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
+use kafkascope_query::filter::datum::{DatumMatcher, Receiver};
+use kafkascope_query::filter::{Field, record};
 use kafkascope_traffic::conversation::Message;
 
 use super::Reader;
-use crate::filter::datum::{DatumMatcher, Receiver};
-use crate::filter::{Field, record};
 use crate::grouping::dimension::{Level, Origin};
 use crate::grouping::key::Atom;
 use crate::grouping::part::Record;
 use crate::pipeline::Rows;
-use crate::records::{self, Decoding, Found, produced_offset};
 
 /// The records that the filter selects: the start of their batch, and their position in it.
 pub(super) struct Selected(Vec<(u32, u32)>);

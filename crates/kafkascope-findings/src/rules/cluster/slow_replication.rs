@@ -1,7 +1,7 @@
 //! `slow-replication`: a follower copies a backlog in fetches that take seconds.
 
-use kafkascope_analysis::description::followers;
 use kafkascope_base::units;
+use kafkascope_models::description::followers;
 
 use crate::prelude::*;
 

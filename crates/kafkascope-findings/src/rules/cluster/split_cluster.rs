@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_analysis::model::{Cluster, address_of};
+use kafkascope_models::model::{Cluster, address_of};
 
 use crate::prelude::*;
 

@@ -1,7 +1,7 @@
 //! `stuck-follower`: a follower needs records, but gets none or sends no requests.
 
-use kafkascope_analysis::description::followers;
 use kafkascope_base::units;
+use kafkascope_models::description::followers;
 
 use crate::prelude::*;
 

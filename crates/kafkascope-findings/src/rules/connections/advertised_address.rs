@@ -1,6 +1,6 @@
 //! `advertised-address`: brokers name addresses that a client can't use.
 
-use kafkascope_analysis::model::{Peers, address_of};
+use kafkascope_models::model::{Peers, address_of};
 
 use crate::prelude::*;
 

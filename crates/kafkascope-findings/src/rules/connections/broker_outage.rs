@@ -1,6 +1,6 @@
 //! `broker-outage`: a broker goes away without handing over its partitions.
 
-use kafkascope_analysis::model::Departure;
+use kafkascope_models::model::Departure;
 
 use crate::prelude::*;
 

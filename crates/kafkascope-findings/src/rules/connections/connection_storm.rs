@@ -1,6 +1,6 @@
 //! `connection-storm`: a client opens one short connection after the other.
 
-use kafkascope_analysis::model::Bursts;
+use kafkascope_models::model::Bursts;
 
 use crate::prelude::*;
 

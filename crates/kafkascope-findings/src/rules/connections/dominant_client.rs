@@ -1,8 +1,8 @@
 //! `dominant-client`: one client has nearly all bytes, among many or without moving records.
 
-use kafkascope_analysis::description::{Profile, percent};
-use kafkascope_analysis::model::Cluster;
 use kafkascope_base::units;
+use kafkascope_models::description::{Profile, percent};
+use kafkascope_models::model::Cluster;
 
 use crate::prelude::*;
 

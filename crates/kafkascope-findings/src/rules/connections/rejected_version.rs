@@ -1,6 +1,6 @@
 //! `rejected-version`: only a newer version of an API gets its connections closed.
 
-use kafkascope_analysis::survey::Survey;
+use kafkascope_models::survey::Survey;
 
 use crate::prelude::*;
 

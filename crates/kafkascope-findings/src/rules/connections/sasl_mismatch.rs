@@ -1,6 +1,6 @@
 //! `sasl-mismatch`: only one of client and listener uses SASL.
 
-use kafkascope_analysis::survey::Survey;
+use kafkascope_models::survey::Survey;
 
 use crate::prelude::*;
 

@@ -1,6 +1,6 @@
 //! `slow-broker`: a broker takes long to answer, although the network is fine.
 
-use kafkascope_analysis::model::{Cluster, Delays, Spread};
+use kafkascope_models::model::{Cluster, Delays, Spread};
 
 use crate::prelude::*;
 

@@ -1,6 +1,6 @@
 //! `unanswered-requests`: requests get no response.
 
-use kafkascope_analysis::model::Requests;
+use kafkascope_models::model::Requests;
 use kafkascope_protocol::protocol::Side;
 
 use crate::prelude::*;

@@ -1,7 +1,7 @@
 //! `unreachable-broker`: clients can't connect to a broker.
 
-use kafkascope_analysis::model::address_of;
-use kafkascope_analysis::survey::Attempts;
+use kafkascope_models::model::address_of;
+use kafkascope_models::survey::Attempts;
 
 use crate::prelude::*;
 

@@ -16,7 +16,7 @@ mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::{GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED};
+    use kafkascope_query::codes::{GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED};
 
     #[test]
     fn names_resource_and_operation() {

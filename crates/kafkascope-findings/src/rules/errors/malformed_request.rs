@@ -1,6 +1,6 @@
 //! `malformed-request`: a client sends requests that don't match Kafka's message definitions.
 
-use kafkascope_analysis::model::Reaction;
+use kafkascope_models::model::Reaction;
 use kafkascope_protocol::dissect::FaultKind;
 use kafkascope_protocol::wire::WireErrorKind;
 
@@ -32,7 +32,7 @@ mod tests {
     use crate::Finding;
     use crate::Severity;
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::MEMBER_ID_REQUIRED;
+    use kafkascope_query::codes::MEMBER_ID_REQUIRED;
 
     /// Joins a group with this subscription.
     fn join(subscription: &[u8], error: i64) -> Vec<Finding> {

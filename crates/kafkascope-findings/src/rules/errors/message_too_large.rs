@@ -24,7 +24,7 @@ mod tests {
     use crate::Finding;
     use crate::Severity;
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
+    use kafkascope_query::codes::{MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE};
 
     /// Sends a batch with this many records of 1000 bytes.
     fn send(records: usize, error: i64) -> Vec<Finding> {

@@ -21,7 +21,7 @@ mod tests {
     use crate::Finding;
     use crate::Severity;
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::OFFSET_OUT_OF_RANGE;
+    use kafkascope_query::codes::OFFSET_OUT_OF_RANGE;
 
     /// Asks for these offsets, of which the first may not exist. The log has offsets 100 to 199.
     fn fetch(offsets: &[i64], replica: i64) -> Vec<Finding> {

@@ -1,6 +1,6 @@
 //! `repeated-errors`: a client gets the same error again and again.
 
-use kafkascope_analysis::model::ErrorCount;
+use kafkascope_models::model::ErrorCount;
 
 use crate::info::Area;
 use crate::prelude::*;
@@ -89,7 +89,7 @@ mod tests {
 
     use crate::Finding;
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::COORDINATOR_NOT_AVAILABLE;
+    use kafkascope_query::codes::COORDINATOR_NOT_AVAILABLE;
 
     #[test]
     fn only_retriable_errors_that_begin_in_an_outage_follow_from_it() {

@@ -1,7 +1,7 @@
 //! `unknown-topic`: a client keeps asking for a topic that doesn't exist.
 
-use kafkascope_analysis::model::EventKind;
-use kafkascope_analysis::observation::EventType;
+use kafkascope_models::model::EventKind;
+use kafkascope_models::observation::EventType;
 
 use super::repeated_errors::add;
 use crate::prelude::*;
@@ -35,7 +35,7 @@ mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::UNKNOWN_TOPIC_OR_PARTITION;
+    use kafkascope_query::codes::UNKNOWN_TOPIC_OR_PARTITION;
 
     fn ask(times: usize) -> Vec<crate::Finding> {
         let mut scenario = Scenario::new();

@@ -1,7 +1,7 @@
 //! `limited-consumer`: most of a consumer's time is in one state.
 
-use kafkascope_analysis::description::Limit;
-use kafkascope_analysis::model::State;
+use kafkascope_models::description::Limit;
+use kafkascope_models::model::State;
 
 use crate::prelude::*;
 use crate::rules::network::stall::remedy;

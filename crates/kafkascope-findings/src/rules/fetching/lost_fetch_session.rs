@@ -18,7 +18,7 @@ mod tests {
 
     use crate::Finding;
     use crate::tests::{Link, Scenario, int, summaries};
-    use kafkascope_analysis::codes::FETCH_SESSION_ID_NOT_FOUND;
+    use kafkascope_query::codes::FETCH_SESSION_ID_NOT_FOUND;
 
     /// Fetches 100 times, and loses the session after each series of successful fetches.
     fn fetch(successful: u32) -> Vec<Finding> {

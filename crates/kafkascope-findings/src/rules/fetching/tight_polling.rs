@@ -1,6 +1,6 @@
 //! `tight-polling`: a consumer asks for records all the time, although there are none.
 
-use kafkascope_analysis::model::EmptyPolls;
+use kafkascope_models::model::EmptyPolls;
 
 use crate::prelude::*;
 

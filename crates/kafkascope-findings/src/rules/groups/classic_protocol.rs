@@ -1,6 +1,6 @@
 //! `classic-protocol`: a group doesn't use the protocol of Kafka 4.
 
-use kafkascope_analysis::model::GroupProtocol;
+use kafkascope_models::model::GroupProtocol;
 
 use crate::prelude::*;
 

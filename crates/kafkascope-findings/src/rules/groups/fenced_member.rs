@@ -20,7 +20,7 @@ mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::FENCED_INSTANCE_ID;
+    use kafkascope_query::codes::FENCED_INSTANCE_ID;
 
     fn share_instance(error: i64) -> Vec<String> {
         let mut scenario = Scenario::new();

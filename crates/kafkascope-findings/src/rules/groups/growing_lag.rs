@@ -1,6 +1,6 @@
 //! `growing-lag`: a consumer is slower than the producers of a topic.
 
-use kafkascope_analysis::model::Growth;
+use kafkascope_models::model::Growth;
 
 use crate::prelude::*;
 

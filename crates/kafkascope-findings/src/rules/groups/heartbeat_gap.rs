@@ -22,7 +22,7 @@ mod tests {
     use super::*;
     use crate::tests::Member;
     use crate::tests::{Link, Scenario, summaries};
-    use kafkascope_analysis::codes::UNKNOWN_MEMBER_ID;
+    use kafkascope_query::codes::UNKNOWN_MEMBER_ID;
 
     /// Pauses of 3 s, and a longer one.
     fn pause(milliseconds: u64, error: i64) -> Vec<crate::Finding> {

@@ -1,6 +1,6 @@
 //! `rebalance-loop`: a group rebalances again and again.
 
-use kafkascope_analysis::model::{GroupProtocol, Rebalance};
+use kafkascope_models::model::{GroupProtocol, Rebalance};
 
 use crate::prelude::*;
 

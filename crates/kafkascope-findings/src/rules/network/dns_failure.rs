@@ -1,6 +1,6 @@
 //! `dns-failure`: lookups of an advertised or bootstrap name fail.
 
-use kafkascope_analysis::model::Peers;
+use kafkascope_models::model::Peers;
 
 use crate::prelude::*;
 

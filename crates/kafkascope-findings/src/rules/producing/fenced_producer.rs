@@ -16,7 +16,7 @@ mod tests {
     use kafkascope_protocol::protocol::ApiKey;
 
     use crate::tests::{Link, Scenario, int, summaries, text};
-    use kafkascope_analysis::codes::PRODUCER_FENCED;
+    use kafkascope_query::codes::PRODUCER_FENCED;
 
     const ID: &str = "transactionalId";
 

@@ -1,6 +1,6 @@
 //! `implausible-timestamps`: timestamps in another unit, or far from the time of the capture.
 
-use kafkascope_analysis::model::Timestamp;
+use kafkascope_models::model::Timestamp;
 
 use crate::prelude::*;
 

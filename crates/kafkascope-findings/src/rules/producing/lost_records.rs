@@ -1,6 +1,6 @@
 //! `lost-records`: the log of a partition was truncated below acknowledged records.
 
-use kafkascope_analysis::model::Duty;
+use kafkascope_models::model::Duty;
 
 use crate::prelude::*;
 

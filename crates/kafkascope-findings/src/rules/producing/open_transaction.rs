@@ -24,8 +24,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 
 #[cfg(test)]
 mod tests {
-    use kafkascope_analysis::codes::*;
     use kafkascope_protocol::protocol::{ApiKey, Side};
+    use kafkascope_query::codes::*;
 
     use crate::tests::{Link, Scenario, int, produce, rejected, summaries, text};
 

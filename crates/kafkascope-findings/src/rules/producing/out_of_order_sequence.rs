@@ -20,7 +20,7 @@ mod tests {
 
     use crate::tests::{Link, Scenario, summaries};
     use crate::tests::{produce, rejected};
-    use kafkascope_analysis::codes::{NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER};
+    use kafkascope_query::codes::{NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER};
 
     /// Sends batches that the broker rejects with these errors.
     fn reject(errors: &[i64]) -> Vec<String> {

@@ -1,6 +1,6 @@
 //! `producer-per-record`: an application creates a producer whenever it sends something.
 
-use kafkascope_analysis::model::without_number;
+use kafkascope_models::model::without_number;
 
 use crate::prelude::*;
 

@@ -23,7 +23,7 @@ mod tests {
 
     use crate::tests::{Link, Scenario, summaries};
     use crate::tests::{produce, rejected};
-    use kafkascope_analysis::codes::NOT_LEADER_OR_FOLLOWER;
+    use kafkascope_query::codes::NOT_LEADER_OR_FOLLOWER;
 
     const LINK: Link = Link("shop", 1, 1);
 

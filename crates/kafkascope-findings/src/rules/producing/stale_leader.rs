@@ -22,7 +22,7 @@ mod tests {
 
     use crate::tests::{Link, Scenario, summaries};
     use crate::tests::{produce, rejected};
-    use kafkascope_analysis::codes::NOT_LEADER_OR_FOLLOWER;
+    use kafkascope_query::codes::NOT_LEADER_OR_FOLLOWER;
 
     /// Sends a request every 500 ms, which this broker rejects. Returns the findings.
     fn reject(requests: u64) -> Vec<String> {

@@ -5,8 +5,8 @@ mod judge;
 mod tests;
 mod text;
 
-use kafkascope_analysis::model::{BadRecords, Decoded};
-use kafkascope_analysis::observation::values::{self, Defect, Detail};
+use kafkascope_models::model::{BadRecords, Decoded};
+use kafkascope_models::observation::values::{self, Defect, Detail};
 use kafkascope_protocol::values::framing::RecordPart;
 
 pub use self::judge::Unexamined;

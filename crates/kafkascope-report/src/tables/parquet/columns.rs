@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use kafkascope_analysis::sheet::{CellRef, Header};
+use kafkascope_query::sheet::{CellRef, Header};
 
 /// Consecutive rows.
 #[derive(Debug, Default)]

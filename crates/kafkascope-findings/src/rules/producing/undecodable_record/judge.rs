@@ -1,8 +1,8 @@
 //! Tells defects from plain data, and says what couldn't be judged.
 
-use kafkascope_analysis::model::Decoded;
-use kafkascope_analysis::observation::values::{Defect, Detail, Obstacle, Subject};
 use kafkascope_base::units::counted;
+use kafkascope_models::model::Decoded;
+use kafkascope_models::observation::values::{Defect, Detail, Obstacle, Subject};
 use kafkascope_protocol::values::framing::RecordPart;
 
 use crate::context::Context;

@@ -1,9 +1,9 @@
 //! Describes single keys and values with a defect.
 
-use kafkascope_analysis::model::BadRecord;
-use kafkascope_analysis::observation::values::{Defect, Detail};
-use kafkascope_analysis::observation::{Instance, Symbols};
 use kafkascope_base::units::byte_count;
+use kafkascope_models::model::BadRecord;
+use kafkascope_models::observation::values::{Defect, Detail};
+use kafkascope_models::observation::{Instance, Symbols};
 use kafkascope_protocol::values::framing::RecordPart;
 
 pub(super) fn kind(part: RecordPart, defect: Defect) -> &'static str {

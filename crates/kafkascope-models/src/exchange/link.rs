@@ -1,0 +1,191 @@
+//! What joining a message with others needs to know about it.
+
+use std::hash::BuildHasher;
+use std::net::{IpAddr, SocketAddr};
+
+use foldhash::quality::FixedState;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{ClusterKey, Member, Span, Value, Visitor, dissect, leading_ints};
+use kafkascope_protocol::protocol::{ApiKey, Meaning, Plan, Side};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_query::filter::{Conditions, Elements};
+use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::stream::ConnectionId;
+
+use crate::bounded::Names;
+use crate::observation::{BatchIdentity, Field, Observation};
+
+/// A message, as far as it relates to others.
+#[derive(Debug, Clone)]
+pub struct Link {
+    pub number: u64,
+    pub time: Time,
+    pub side: Side,
+    pub connection: ConnectionId,
+    pub broker: SocketAddr,
+    /// For a response: the number of its request.
+    pub request: Option<u64>,
+    /// Brokers don't answer Produce requests with `acks=0`.
+    pub expects_response: bool,
+    /// See [`Message::is_forwarded`].
+    pub is_forwarded: bool,
+    /// The conditions of the filter that it meets.
+    pub conditions: Conditions,
+    /// The topics and partitions that match them.
+    pub elements: Elements,
+    /// It rejects a batch.
+    pub(super) has_error: bool,
+    /// The batches that may be sent again.
+    pub(super) batches: Vec<BatchId>,
+}
+
+impl Link {
+    fn new(message: &Message<'_, '_>, expects_response: bool) -> Self {
+        Self {
+            number: message.index,
+            time: message.time,
+            side: message.side(),
+            connection: message.connection,
+            broker: message.broker,
+            request: message.request.map(|request| request.request),
+            expects_response,
+            is_forwarded: message.is_forwarded(),
+            conditions: Conditions::default(),
+            elements: Elements::default(),
+            has_error: false,
+            batches: Vec::new(),
+        }
+    }
+
+    /// Saves reading a message again that was observed with the same names. Takes the buffer of a `spare` link.
+    pub fn observed(
+        message: &Message<'_, '_>,
+        observation: &Observation<'_>,
+        names: &Names,
+        spare: Option<&mut Self>,
+    ) -> Self {
+        let batches = spare.map(|spare| std::mem::take(&mut spare.batches)).unwrap_or_default();
+        let mut link = Self { batches, ..Self::new(message, observation.expects_response()) };
+        link.batches.clear();
+        link.has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
+        if link.expects_response && observation.carried.iter().any(|carried| carried.identity.is_some()) {
+            link.batches.extend(observation.partitions().filter_map(|(row, (topic, partition))| {
+                let (topic, identity) = (
+                    FixedState::default().hash_one((observation.cluster, names.get(topic.0).0)),
+                    row.carried()?.identity?,
+                );
+                Some(BatchId { client: message.client.ip(), topic, partition: partition as i32, identity })
+            }));
+        }
+        link
+    }
+
+    pub(super) fn size(&self) -> usize {
+        size_of_val(&*self.batches) + self.elements.size()
+    }
+}
+
+/// Identifies a batch. Clusters use the same producer ids, so the client's address is part of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct BatchId {
+    pub(super) client: IpAddr,
+    /// A hash of the name or id.
+    pub(super) topic: u64,
+    pub(super) partition: i32,
+    pub(super) identity: BatchIdentity,
+}
+
+impl BatchId {
+    pub(super) fn is_numbered(&self) -> bool {
+        self.identity.producer >= 0
+    }
+}
+
+/// Reads links on one thread.
+#[derive(Debug)]
+pub struct LinkReader<'p> {
+    finds_resends: bool,
+    selections: PlanMap<'p, Selection<'p, Target>>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Target {
+    Topic,
+    Partition,
+    Records,
+    Error,
+}
+
+impl<'p> LinkReader<'p> {
+    pub fn new(finds_resends: bool) -> Self {
+        Self { finds_resends, selections: PlanMap::default() }
+    }
+
+    pub fn read(&mut self, message: &Message<'_, 'p>) -> Link {
+        let plan = message.layout.body.filter(|_| message.key() == Some(ApiKey::PRODUCE));
+        let has_acks_0 = has_acks_0(message);
+        let link = Link::new(message, !has_acks_0);
+        // Producers with acks=0 never retry.
+        let Some(plan) = plan.filter(|_| self.finds_resends && !has_acks_0) else { return link };
+        let selection = self.selections.get_or_insert_with(plan, || select(plan));
+        let cluster = message.topics.known_cluster(message.broker, message.connection.0);
+        let collector = Collector { link, client: message.client.ip(), cluster, topic: 0, partition: 0 };
+        let mut selector = Selector::new(selection, message.frame, collector);
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut selector);
+        selector.consumer.link
+    }
+}
+
+/// Whether a message is a request that brokers don't answer.
+pub fn has_acks_0(message: &Message<'_, '_>) -> bool {
+    message.key() == Some(ApiKey::PRODUCE)
+        && message.side() == Side::Request
+        && message.layout.body.is_some()
+        && leading_ints(&message.layout, message.frame, ["Acks"]) == [Some(0)]
+}
+
+fn select(plan: &Plan) -> Selection<'_, Target> {
+    let mut selection = Selection::new(plan);
+    if !selection.select_errors(Target::Error) {
+        FieldPath::for_each(plan, |path, field, _| {
+            let target = match field.meaning {
+                Some(Meaning::Topic | Meaning::TopicId) => Target::Topic,
+                Some(Meaning::Partition) => Target::Partition,
+                _ if field.key() == "records" => Target::Records,
+                _ => return,
+            };
+            selection.select(ScopeId::TOP, path, target);
+        });
+    }
+    selection
+}
+
+struct Collector {
+    link: Link,
+    client: IpAddr,
+    cluster: ClusterKey,
+    topic: u64,
+    partition: i32,
+}
+
+impl<'p> FieldConsumer<'p, Target> for Collector {
+    fn field(&mut self, target: &Target, _: Member<'p>, value: FieldValue<'_>, _: Span) {
+        let FieldValue::Value(value) = value else { return };
+        match (target, value) {
+            (Target::Error, Value::Int(code)) => self.link.has_error |= code != 0,
+            (Target::Topic, Value::String(name)) => self.topic = FixedState::default().hash_one((self.cluster, name)),
+            (Target::Topic, Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
+            (Target::Partition, Value::Int(partition)) => self.partition = partition as i32,
+            (Target::Records, Value::Records(Some(batch))) => {
+                let Self { client, topic, partition, .. } = *self;
+                self.link.batches.extend(BatchIdentity::of(batch).map(|identity| BatchId {
+                    client,
+                    topic,
+                    partition,
+                    identity,
+                }));
+            }
+            _ => {}
+        }
+    }
+}

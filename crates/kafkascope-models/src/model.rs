@@ -1,0 +1,482 @@
+//! What a capture shows about clients, connections, the cluster, groups, producers and offsets. Statistics, rules,
+//! records and the ladder all read it from here.
+//!
+//! Worker threads reduce messages to [`Observations`]. A [`Follower`] joins them to exchanges in capture order, and
+//! updates the [`Models`]. They are plain data of limited size.
+
+mod churn;
+mod clients;
+mod cluster;
+mod connections;
+mod coverage;
+mod groups;
+mod keys;
+mod ledger;
+mod library;
+mod members;
+mod memberships;
+mod network;
+mod producers;
+mod ranges;
+mod sample;
+mod spread;
+mod subject;
+mod tally;
+mod timeline;
+mod values;
+
+use std::sync::Arc;
+
+use foldhash::HashSet;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_traffic::capture::Notice;
+use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
+use kafkascope_traffic::stream::Transport;
+
+pub use self::churn::{Churn, Series};
+pub use self::clients::*;
+pub use self::cluster::*;
+pub use self::connections::*;
+pub use self::coverage::{Aspect, Coverage, Moment, Selected, Silence, Watched};
+pub use self::groups::{Cause, Change, Group, GroupEvent, GroupProtocol, Groups, Participant, Rebalance, is_heartbeat};
+pub use self::keys::{Keys, SplitKeys};
+pub use self::ledger::*;
+pub use self::library::Library;
+pub use self::members::*;
+pub use self::memberships::{Membership, Memberships};
+pub use self::network::{IcmpError, Network, Run};
+pub use self::producers::*;
+pub use self::ranges::Ranges;
+pub use self::sample::Sample;
+pub use self::spread::Spread;
+pub use self::subject::{Path, Subject, without_number};
+pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
+pub use self::timeline::{EventKind, Timeline, TimelineEvent};
+pub use self::values::{BadRecord, BadRecords, Decoded, Values};
+use crate::bounded::{Names, SmallTable};
+use crate::exchange::{Exchange, Exchanges, Half, Link};
+use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
+
+/// Messages of a part that are kept for their memory.
+const MAX_SPARE: usize = 2048;
+
+/// What is known so far.
+#[derive(Debug, Default)]
+pub struct Models {
+    pub names: Symbols,
+    pub connections: Connections,
+    pub network: Network,
+    pub cluster: Clusters,
+    pub clients: Clients,
+    pub groups: Groups,
+    pub members: Members,
+    pub memberships: Memberships,
+    /// By group.
+    pub churn: SmallTable<Symbol, Churn>,
+    pub producers: Producers,
+    pub ledger: Ledger,
+    pub keys: Keys,
+    pub values: Values,
+    pub timeline: Timeline,
+    pub coverage: Coverage,
+}
+
+impl Models {
+    /// Number of topics that are written, read or committed.
+    pub fn topics(&self) -> usize {
+        let identity =
+            |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic), self.names.cluster(topic));
+        self.ledger.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
+    }
+
+    /// The connections to brokers, in the order in which they were opened: all, or those that the filter selects.
+    pub fn kafka_connections(&self, are_selected: bool) -> Vec<&Connection> {
+        let is_in_time: &dyn Fn(Time) -> bool = &|time| self.coverage.selected.overlaps((time, time));
+        let selected = (are_selected && self.coverage.is_filtered).then_some(is_in_time);
+        self.connections.of_kafka(&self.connections.brokers(&self.cluster, &self.names), selected)
+    }
+
+    fn message<'p>(
+        &mut self,
+        message: &Observation<'p>,
+        frame: Box<[u8]>,
+        needs: Needs,
+        listener: &mut impl Listener<'p>,
+    ) {
+        self.names.add_cluster(message.cluster);
+        if needs.connections {
+            self.coverage.message(message, &self.connections);
+            self.connections.message(message);
+        }
+        if needs.connections || needs.leaders {
+            self.cluster.message(message, &mut self.names, &mut self.timeline);
+        }
+        if needs.findings || !message.statements.is_empty() {
+            self.cluster.control(message, &mut self.names, &mut self.timeline);
+        }
+        if needs.findings {
+            if message.is_replication {
+                self.cluster.followers.message(message, &self.coverage);
+            }
+            self.clients.message(message);
+        }
+        if !message.is_request() {
+            return;
+        }
+        if needs.groups {
+            self.group(message, None, needs, listener);
+        }
+        if needs.partitions {
+            self.ledger.request(message, needs);
+        }
+        if needs.findings {
+            self.ledger.client_request(message);
+            self.producers.transactions.request(message, &self.coverage);
+            if message.key == Some(ApiKey::PRODUCE) {
+                self.producers.request(message);
+                self.keys.request(message);
+                self.clients.send(message, self.ledger.writes.request(message, frame, &self.coverage));
+            }
+        }
+    }
+
+    fn exchange<'p>(&mut self, exchange: &Exchange<Observation<'p>>, needs: Needs, listener: &mut impl Listener<'p>) {
+        if let Some(response) = exchange.response() {
+            self.response(exchange.request(), response, needs, listener);
+        }
+        if needs.connections {
+            self.coverage.exchange(exchange);
+            self.connections.exchange(exchange);
+        }
+        if needs.findings {
+            if let Some(message) = exchange.request().or(exchange.response()) {
+                let mut unknown = None;
+                let activity = self
+                    .clients
+                    .instances
+                    .find(&message.instance())
+                    .unwrap_or_else(|| unknown.insert(Activity::default()));
+                let served = self.ledger.client_exchange(exchange, activity, &self.coverage);
+                activity.exchange(exchange, &served);
+            }
+            self.clients.exchange(exchange, &self.connections, &self.cluster, &self.names);
+            self.producers.exchange(exchange);
+            self.producers.transactions.exchange(exchange, &self.coverage, &mut self.timeline);
+            self.values.exchange(exchange, &self.names);
+        }
+        if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
+            for ending in endings(exchange) {
+                self.ledger.end_transaction(ending);
+                self.producers.transactions.end(ending, last, &mut self.timeline);
+            }
+        }
+    }
+
+    fn response<'p>(
+        &mut self,
+        request: Option<&Observation<'p>>,
+        response: &Observation<'p>,
+        needs: Needs,
+        listener: &mut impl Listener<'p>,
+    ) {
+        if let Some(request) = request.filter(|_| needs.groups) {
+            self.group(request, Some(response), needs, listener);
+        }
+        if needs.partitions {
+            self.ledger.response(request, response, needs);
+        }
+        if let Some(request) = request.filter(|_| needs.leaders) {
+            self.cluster.serve(request, response, &mut self.timeline);
+        }
+        if needs.findings {
+            self.cluster.response(request, response);
+            if let Some(request) = request {
+                self.cluster.accept(request, response, &mut self.names, &mut self.timeline);
+            }
+        }
+    }
+
+    fn group<'p>(
+        &mut self,
+        request: &Observation<'p>,
+        response: Option<&Observation<'p>>,
+        needs: Needs,
+        listener: &mut impl Listener<'p>,
+    ) {
+        let mut notify = |event: &GroupEvent<'_, 'p>| {
+            if needs.findings {
+                self.members.change(event, &self.clients);
+                self.churn.row(event.name).1.change(event);
+                self.ledger.owners.change(event);
+                self.memberships.change(event);
+                self.clients.change(event);
+            }
+            listener.group(event);
+        };
+        let Some(response) = response else { return self.groups.request(request, &self.coverage, &mut notify) };
+        let next = self.groups.rebalances.len();
+        self.groups.response(request, response, &mut notify);
+        if let Some(rebalance) = self.groups.rebalances.get(next) {
+            self.timeline.add(Subject::ALL.group(rebalance.group), EventKind::Rebalance(next), response.reference());
+        }
+        if needs.findings {
+            self.members.response(request, response);
+            self.memberships.response(request, response);
+        }
+        if needs.details {
+            self.memberships.commit(request, response, &mut self.ledger.owners);
+        }
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent, needs: Needs) {
+        self.groups.connection(event);
+        self.ledger.connection(event);
+        self.producers.transactions.connection(event);
+        if needs.connections {
+            self.connections.event(event);
+        }
+    }
+
+    fn limits(&self) -> impl Iterator<Item = &'static str> {
+        let own = [
+            (self.names.has_overflowed, "names"),
+            (self.names.topics().has_too_many_clusters(), "clusters"),
+            (self.network.has_overflowed(), "DNS names or ICMP errors"),
+            (
+                self.members.has_overflowed() || self.memberships.has_overflowed() || self.churn.has_overflowed(),
+                "groups, members or rebalances",
+            ),
+            (self.keys.topics.has_overflowed() || self.values.has_overflowed(), "keys and values"),
+        ];
+        let all =
+            own.into_iter().chain(self.clients.limits()).chain(self.cluster.limits()).chain(self.producers.limits());
+        all.filter_map(|(is_reached, what)| is_reached.then_some(what))
+            .chain(self.connections.limit())
+            .chain(self.groups.limit())
+            .chain(self.ledger.limit())
+            .chain(self.timeline.limit())
+    }
+}
+
+/// Is called after the models were updated.
+#[allow(unused_variables, reason = "the names are documentation")]
+pub trait Listener<'p> {
+    /// A request or response, before it is joined with the other one.
+    fn message(&mut self, message: &Observation<'p>, models: &Models) {}
+
+    /// An exchange has its outcome.
+    fn exchange(&mut self, exchange: &Exchange<Observation<'p>>, models: &Models) {}
+
+    fn group(&mut self, event: &GroupEvent<'_, 'p>) {}
+
+    fn connection(&mut self, event: &ConnectionEvent) {}
+}
+
+impl Listener<'_> for () {}
+
+/// Follows a capture.
+#[derive(Debug)]
+pub struct Follower<'p> {
+    pub models: Models,
+    needs: Needs,
+    exchanges: Exchanges<Observation<'p>>,
+
+    has_too_many_values: bool,
+}
+
+impl<'p> Follower<'p> {
+    pub fn new(needs: Needs) -> Self {
+        let (mut models, exchanges) = (Models::default(), Exchanges::default());
+        models.producers.transactions.journal.is_kept = needs.details;
+        Self { models, needs, exchanges, has_too_many_values: false }
+    }
+
+    /// Creates the observer of one thread.
+    pub fn observer(&self, catalog: &'p Catalog, show_secrets: bool) -> Observer<'p> {
+        Observer { reader: ObservationReader::new(catalog, show_secrets, self.needs) }
+    }
+
+    /// Creates a follower for the traffic from `start` on, which only knows who is connected.
+    #[must_use]
+    pub fn successor(&self, start: Time) -> Self {
+        let mut next = Self::new(self.needs);
+        let Models { names, connections, coverage, .. } = &self.models;
+        next.models.connections = connections.successor(start, |name| next.models.names.adopt(names, name));
+        next.models.coverage = coverage.successor(&next.models.connections);
+        next
+    }
+
+    /// Adds the next observations, and empties `part`.
+    pub fn merge(&mut self, part: &mut Observations<'p>, listener: &mut impl Listener<'p>) {
+        let symbols = self.models.names.add_all(&part.names);
+
+        if let Some(topics) = part.topics.take() {
+            self.models.names.learn(topics);
+        }
+        for item in part.items.drain(..) {
+            match item {
+                Item::Message(mut half) => {
+                    half.data.rename(|name| symbols.get(name.0 as usize).copied().unwrap_or(name));
+                    self.has_too_many_values |= half.data.is_limited();
+                    let frame = std::mem::take(&mut half.data.frame);
+                    half.size -= frame.len();
+                    if !half.link.is_forwarded {
+                        self.models.message(&half.data, frame, self.needs, listener);
+                    } else if self.needs.connections {
+                        self.models.connections.forwarded(&half.data);
+                    }
+                    listener.message(&half.data, &self.models);
+                    self.exchanges.add(half);
+                }
+                Item::Event(Event::Connection(event)) => {
+                    self.models.connection(&event, self.needs);
+                    listener.connection(&event);
+                }
+                Item::Event(event) => self.exchanges.event(&event),
+                Item::Comment(_) => {}
+            }
+            while let Some(exchange) = self.exchanges.pop() {
+                if !exchange.is_forwarded() {
+                    self.models.exchange(&exchange, self.needs, listener);
+                } else if self.needs.connections {
+                    self.models.connections.exchange(&exchange);
+                }
+                listener.exchange(&exchange, &self.models);
+                let Exchange { request, response, .. } = exchange;
+                let room = MAX_SPARE.saturating_sub(part.spare.len());
+                part.spare
+                    .extend(request.into_iter().chain(response).filter(|half| half.data.is_reusable()).take(room));
+            }
+        }
+        part.names.clear();
+        part.size = 0;
+    }
+
+    /// Names the topic ids for which the fetches and commits of a client leave only one possibility.
+    pub fn infer_topics(&mut self) {
+        for (id, name) in self.models.ledger.infer_topics(&self.models.names) {
+            self.models.names.infer(id, name);
+        }
+    }
+
+    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic.
+    pub fn unite_topics(&mut self) {
+        let successors = self.models.names.successors();
+        if !successors.is_empty() {
+            let united = |topic| successors.get(&topic).copied().unwrap_or(topic);
+            self.models.ledger.unite(united);
+            self.models.cluster.leaders.unite(united);
+        }
+    }
+
+    /// Adds the state of a connection. It may come before or after the messages of its time.
+    pub fn transport(&mut self, transport: Arc<Transport>) {
+        self.models.coverage.transport(&transport);
+        self.models.connections.transport(transport);
+    }
+
+    pub fn notice(&mut self, notice: Notice) {
+        if self.needs.findings {
+            self.models.network.add(notice);
+        }
+    }
+
+    /// What there was too much of to keep track.
+    pub fn limits(&self) -> Vec<&'static str> {
+        let own = self.has_too_many_values.then_some("values in one message").into_iter().chain(self.exchanges.limit());
+        let mut seen = HashSet::default();
+        own.chain(self.models.limits()).filter(|what| seen.insert(*what)).collect()
+    }
+}
+
+/// Reduces messages to observations on one thread.
+#[derive(Debug)]
+pub struct Observer<'p> {
+    reader: ObservationReader<'p>,
+}
+
+impl<'p> Observer<'p> {
+    /// Also decodes the keys and values that have a schema or format.
+    pub fn verify_values(&mut self, options: DecodeOptions<'p>) {
+        self.reader.verify_values(options);
+    }
+
+    /// Reads a message. Its names are those of `part`.
+    pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
+        if part.topics.as_ref().map(TopicNames::version) != Some(message.topics.version()) {
+            part.topics = Some(message.topics.clone());
+        }
+        let mut discarded = part.discarded.take();
+        let spare = discarded.as_mut().or_else(|| part.spare.last_mut().map(|half| &mut half.data));
+        self.reader.read(message, &mut part.names, spare)
+    }
+
+    /// Adds what was read from a message.
+    pub fn add(message: &Message<'_, 'p>, observation: Observation<'p>, part: &mut Observations<'p>) {
+        let mut spare = part.spare.pop();
+        let half = Half {
+            link: Link::observed(message, &observation, &part.names, spare.as_mut().map(|half| &mut half.link)),
+            size: observation.size(),
+            data: observation,
+        };
+        part.size += half.size;
+        part.items.push(Item::Message(match spare {
+            Some(mut spare) => {
+                *spare = half;
+                spare
+            }
+            None => Box::new(half),
+        }));
+    }
+}
+
+/// Observations of consecutive messages.
+#[derive(Debug, Default)]
+pub struct Observations<'p> {
+    names: Names,
+    /// As known at the last message.
+    topics: Option<TopicNames>,
+    /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
+    #[allow(clippy::vec_box, reason = "the boxes are used again")]
+    spare: Vec<Box<Half<Observation<'p>>>>,
+    /// The last one that was read but not added, also for its memory.
+    discarded: Option<Observation<'p>>,
+    items: Vec<Item<Box<Half<Observation<'p>>>>>,
+    size: usize,
+}
+
+impl<'p> Observations<'p> {
+    /// Takes back what was read from a message that no model needs.
+    pub fn discard(&mut self, observation: Observation<'p>) {
+        self.discarded = Some(observation).filter(Observation::is_reusable);
+    }
+
+    /// A name in an observation that wasn't merged yet.
+    pub fn name(&self, name: Symbol) -> Option<&[u8]> {
+        self.names.get(name.0).0
+    }
+
+    /// The id of a topic in an observation that wasn't merged yet, if that is known.
+    pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
+        let Tag { cluster, generation } = Tag::unpack(self.names.tag(topic.0));
+        self.topics.as_ref()?.known_id_in(cluster, str::from_utf8(self.name(topic)?).ok()?, generation)
+    }
+
+    pub fn add_event(&mut self, event: &Event) {
+        self.size += size_of::<Item<()>>();
+        self.items.push(Item::Event(*event));
+    }
+
+    /// A copy for a second follower.
+    #[must_use]
+    pub fn duplicate(&self) -> Self {
+        Self { names: self.names.clone(), topics: self.topics.clone(), items: self.items.clone(), ..Self::default() }
+    }
+
+    /// Approximate size in memory.
+    pub fn size(&self) -> usize {
+        self.size + self.names.size()
+    }
+}

@@ -1,0 +1,177 @@
+//! The records of a partition that were fetched on one connection.
+
+use std::ops::Range;
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+
+use crate::model::clients::{Ages, Served};
+use crate::model::ranges::{Ranges, length};
+use crate::model::tally::Tally;
+use crate::observation::{Field, Observation, Place, Reference, Row};
+
+#[derive(Debug, Default)]
+pub struct Reading {
+    /// The offsets of the records for the application: without markers, and with `read_committed` without aborted
+    /// records. The records of a compacted batch stand at its end.
+    pub records: Ranges,
+    /// All offsets that it has got past.
+    pub covered: Ranges,
+    /// The first offset that it asked for, and the request.
+    pub start: Option<(i64, Reference)>,
+    /// The first and the last response with records.
+    pub responses: Option<(Reference, Reference)>,
+    /// The offset after the last batch, and the one up to which the broker had records then.
+    pub position: Option<i64>,
+    pub end: Option<i64>,
+    /// As in the first response.
+    pub log_start: Option<i64>,
+    /// It may have got records that the capture doesn't have: bytes are missing, or it was sent to another broker.
+    pub has_gap: bool,
+    pub moves: Option<Box<Moves>>,
+}
+
+/// Fetches that didn't continue where the previous one had ended.
+#[derive(Debug, Default)]
+pub struct Moves {
+    pub back: Tally,
+    pub forward: Tally,
+    /// The offsets that it jumped over.
+    pub jumped: u64,
+    /// Records that it got again, without and after a new assignment.
+    pub after_seek: u64,
+    pub after_rebalance: u64,
+    is_reassigned: bool,
+}
+
+/// A Fetch response, and what applies to all its partitions.
+pub(super) struct Delivery<'o, 'p> {
+    pub request: &'o Observation<'p>,
+    pub response: &'o Observation<'p>,
+    pub is_read_committed: bool,
+    /// The previous response on the connection, and the last assignment of the consumer.
+    pub previous: Option<Time>,
+    pub assigned: Option<Time>,
+    /// The first offsets of aborted transactions by producer, the latest first.
+    pub aborted: HashMap<(Place, i64), Vec<i64>>,
+    pub ages: &'o mut Ages,
+    pub served: Served,
+}
+
+pub(super) fn aborted(response: &Observation<'_>) -> HashMap<(Place, i64), Vec<i64>> {
+    let mut all = HashMap::<_, Vec<i64>>::default();
+    for (row, first) in response.rows_with(Field::AbortedFrom) {
+        if let Some(key) = row.place().zip(row.int(Field::AbortedProducer)) {
+            all.entry(key).or_default().push(first.int());
+        }
+    }
+    for offsets in all.values_mut() {
+        offsets.sort_unstable_by(|one, other| other.cmp(one));
+    }
+    all
+}
+
+/// A fetch that was under way during a rebalance is answered this much later.
+const MAX_OVERTAKING: i64 = Time::SECOND;
+
+impl Reading {
+    pub fn backlog(&self) -> Option<u64> {
+        let position = self.position.or(self.start.map(|(offset, _)| offset))?;
+        Some(length(&(position..self.end?)))
+    }
+
+    /// `asked` is the fetch offset, and `limit` the maximum size for the partition.
+    pub(super) fn add<'p>(
+        &mut self,
+        delivery: &mut Delivery<'_, 'p>,
+        row: Row<'_, 'p>,
+        asked: Option<i64>,
+        limit: Option<i64>,
+    ) {
+        let response = delivery.response;
+        let is_sent_away =
+            row.int(Field::Error).is_some_and(|code| code != kafkascope_query::codes::OFFSET_OUT_OF_RANGE);
+        self.has_gap |= is_sent_away || row.int(Field::PreferredReplica) >= Some(0);
+        let end = row.int(if delivery.is_read_committed { Field::LastStableOffset } else { Field::HighWatermark });
+        self.log_start = self.log_start.or_else(|| row.int(Field::LogStartOffset).filter(|start| *start >= 0));
+        let known_end = self.end;
+        self.end = end.filter(|end| *end >= 0).or(known_end);
+        let (Some(first), Some(last)) = (row.batches().first(), row.batches().last()) else { return };
+        let range = asked.unwrap_or(first.offset)..last.end();
+        if range.is_empty() {
+            return;
+        }
+        self.start.get_or_insert((range.start, delivery.request.reference()));
+        let previous = self.responses.map(|(_, last)| last.time);
+        let is_reassigned = previous.is_some_and(|time| delivery.assigned > Some(time.after(-MAX_OVERTAKING)));
+        let position = self.position.replace(range.end);
+        if let Some(position) = position.filter(|position| *position != range.start) {
+            self.jump(response, row, position..range.start, is_reassigned);
+        }
+        let age = self.count(delivery, row, range.start);
+        self.covered.insert(range.clone());
+        self.responses = Some((self.responses.map_or(response.reference(), |(first, _)| first), response.reference()));
+
+        let served = &mut delivery.served;
+        let had_backlog = known_end > Some(range.start);
+        // The watermark proves that records were there. Otherwise their age only counts if the broker didn't wait.
+        let available = if had_backlog && !is_reassigned && position == Some(range.start) {
+            previous
+        } else {
+            let created = age.filter(|_| response.answers.is_some_and(|it| it.timing.waited == 0));
+            created
+                .zip(delivery.previous)
+                .map(|(age, previous)| response.time.after(age.saturating_neg()).max(previous))
+        };
+        served.available =
+            served.available.into_iter().chain(available).min().filter(|it| *it <= delivery.request.time);
+        served.had_backlog |= had_backlog;
+        if self.end > Some(range.end) {
+            // A response also ends with its segment of the log.
+            let fills = |bytes: u64, limit: Option<i64>| limit.is_some_and(|it| bytes * 2 >= it.unsigned_abs());
+            let by_partition = fills(row.carried().map_or(0, |carried| carried.all.bytes), limit);
+            served.has_backlog = true;
+            served.is_cut[0] |= by_partition;
+            served.is_cut[1] |= !by_partition && fills(response.bytes, delivery.request.top().int(Field::MaxBytes));
+        }
+    }
+
+    fn jump<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>, over: Range<i64>, is_reassigned: bool) {
+        let moves = self.moves.get_or_insert_default();
+        if over.is_empty() {
+            moves.is_reassigned = is_reassigned;
+            // Some libraries ask again for a marker at the end.
+            if self.records.has_forgotten() || self.records.count(over.end..over.start) > 0 {
+                moves.back.sample(response, row.get(Field::Records));
+            }
+        } else if !is_reassigned && !self.has_gap {
+            moves.forward.sample(response, row.get(Field::Records));
+            moves.jumped = moves.jumped.saturating_add(self.covered.missing(over));
+        }
+    }
+
+    /// Counts the records from an offset on. Returns the age of the first one.
+    fn count<'p>(&mut self, delivery: &mut Delivery<'_, 'p>, row: Row<'_, 'p>, from: i64) -> Option<i64> {
+        let (mut again, mut oldest) = (0, None);
+        for batch in row.batches() {
+            let producer = batch.transaction.filter(|_| delivery.is_read_committed).map(|(producer, _)| producer);
+            let aborted = producer.and_then(|producer| delivery.aborted.get_mut(&(row.place()?, producer)));
+            match aborted.filter(|offsets| offsets.last().is_some_and(|first| *first <= batch.offset)) {
+                Some(offsets) if batch.control == Some(0) => drop(offsets.pop()),
+                None if batch.control.is_none() && batch.records > 0 && batch.end() > from => {
+                    let known =
+                        self.records.insert(batch.end().saturating_sub(batch.records.into()).max(from)..batch.end());
+                    again += known;
+                    if known == 0 {
+                        oldest = oldest.or(delivery.ages.add(delivery.response, row, batch));
+                    }
+                }
+                _ => {}
+            }
+        }
+        if let Some(moves) = &mut self.moves {
+            *if moves.is_reassigned { &mut moves.after_rebalance } else { &mut moves.after_seek } += again;
+        }
+        oldest
+    }
+}

@@ -1,0 +1,302 @@
+//! The filter language: selects messages by their properties and contents.
+//!
+//! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are bits, so that they can be
+//! evaluated in stages, and the results for a request can be combined with those for its response. Where these
+//! bits don't decide, because conditions have to be met by the same topic, partition or record, `binding` does.
+
+mod binding;
+mod condition;
+mod connections;
+mod contents;
+pub mod datum;
+mod elements;
+mod envelope;
+mod error;
+mod evaluation;
+mod field;
+pub mod lookup;
+mod matcher;
+mod parser;
+pub mod record;
+mod rows;
+mod time;
+mod topic;
+mod value;
+mod wireshark;
+mod words;
+
+pub use connections::ConnectionConditions;
+pub use contents::{Contents, key as scope_key};
+pub use elements::{Elements, Tree};
+pub use error::FilterError;
+pub use evaluation::{Role, role, topic_in};
+pub use field::{
+    FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_header_name, is_known as is_known_path,
+};
+pub use matcher::Matcher;
+pub use parser::{SPECIAL, literal, pattern_of, quote};
+pub use rows::{RowBits, RowFilter, RowValues};
+pub use time::TimeRange;
+pub use topic::Topic;
+pub use value::{Pattern, Value};
+pub use wireshark::{WIRESHARK_FIELDS, WiresharkField};
+
+use kafkascope_protocol::protocol::Catalog;
+
+use self::binding::Binding;
+use crate::zone::Zone;
+
+/// The name `key` is Kafka's, but those who look for records mean something else by it.
+const KEY_HINT: &str = "for the key of a record, use records.key";
+
+/// A parsed filter.
+#[derive(Debug, Clone)]
+pub struct Filter {
+    /// As typed.
+    pub text: Box<str>,
+    expression: Expression,
+    pub conditions: Vec<Condition>,
+    /// Conditions on fields in records and payloads, as bits.
+    in_contents: u64,
+    binding: Binding,
+    /// Words that are searched for as text, although something else may have been meant.
+    searched: Vec<String>,
+    /// About fields that may not mean what was expected.
+    notes: Vec<String>,
+    /// Time zone of times of day.
+    zone: Zone,
+}
+
+/// A comparison of a field with values, such as `api == "Produce"`.
+#[derive(Debug, Clone)]
+pub struct Condition {
+    pub field: Field,
+    pub operator: Operator,
+    /// One of them has to match. Empty for [`Operator::Exists`].
+    pub values: Vec<Value>,
+}
+
+/// `!=` is the negation of `==`, and `in` is `==` with several values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operator {
+    Exists,
+    Equal,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+    Contains,
+    Matches,
+}
+
+impl Operator {
+    /// Whether it compares the order of values.
+    fn is_ordering(self) -> bool {
+        matches!(self, Self::Less | Self::LessOrEqual | Self::Greater | Self::GreaterOrEqual)
+    }
+}
+
+/// Maximum number of conditions that can be typed. [`Filter::and`] can add a few more, up to 64.
+pub(crate) const MAX_CONDITIONS: usize = 60;
+
+/// Which conditions were evaluated and which are met. Bits are positions in [`Filter::conditions`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Conditions {
+    pub evaluated: u64,
+    pub met: u64,
+}
+
+/// What is known about a message before it is decoded.
+#[derive(Debug, Default)]
+pub struct Known {
+    pub conditions: Conditions,
+    /// For a response: where its request meets the bound conditions that it inherits.
+    pub request: Option<Box<Elements>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Expression {
+    /// Position of a condition.
+    Condition(u8),
+    Not(Box<Self>),
+    And(Vec<Self>),
+    Or(Vec<Self>),
+}
+
+impl Filter {
+    /// What the topic and partition of an event decide. The message that shows it may be about many other topics,
+    /// or about the metadata log.
+    pub fn accepts_place(&self, topic: &[u8], partition: Option<i64>) -> Option<bool> {
+        let by_name = |it: &Condition| {
+            *it.field.own() == Field::Topic && !it.values.iter().any(|value| matches!(value, Value::TopicId(_)))
+        };
+        let evaluated = self.bits(|it| by_name(it) || *it.field.own() == Field::Partition && partition.is_some());
+        let met = self.bits(|it| {
+            if *it.field.own() == Field::Topic {
+                it.accepts_text(topic)
+            } else {
+                partition.is_some_and(|number| it.accepts_number(number))
+            }
+        });
+        self.expression.evaluate(Conditions { evaluated, met: met & evaluated })
+    }
+
+    /// Parses a filter. Times are in `zone`, unless they have an offset.
+    pub fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
+        parser::parse(text, catalog, zone)
+    }
+
+    /// Combines two filters, both of which have to match. They can have at most 64 conditions in total, and `other`
+    /// must not be an `or`.
+    #[must_use]
+    pub fn and(mut self, other: Self) -> Self {
+        let is_or = matches!(self.expression, Expression::Or(_));
+        self.text =
+            if is_or { format!("({}) {}", self.text, other.text) } else { format!("{} {}", self.text, other.text) }
+                .into();
+        let first = self.conditions.len();
+        debug_assert!(first + other.conditions.len() <= 64);
+        self.conditions.extend(other.conditions);
+        self.in_contents |= other.in_contents << first;
+        self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
+        self.binding = Binding::new(&self.expression, &self.conditions);
+        self
+    }
+
+    /// Says what may have been meant otherwise: words that became a text search without being quoted, and fields
+    /// such as `key`.
+    pub fn note(&self) -> Option<String> {
+        let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
+        let search = (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")));
+        search.into_iter().chain(self.notes.iter().cloned()).reduce(|all, note| format!("{all}; {note}"))
+    }
+
+    /// Whether a condition is about the keys or values of records.
+    pub fn looks_into_records(&self) -> bool {
+        self.bits(|condition| matches!(&condition.field, Field::Path(path) if datum::split(path).is_some())) != 0
+    }
+
+    /// Whether the filter only selects clients: it matches all of their messages or none.
+    pub fn selects_clients(&self) -> bool {
+        use Field::{Client, ClientId, Software, User};
+        self.conditions.iter().all(|condition| matches!(condition.field, Client | ClientId | Software | User))
+    }
+
+    /// Whether a message is in the part of the capture that the filter selects by time or number.
+    pub fn is_in_range(&self, Conditions { evaluated, met }: Conditions) -> bool {
+        let range = self.range();
+        self.evaluate(Conditions { evaluated: evaluated & range, met: met & range }) != Some(false)
+    }
+
+    /// Whether it may select only a part of the capture by time or number.
+    pub fn has_range(&self) -> bool {
+        self.range() != 0
+    }
+
+    /// Whether the user decides about forwarded messages, which counts otherwise leave out.
+    pub fn names_legs(&self) -> bool {
+        self.bits(|condition| condition.field.tells_legs_apart()) != 0
+    }
+
+    fn range(&self) -> u64 {
+        self.bits(|condition| matches!(condition.field.own(), Field::Time | Field::Index | Field::Packet))
+    }
+
+    /// The conditions on a field, as bits.
+    pub fn conditions_on(&self, field: &Field) -> u64 {
+        self.bits(|condition| condition.field == *field)
+    }
+
+    /// The conditions whose fields come from a source, as bits.
+    pub fn conditions_from(&self, source: Source) -> u64 {
+        self.bits(|condition| condition.field.source() == source)
+    }
+
+    /// Selects conditions, as bits.
+    pub fn bits(&self, is_selected: impl Fn(&Condition) -> bool) -> u64 {
+        bits(&self.conditions, is_selected)
+    }
+
+    /// Whether a message matches. `None` if that depends on conditions that weren't evaluated yet, or on which of its
+    /// elements meet them.
+    pub fn evaluate(&self, conditions: Conditions) -> Option<bool> {
+        self.expression.evaluate(self.binding.loosen(conditions))
+    }
+
+    /// Whether a message or exchange matches, given all conditions and the elements that meet them.
+    pub fn matches<'e>(&self, conditions: Conditions, elements: impl IntoIterator<Item = &'e Elements>) -> bool {
+        self.evaluate(conditions)
+            .unwrap_or_else(|| self.binding.matches(&self.tree(conditions.met, self.binding.bound, elements)))
+    }
+
+    /// Whether all conditions were evaluated.
+    pub fn is_complete(&self, conditions: Conditions) -> bool {
+        conditions.evaluated.trailing_ones() as usize >= self.conditions.len()
+    }
+
+    /// Merges the elements for which the conditions in `placed` were evaluated. Others in `met` apply to all of them.
+    fn tree<'e>(&self, met: u64, placed: u64, elements: impl IntoIterator<Item = &'e Elements>) -> Tree {
+        let mut tree = Tree::new(elements, self.binding.topics);
+        self.binding.finish(&mut tree, &self.conditions, met, placed);
+        tree
+    }
+}
+
+fn bits(conditions: &[Condition], is_selected: impl Fn(&Condition) -> bool) -> u64 {
+    let selected = conditions.iter().enumerate().filter(|(_, condition)| is_selected(condition));
+    selected.fold(0, |bits, (number, _)| bits | 1 << number)
+}
+
+impl Conditions {
+    /// Forgets the results of some conditions.
+    #[inline]
+    fn without(self, open: u64) -> Self {
+        Self { evaluated: self.evaluated & !open, met: self.met & !open }
+    }
+}
+
+impl Expression {
+    /// Adds `first` to the numbers of all conditions.
+    fn renumbered(self, first: u8) -> Self {
+        let all = |operands: Vec<Self>| operands.into_iter().map(|operand| operand.renumbered(first)).collect();
+        match self {
+            Self::Condition(number) => Self::Condition(number + first),
+            Self::Not(inner) => Self::Not(Box::new(inner.renumbered(first))),
+            Self::And(operands) => Self::And(all(operands)),
+            Self::Or(operands) => Self::Or(all(operands)),
+        }
+    }
+
+    fn evaluate(&self, conditions: Conditions) -> Option<bool> {
+        // The result of `and` and `or` is known as soon as one operand decides it.
+        let all = |operands: &[Self], decisive: bool| {
+            let mut result = Some(!decisive);
+            for operand in operands {
+                match operand.evaluate(conditions) {
+                    Some(value) if value == decisive => return Some(decisive),
+                    Some(_) => {}
+                    None => result = None,
+                }
+            }
+            result
+        };
+        match self {
+            Self::Condition(number) => {
+                let bit = 1 << number;
+                (conditions.evaluated & bit != 0).then_some(conditions.met & bit != 0)
+            }
+            Self::Not(inner) => inner.evaluate(conditions).map(|value| !value),
+            Self::And(operands) => all(operands, false),
+            Self::Or(operands) => all(operands, true),
+        }
+    }
+}
+
+impl std::ops::BitOr for Conditions {
+    type Output = Self;
+
+    /// Combines the results for a request and its response: one of them has to meet a condition.
+    fn bitor(self, other: Self) -> Self {
+        Self { evaluated: self.evaluated | other.evaluated, met: self.met | other.met }
+    }
+}

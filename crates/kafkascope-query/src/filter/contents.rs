@@ -1,0 +1,338 @@
+//! Evaluates conditions on everything that a message contains, including records and payloads.
+
+use arrayvec::ArrayVec;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, DecodedValue, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
+    sasl_name,
+};
+use kafkascope_protocol::protocol::{self, Plan, Type};
+use kafkascope_protocol::render::datum::{self, Scalar, Sink};
+use kafkascope_protocol::select::FieldPath;
+use kafkascope_protocol::values::framing::{RecordPart, likely_id};
+
+use super::datum::{DatumMatcher, Target, accepts_digits, accepts_text};
+use super::elements::{Elements, Kind};
+use super::evaluation::Evaluation;
+use super::{Condition, Field, Operator, record};
+
+/// Maximum depth of nested fields; the decoder has the same.
+const MAX_DEPTH: usize = 64;
+
+/// Decodes a whole message. Stops as soon as all wanted conditions are met.
+#[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
+pub struct Contents<'m, 'p> {
+    pub(super) evaluation: Evaluation<'m, 'p>,
+    /// Keys of the enclosing fields, as in JSON output.
+    keys: ArrayVec<&'p str, MAX_DEPTH>,
+    /// Headers are not part of any path.
+    in_header: bool,
+    in_batch: bool,
+    in_legacy_record: bool,
+    has_named_headers: bool,
+    measures_records: bool,
+    /// Conditions on the value of the current header of a record, by its name.
+    on_header: u64,
+    /// The latest payload and array.
+    payload: Option<&'p Plan>,
+    array: Option<&'p protocol::Field>,
+    /// Conditions on keys and values.
+    targets: Vec<Target>,
+    /// The size of the current record so far.
+    size: Option<i64>,
+}
+
+impl<'m, 'p> Contents<'m, 'p> {
+    pub(super) fn new(evaluation: Evaluation<'m, 'p>) -> Self {
+        Self {
+            targets: Target::all(&evaluation),
+            has_named_headers: evaluation.conditions.iter().any(|one| matches!(one.field, Field::Header(_))),
+            measures_records: evaluation
+                .conditions
+                .iter()
+                .any(|one| matches!(one.field, Field::RecordSize | Field::RecordAge)),
+            evaluation,
+            keys: ArrayVec::new(),
+            in_header: false,
+            in_batch: false,
+            in_legacy_record: false,
+            on_header: 0,
+            payload: None,
+            array: None,
+            size: None,
+        }
+    }
+
+    /// The conditions that are met so far. Those of a record are found by restoring them after it.
+    pub fn met(&mut self) -> &mut u64 {
+        &mut self.evaluation.met
+    }
+
+    /// Takes the elements that were found since the last call.
+    pub fn take_elements(&mut self) -> Elements {
+        std::mem::take(&mut self.evaluation.elements)
+    }
+
+    /// Calls a function for each wanted condition.
+    fn each(&mut self, mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, &[&'p str], u8, &'m Condition)) {
+        each(&mut self.evaluation, |evaluation, number, condition| evaluate(evaluation, &self.keys, number, condition));
+    }
+
+    /// The element that a scope is, if any. What is in a key or value belongs to its record.
+    fn element(&self, scope: &Scope<'p>) -> Option<Kind> {
+        match scope {
+            _ if self.evaluation.placed == 0 => None,
+            Scope::Batch(Member::Element(_, position), _, Nesting::TopLevel) => Some(Kind::Batch(*position)),
+            Scope::Batch(..) | Scope::LegacyRecord => Some(Kind::Item),
+            Scope::Struct(Member::Element(..), _) if self.in_batch => {
+                matches!(*self.keys, [.., "records"] | [.., "records", "headers"]).then_some(Kind::Item)
+            }
+            Scope::Body(_) | Scope::Struct(..) | Scope::Payload(..) if !self.in_batch => Some(Kind::Struct),
+            _ => None,
+        }
+    }
+
+    /// Evaluates conditions such as `records.headers.trace-id = 7` on the key or value of a header. `scalar` is the
+    /// number or UUID that the value stands for.
+    fn header_part(&mut self, key: &str, value: Value<'_>, scalar: Option<&str>) {
+        let named = std::mem::take(&mut self.on_header);
+        let conditions = self.evaluation.conditions;
+        if let ("key", Value::Bytes(Some(name))) = (key, value) {
+            let is_named =
+                |condition: &Condition| matches!(&condition.field, Field::Header(own) if own.as_bytes() == name);
+            self.on_header = super::bits(conditions, is_named);
+        } else if key == "value" && named != 0 {
+            // They are about the record, so that several of them can be met together. Nothing follows in the header.
+            self.evaluation.end();
+            self.each(|evaluation, _, number, _| {
+                evaluation.note(number, named & 1 << number != 0, |condition| match value {
+                    Value::Bytes(Some(bytes)) if let Some(scalar) = scalar => {
+                        accepts_digits(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
+                    }
+                    Value::Bytes(Some(bytes)) => accepts_text(condition, bytes),
+                    Value::Bytes(None) if condition.accepts_null() => true,
+                    _ => condition.operator == Operator::Exists,
+                });
+            });
+            self.evaluation.begin(Kind::Item);
+        }
+    }
+
+    /// The part of a record that a member is, if conditions are about it.
+    fn wanted_part(&self, member: Member<'_>, is_wanted: impl Fn(&Target) -> bool) -> Option<RecordPart> {
+        let field = member.field().filter(|field| !self.targets.is_empty() && field.is_record_part())?;
+        let target = self.targets.iter().find(|target| target.part.name() == field.key() && is_wanted(target))?;
+        Some(target.part)
+    }
+
+    /// Looks into a key or value that has no schema. It may be JSON.
+    fn plain_part(&mut self, member: Member<'_>, bytes: &[u8]) {
+        let Some(part) = self.wanted_part(member, Target::is_inside) else { return };
+        if matches!(bytes.trim_ascii_start(), [b'{' | b'[', ..]) {
+            DatumMatcher::new(&mut self.evaluation, &self.targets, part).json(bytes);
+        } else if let Some(decoders) = self.evaluation.decoding.decoders
+            && !decoders.has_registry()
+            && likely_id(bytes).is_some()
+        {
+            decoders.likely_ids().add_filtered();
+        }
+    }
+
+    fn measure(&mut self, member: Member<'p>, value: Value<'_>) {
+        if let Some(size) = &mut self.size {
+            *size += i64::from(record::size_of(member, value, &self.keys));
+        }
+    }
+
+    fn note_number(&mut self, field: &Field, value: i64) {
+        self.each(|evaluation, _, number, condition| {
+            evaluation.note(number, condition.field == *field, |condition| condition.accepts_number(value));
+        });
+    }
+
+    fn any_value(&mut self, member: Member<'p>, value: Value<'_>, scalar: Option<&str>) {
+        let field = member.field();
+        self.measure(member, value);
+        if self.in_legacy_record || field.is_none_or(|field| !field.hidden) {
+            let key = field.map(protocol::Field::key);
+            self.value_of(key, member, value);
+            if let (true, Some(key), [.., "records", "headers"]) = (self.has_named_headers, key, &*self.keys) {
+                self.header_part(key, value, scalar);
+            }
+        }
+        if let (Value::Bytes(Some(bytes)), None) = (value, scalar) {
+            self.plain_part(member, bytes);
+        }
+    }
+
+    fn value_of(&mut self, key: Option<&'p str>, member: Member<'p>, value: Value<'_>) {
+        if self.in_header {
+            return;
+        }
+        let place = self.payload.zip(member.field().or(self.array));
+        let meaning = member.field().or(self.array).and_then(|field| field.meaning).filter(|_| !self.in_batch);
+        // Without a key, the value of a field is the length of its array.
+        let meaning = meaning.filter(|_| key.is_some() || member.field().is_none());
+        let (keys, in_batch) = (&self.keys, self.in_batch);
+        let evaluate =
+            |evaluation: &mut Evaluation<'m, 'p>, number, condition: &Condition| match (&condition.field, value) {
+                (Field::Path(path), _) if path.is_end_of(keys.iter().copied().chain(key)) => {
+                    evaluation.note_any(number, member, value);
+                }
+                (Field::Wireshark(field), _) if in_batch && key.is_some_and(|key| field.is_in_batch_at(keys, key)) => {
+                    evaluation.note_plain(number, value);
+                }
+                (Field::Topic | Field::Partition, _) if let Some(place) = place => {
+                    evaluation.note_in_payload(number, place, member, value);
+                }
+                (Field::User, Value::String(Some(name))) if key == Some("username") => {
+                    let name = if member.ty() == Type::SaslName { sasl_name(name) } else { name.into() };
+                    evaluation.note(number, !name.is_empty(), |condition| condition.accepts_text(&name));
+                }
+                _ => {}
+            };
+        self.evaluation.at_place((member, meaning), value, |evaluation| each(evaluation, evaluate));
+    }
+}
+
+/// Calls a function for each condition that is still wanted.
+fn each<'m, 'p>(
+    evaluation: &mut Evaluation<'m, 'p>,
+    mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, u8, &'m Condition),
+) {
+    for (number, condition) in (0..).zip(evaluation.conditions) {
+        if evaluation.open() & 1 << number != 0 {
+            evaluate(evaluation, number, condition);
+        }
+    }
+}
+
+/// The key of a scope in JSON output, if it has one.
+pub fn key<'p>(scope: &Scope<'p>) -> Option<&'p str> {
+    let (Scope::Struct(member, _) | Scope::Array(member, ..) | Scope::Records(member, _) | Scope::Payload(member, _)) =
+        scope
+    else {
+        return matches!(scope, Scope::LegacyRecord).then_some("records");
+    };
+    member.field().map(protocol::Field::key)
+}
+
+impl<'p> Visitor<'p> for Contents<'_, 'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        self.in_header |= matches!(scope, Scope::Header(..));
+        self.in_legacy_record |= matches!(scope, Scope::LegacyRecord);
+        if let Some(kind) = self.element(&scope) {
+            self.evaluation.begin(kind);
+        }
+        match scope {
+            Scope::Batch(..) => self.in_batch = true,
+            Scope::Payload(_, plan) => self.payload = Some(plan),
+            Scope::Array(member, ..) => self.array = member.field(),
+            _ => {}
+        }
+        if let Some(key) = key(&scope) {
+            // Paths that are too long can't match.
+            let _ = self.keys.try_push(key);
+        }
+        match scope {
+            Scope::Array(member, _, Some(count @ 1..)) => self.value_of(None, member, Value::Int(count.into())),
+            Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct),
+            _ => {}
+        }
+    }
+
+    fn leave(&mut self, scope: Scope<'p>, _: u32) {
+        if let Some(size) = self.size.take_if(|_| record::is_record(&scope, &self.keys)) {
+            self.note_number(&Field::RecordSize, size);
+        }
+        self.in_header &= !matches!(scope, Scope::Header(..));
+        self.in_legacy_record &= !matches!(scope, Scope::LegacyRecord);
+        if key(&scope).is_some() {
+            self.keys.pop();
+        }
+        if self.element(&scope).is_some() {
+            self.evaluation.end();
+        }
+        self.in_batch &= !matches!(scope, Scope::Batch(_, _, Nesting::TopLevel));
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        self.any_value(member, value, None);
+    }
+
+    fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
+        let decoded = if format.is_scalar() { format.decode(bytes).value } else { None };
+        let scalar =
+            decoded.as_ref().map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text.trim_matches('"'));
+        if let Some(scalar) = scalar {
+            if let Some(part) = self.wanted_part(member, |_| true) {
+                let is_number = matches!(decoded, Some(DecodedValue::Json(_)));
+                let scalar =
+                    if is_number { Scalar::Digits(scalar.as_bytes()) } else { Scalar::Text(scalar.as_bytes()) };
+                DatumMatcher::new(&mut self.evaluation, &self.targets, part).scalar(scalar);
+            } else if member.field().is_some_and(|field| !field.is_record_part()) {
+                let value = scalar.parse().map(Value::Int).or_else(|_| scalar.parse().map(Value::Float));
+                let value = value.unwrap_or(Value::String(Some(scalar.as_bytes())));
+                self.value_of(Some("value"), member, value);
+            }
+        }
+        self.any_value(member, Value::Bytes(Some(bytes)), scalar);
+    }
+
+    fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {
+        self.measure(member, Value::Bytes(Some(value.bytes)));
+        self.value_of(member.field().map(protocol::Field::key), member, Value::Bytes(Some(value.bytes)));
+        let Some(part) = self.wanted_part(member, |_| true) else { return };
+        if let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part)) {
+            problem.tally().add_filtered();
+        } else if let Some(decoders) = value.remark().and(self.evaluation.decoding.decoders) {
+            decoders.remarks().add_filtered();
+        }
+    }
+
+    fn record(&mut self, offset: i64, timestamp: i64) {
+        if self.measures_records {
+            self.size = Some(0);
+            if let Some(age) = record::age(timestamp, self.evaluation.topics.time) {
+                self.note_number(&Field::RecordAge, age);
+            }
+        }
+        for (key, value) in [("offset", offset), ("timestamp", timestamp)] {
+            self.each(|evaluation, keys, number, condition| {
+                let is_named = |path: &FieldPath| path.is_end_of(keys.iter().copied().chain([key]));
+                if matches!(&condition.field, Field::Path(path) if is_named(path))
+                    || *condition.field.own() == Field::Offset && key == "offset"
+                {
+                    evaluation.note(number, true, |condition| condition.accepts_number(value));
+                }
+            });
+        }
+    }
+
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.evaluation.decoding)
+    }
+
+    fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {
+        self.each(|evaluation, keys, number, condition| {
+            if let (Field::Wireshark(field), [outer @ .., key]) = (&condition.field, keys)
+                && field.is_in_batch_at(outer, key)
+            {
+                evaluation.note_plain(number, plain);
+            }
+        });
+        self.measure(member, plain);
+        self.value_of(None, member, plain);
+    }
+
+    fn is_full(&self) -> bool {
+        self.evaluation.open() == 0
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        if !matches!(fault.kind, FaultKind::Truncated { .. }) && !fault.kind.is_limit() {
+            self.each(|evaluation, _, number, condition| {
+                evaluation.note(number, condition.field == Field::Fault, |_| true);
+            });
+        }
+    }
+}

@@ -1,0 +1,465 @@
+//! Evaluates conditions on the fields of a message.
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{
+    BatchInfo, DecodeOptions, Member, RecordsOverview, Span, TopicId, Value, producer_ids, uuid_text,
+};
+use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan, Type};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
+
+use super::Condition;
+use super::elements::{Elements, Kind};
+use super::topic::{Topic, Topics};
+use crate::filter;
+
+/// The fields of a message version that conditions refer to.
+#[derive(Debug)]
+pub(super) struct Program<'p> {
+    pub(super) selection: Selection<'p, Target>,
+    /// Conditions with fields in this version, as bits.
+    pub(super) selected: u64,
+    /// Whether the message can contain records or payloads.
+    pub(super) has_contents: bool,
+    pub(super) has_payloads: bool,
+}
+
+/// A condition on a selected field.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Target {
+    condition: u8,
+    role: Role,
+    /// Set if the value may say which topic or partition its struct is about.
+    meaning: Option<Meaning>,
+}
+
+/// How a value is compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// Any value, named by its path.
+    Any,
+    /// A number or bytes as they are. Even null is present.
+    Plain,
+    /// Text; empty if absent.
+    Text,
+    /// The name or id of a topic.
+    Topic,
+    /// A topic or partition, read only to know where other values are.
+    Place,
+    /// A number; -1 if absent.
+    Number,
+    /// The offset from which a client wants to read. No record in the message has to have it.
+    FetchOffset,
+    Acks,
+    /// An error code; 0 if absent.
+    Error,
+    /// Milliseconds, compared as nanoseconds; 0 if absent.
+    Milliseconds,
+    SoftwareName,
+    SoftwareVersion,
+    // From the headers of record batches.
+    ProducerIds,
+    /// Including -1.
+    AllProducerIds,
+    Codecs,
+    RecordCount,
+    Offsets,
+}
+
+impl<'p> Program<'p> {
+    /// Also selects what tells the elements apart that meet the conditions in `placed`.
+    pub(super) fn new(plan: &'p Plan, conditions: &[Condition], placed: u64) -> Self {
+        let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
+        let has_contents = plan.has_records() || has_payloads;
+        let (mut selection, mut selected) = (Selection::new(plan), 0);
+        FieldPath::for_each(plan, |path, field, ty| {
+            for (number, condition) in (0..).zip(conditions) {
+                let role = role(&condition.field, plan, field, ty, &path.keys);
+                let target = role.map(|role| Target { condition: number, role, meaning: field.meaning });
+                if target.and_then(|target| selection.select(ScopeId::TOP, path, target)).is_some() {
+                    selected |= 1 << number;
+                }
+            }
+        });
+        for (number, condition) in (0..).zip(conditions) {
+            if condition.field == filter::Field::Error
+                && selection.select_errors(Target { condition: number, role: Role::Error, meaning: None })
+            {
+                selected |= 1 << number;
+            }
+        }
+        if selected & placed != 0 {
+            let on_topics = super::bits(conditions, |condition| condition.field == filter::Field::Topic);
+            let needs_partitions = selected & placed & !on_topics != 0;
+            FieldPath::for_each(plan, |path, field, _| {
+                let is_needed = match field.meaning {
+                    Some(Meaning::Partition) => needs_partitions,
+                    meaning => matches!(meaning, Some(Meaning::Topic | Meaning::TopicId)),
+                };
+                if is_needed && !path.elements {
+                    let target = Target { condition: 0, role: Role::Place, meaning: field.meaning };
+                    selection.select(ScopeId::TOP, path, target);
+                }
+            });
+        }
+        Self { selection, selected, has_contents, has_payloads }
+    }
+}
+
+/// How a field is compared for a condition on `wanted`; `None` if the condition doesn't apply to it. For an array of
+/// values, `ty` is the type of its elements.
+pub fn role(wanted: &filter::Field, plan: &Plan, field: &Field, ty: Type, keys: &[Box<str>]) -> Option<Role> {
+    use filter::Field as Wanted;
+    let is = |condition: bool, role: Role| condition.then_some(role);
+    // The value of an array is its length.
+    let means = |meaning| field.meaning == Some(meaning) && !matches!(ty, Type::Array(_) | Type::CompactArray(_));
+    let has_records = matches!(ty, Type::Records | Type::CompactRecords);
+    let key = field.key();
+    // Of a group or transaction. Its type isn't compared, since they rarely have the same names.
+    let is_coordinator_key = plan.name.starts_with("FindCoordinator") && matches!(key, "key" | "coordinatorKeys");
+    match wanted {
+        Wanted::Path(path) => is(path.is_end_of(keys.iter().map(|key| &**key)), Role::Any),
+        Wanted::Wireshark(wanted) => wanted.role(plan, field, ty, keys),
+        Wanted::Topic => is(means(Meaning::Topic) || means(Meaning::TopicId), Role::Topic),
+        Wanted::Partition => is(means(Meaning::Partition), Role::Number),
+        Wanted::Group => is(means(Meaning::Group) || is_coordinator_key, Role::Text),
+        Wanted::Member => is(means(Meaning::Member), Role::Text),
+        Wanted::Transaction => is(means(Meaning::Transaction) || is_coordinator_key, Role::Text),
+        Wanted::ProducerId if has_records => Some(Role::ProducerIds),
+        Wanted::ProducerId => is(means(Meaning::Producer), Role::Number),
+        Wanted::Acks => is(key == "acks", Role::Acks),
+        Wanted::Codec => is(has_records, Role::Codecs),
+        Wanted::Records => is(has_records, Role::RecordCount),
+        Wanted::Offset if has_records => Some(Role::Offsets),
+        Wanted::Offset if ty == Type::Int64 => match key {
+            "fetchOffset" => Some(Role::FetchOffset),
+            _ => is(matches!(key, "offset" | "committedOffset" | "baseOffset"), Role::Number),
+        },
+        Wanted::Throttle => is(key == "throttleTimeMs" && keys.len() <= 1, Role::Milliseconds),
+        Wanted::Software if &*plan.name == "ApiVersionsRequest" => match key {
+            "clientSoftwareName" => Some(Role::SoftwareName),
+            "clientSoftwareVersion" => Some(Role::SoftwareVersion),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The topic that a value identifies. Messages that can have both a name and an id leave one of them empty.
+pub fn topic_in(value: Value<'_>) -> Option<Topic<'_>> {
+    match value {
+        Value::String(Some(name @ [_, ..])) => Some(Topic::Name(name)),
+        Value::Uuid(id) if id != TopicId::default() => Some(Topic::Id(id)),
+        _ => None,
+    }
+}
+
+/// Evaluates conditions on a message. Sets of conditions are bits.
+#[derive(Debug)]
+pub(super) struct Evaluation<'m, 'p> {
+    pub(super) conditions: &'m [Condition],
+    pub(super) decoding: DecodeOptions<'p>,
+    pub(super) topics: Topics<'m>,
+    /// Conditions to evaluate.
+    pub(super) wanted: u64,
+    pub(super) met: u64,
+    /// The wanted conditions that are evaluated for each element, not only until one meets them.
+    pub(super) placed: u64,
+    pub(super) elements: Elements,
+    /// Conditions on offsets that are left to the evaluation of each record.
+    pub(super) by_record: u64,
+    /// Conditions whose field the message has.
+    pub(super) present: u64,
+    /// Number of records, if there are any records fields.
+    records: Option<u64>,
+    /// The condition that adds them up.
+    counting: Option<u8>,
+    /// Name of the client library.
+    software: Vec<u8>,
+}
+
+impl<'m, 'p> Evaluation<'m, 'p> {
+    pub(super) fn new(
+        conditions: &'m [Condition],
+        decoding: DecodeOptions<'p>,
+        topics: Topics<'m>,
+        wanted: u64,
+        placed: u64,
+    ) -> Self {
+        Self {
+            conditions,
+            decoding,
+            topics,
+            wanted,
+            met: 0,
+            placed: placed & wanted,
+            elements: Elements::default(),
+            by_record: 0,
+            present: 0,
+            records: None,
+            counting: None,
+            software: Vec::new(),
+        }
+    }
+
+    /// The conditions that still have to be evaluated.
+    #[inline]
+    pub(super) fn open(&self) -> u64 {
+        self.wanted & !self.met | self.placed
+    }
+
+    /// An element starts.
+    #[inline]
+    pub(super) fn begin(&mut self, kind: Kind) {
+        if self.placed != 0 {
+            self.elements.enter(kind);
+        }
+    }
+
+    #[inline]
+    pub(super) fn end(&mut self) {
+        if self.placed != 0 {
+            self.elements.leave();
+        }
+    }
+
+    /// Evaluates conditions on a value, which may name the topic or partition of its struct. In an array of topics or
+    /// partitions, each value is an element by itself.
+    pub(super) fn at_place(
+        &mut self,
+        (member, meaning): (Member<'_>, Option<Meaning>),
+        value: Value<'_>,
+        evaluate: impl FnOnce(&mut Self),
+    ) {
+        let is_place =
+            self.placed != 0 && matches!(meaning, Some(Meaning::Topic | Meaning::TopicId | Meaning::Partition));
+        let is_element = is_place && member.field().is_none();
+        if is_element {
+            self.begin(Kind::Struct);
+        }
+        match value {
+            _ if !is_place => {}
+            Value::Int(partition) => self.elements.set_partition(partition),
+            _ => topic_in(value).into_iter().for_each(|topic| self.elements.set_topic(self.topics.key(topic))),
+        }
+        evaluate(self);
+        if is_element {
+            self.end();
+        }
+    }
+
+    /// Evaluates conditions on a topic that the message doesn't name.
+    pub(super) fn note_session_topic(&mut self, on_topics: u64, shown: &[u8]) {
+        let (topics, topic) = (self.topics, Topic::Name(shown));
+        self.begin(Kind::Struct);
+        let mut open = on_topics & self.open();
+        while open != 0 {
+            self.note(open.trailing_zeros() as u8, true, |condition| topics.accepts(condition, topic));
+            open &= open - 1;
+        }
+        if self.placed != 0 {
+            self.elements.set_topic(topics.key(topic));
+        }
+        self.end();
+    }
+
+    /// Evaluates conditions that depend on all values of a field.
+    pub(super) fn finish(&mut self) {
+        let Some(records) = self.records.map(u64::cast_signed) else { return };
+        for (number, condition) in (0..).zip(self.conditions) {
+            if condition.field == filter::Field::Records {
+                self.note(number, records > 0, |condition| condition.accepts_number(records));
+            }
+        }
+    }
+
+    /// Evaluates a condition on a value. Values such as -1 can mean that the field is absent.
+    pub(super) fn note(&mut self, number: u8, is_present: bool, accepts: impl FnOnce(&Condition) -> bool) {
+        let bit = 1 << number;
+        if !is_present || self.open() & bit == 0 {
+            return;
+        }
+        self.present |= bit;
+        if self.conditions.get(usize::from(number)).is_some_and(accepts) {
+            self.met |= bit;
+            if self.placed & bit != 0 {
+                self.elements.add_met(bit);
+            }
+        }
+    }
+
+    /// Evaluates a condition on a field that the filter names by its path.
+    pub(super) fn note_any(&mut self, number: u8, member: Member<'_>, value: Value<'_>) {
+        let (decoding, topics) = (self.decoding, self.topics.names);
+        let is_null =
+            matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct);
+        let wants_null = || self.conditions.get(usize::from(number)).is_some_and(Condition::accepts_null);
+        self.note(number, !is_null || wants_null(), |condition| match value {
+            Value::Bool(flag) => {
+                condition.accepts_number(flag.into()) || condition.accepts_name(if flag { "true" } else { "false" })
+            }
+            Value::Int(number) => {
+                let enumerations = decoding.catalog.enumerations();
+                let names = member.enumeration().and_then(|id| enumerations.get(id));
+                let name = names.and_then(|names| names.code(number));
+                condition.accepts_number(number) || name.is_some_and(|name| condition.accepts_name(&name.name))
+            }
+            Value::Uint(number) => condition.accepts_number(i64::try_from(number).unwrap_or(i64::MAX)),
+            Value::Float(number) => condition.accepts_float(number),
+            Value::Uuid(id) => {
+                condition.accepts_text(uuid_text(id).as_bytes())
+                    || member.field().is_some_and(|field| field.topic.is_some())
+                        && topics.name(id).is_some_and(|name| condition.accepts_text(name.as_bytes()))
+            }
+            Value::String(Some(text)) | Value::Bytes(Some(text)) => condition.accepts_text(text),
+            // Otherwise, secrets could be guessed with filters. Undecoded records may contain some.
+            Value::Withheld(_) | Value::Records(Some(_)) => condition.operator == filter::Operator::Exists,
+            Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => true,
+        });
+    }
+
+    /// Evaluates a condition on a field of Wireshark.
+    pub(super) fn note_plain(&mut self, number: u8, value: Value<'_>) {
+        self.note(number, true, |condition| match value {
+            Value::Int(value) => condition.accepts_number(value),
+            Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) => condition.accepts_text(bytes),
+            _ => condition.operator == filter::Operator::Exists,
+        });
+    }
+
+    /// Evaluates a condition on a value in a payload. For an array element, `field` is the array.
+    pub(super) fn note_in_payload(
+        &mut self,
+        number: u8,
+        (plan, field): (&Plan, &Field),
+        member: Member<'p>,
+        value: Value<'_>,
+    ) {
+        let condition = self.conditions.get(usize::from(number));
+        if let Some(role) = condition.and_then(|condition| role(&condition.field, plan, field, member.ty(), &[])) {
+            self.value(number, role, member, value);
+        }
+    }
+
+    /// Evaluates a bound condition on each batch.
+    fn batches(&mut self, number: u8, role: Role, records: &[u8]) {
+        let mut next = None;
+        for (position, (_, batch)) in (0..).zip(BatchInfo::batches(records)) {
+            self.begin(Kind::Batch(position));
+            if role != Role::Offsets {
+                self.records(number, role, batch);
+            } else if let Some((first, last)) = RecordsOverview::of(batch).offsets {
+                // A compressed legacy message only has its last offset.
+                let first = next.replace(last.saturating_add(1)).map_or(first, |next| first.min(next));
+                self.note_offsets(number, first, last);
+            }
+            self.end();
+        }
+    }
+
+    fn note_offsets(&mut self, number: u8, first: i64, last: i64) {
+        self.begin(Kind::Offsets);
+        self.note(number, true, |condition| condition.accepts_range(first, last));
+        self.end();
+    }
+
+    fn records(&mut self, number: u8, role: Role, records: &[u8]) {
+        if matches!(role, Role::ProducerIds | Role::AllProducerIds) {
+            for id in producer_ids(records) {
+                self.note(number, id >= 0 || role == Role::AllProducerIds, |condition| condition.accepts_number(id));
+            }
+            return;
+        }
+        let overview = RecordsOverview::of(records);
+        match (role, overview.offsets) {
+            // Several conditions share the sum.
+            (Role::RecordCount, _) if *self.counting.get_or_insert(number) == number => {
+                let count = RecordsOverview::counted(self.decoding.catalog, records).records;
+                self.records = Some(self.records.unwrap_or(0).saturating_add(count));
+                self.elements.add_records(count);
+            }
+            (Role::Offsets, Some((first, last))) => self.note_offsets(number, first, last),
+            (Role::Codecs, _) => {
+                for codec in overview.codecs() {
+                    self.note(number, true, |condition| condition.accepts_number(codec.0.into()));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn value(&mut self, number: u8, role: Role, member: Member<'p>, value: Value<'_>) {
+        match (role, value) {
+            (Role::Any, value) => self.note_any(number, member, value),
+            (Role::Plain, value) => self.note_plain(number, value),
+            (Role::Text, Value::String(Some(text))) => {
+                self.note(number, !text.is_empty(), |condition| condition.accepts_text(text));
+            }
+            (Role::Topic, value) if let Some(topic) = topic_in(value) => {
+                let topics = self.topics;
+                self.note(number, true, |condition| topics.accepts(condition, topic));
+            }
+            (Role::FetchOffset, Value::Int(offset @ 0..)) => self.note_offsets(number, offset, offset),
+            (Role::Number, Value::Int(value)) => {
+                self.note(number, value >= 0, |condition| condition.accepts_number(value));
+            }
+            (Role::Acks, Value::Int(value)) => self.note(number, true, |condition| condition.accepts_number(value)),
+            (Role::Error, Value::Int(code)) => self.note(number, code != 0, |condition| condition.accepts_number(code)),
+            (Role::Milliseconds, Value::Int(time)) => {
+                let time = time.saturating_mul(Time::MILLISECOND);
+                self.note(number, time > 0, |condition| condition.accepts_number(time));
+            }
+            (Role::SoftwareName, Value::String(Some(name))) => {
+                self.note(number, !name.is_empty(), |condition| condition.accepts_text(name));
+                self.software = name.to_vec();
+            }
+            (Role::SoftwareVersion, Value::String(Some(version))) => {
+                let text = [&self.software, &b" "[..], version].concat();
+                self.note(number, !version.is_empty(), |condition| condition.accepts_text(&text));
+            }
+            (Role::Offsets, _) if self.by_record & 1 << number != 0 => {}
+            (Role::ProducerIds | Role::Codecs | Role::Offsets, Value::Records(Some(records)))
+                if self.placed & 1 << number != 0 =>
+            {
+                self.batches(number, role, records);
+            }
+            (_, Value::Records(Some(records))) => self.records(number, role, records),
+            _ => {}
+        }
+    }
+}
+
+impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
+    fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
+        let Target { condition: number, role, meaning } = *target;
+        if self.open() & 1 << number == 0 && role != Role::Place {
+            return;
+        }
+        let value = match value {
+            FieldValue::Value(value) => value,
+            FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
+            FieldValue::Array(count) => {
+                let count = i64::from(count.unwrap_or(0));
+                self.note(number, role == Role::Any && count > 0, |condition| condition.accepts_number(count));
+                return;
+            }
+        };
+        // Other fields have a target for their place.
+        let meaning = meaning.filter(|_| role == Role::Place || member.field().is_none());
+        self.at_place((member, meaning), value, |evaluation| evaluation.value(number, role, member, value));
+    }
+
+    #[inline]
+    fn enter(&mut self, _: ScopeId, _: Option<u32>) {
+        self.begin(Kind::Struct);
+    }
+
+    #[inline]
+    fn leave(&mut self, _: ScopeId) {
+        self.end();
+    }
+
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        // Records are needed only by conditions on their contents, which are evaluated separately.
+        Some(DecodeOptions { internal_only: true, ..self.decoding })
+    }
+}

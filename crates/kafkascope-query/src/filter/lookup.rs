@@ -1,0 +1,75 @@
+//! Finds the field that a name or path stands for.
+
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::select::FieldPath;
+
+use super::field::{self, Field, FieldType};
+use super::wireshark::{self, Kind, hints};
+
+/// The error suggests a similar name.
+pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
+    if let Some(info) = field::find(name) {
+        return Ok((info.field.clone(), info.ty));
+    }
+    if let Some(field) = wireshark::find(name) {
+        return match field.kind {
+            Kind::Length | Kind::Stream | Kind::Port(_) => Ok((field.field(), field.ty)),
+            _ => {
+                Err(format!("{name} only works in filters; use a field such as host, broker, software or records.key"))
+            }
+        };
+    }
+    match path(name, catalog) {
+        Some(Field::Path(path)) => {
+            let ty = field::type_of(&path, catalog);
+            return Ok((Field::Path(path), ty));
+        }
+        Some(header) => return Ok((header, FieldType::Datum)),
+        None => {}
+    }
+    if let Some(problem) = hints::unsupported(name, catalog) {
+        return Err(problem);
+    }
+    let last = name.rsplit('.').next().unwrap_or(name);
+    let named = field::FIELDS.iter().map(|info| info.name).chain(["records.key", "records.value", "records.timestamp"]);
+    let mut hint = did_you_mean(name, named.filter(|other| other.contains('.') == name.contains('.')));
+    if hint.is_empty() {
+        hint = did_you_mean(last, field::all_keys(catalog).iter().map(String::as_str));
+    }
+    Err(format!("unknown field {name:?}{hint}"))
+}
+
+/// Parses the JSON path of a field that some message has.
+pub(super) fn path(name: &str, catalog: &Catalog) -> Option<Field> {
+    if let Some(header) = name.strip_prefix("records.headers.")
+        && field::is_header_name(header)
+    {
+        return Some(Field::Header(header.into()));
+    }
+    path_in_record(name, catalog).or_else(|| path_in_message(name, catalog)).map(Field::Path)
+}
+
+/// Parses a path into the key or value of a record. Their names are the user's, so any of them is accepted.
+fn path_in_record(name: &str, catalog: &Catalog) -> Option<FieldPath> {
+    // As in JSON output.
+    let name = name.replacen("records._decoded.", "records.", 1);
+    let starts = ["records.key.", "records.value.", "records._key.", "records._value."];
+    let short = ["key.", "value."].into_iter().find(|start| name.starts_with(start)).map(str::len);
+    let end = short.or_else(|| starts.into_iter().filter_map(|start| Some(name.find(start)? + start.len())).min())?;
+    let (outer, inner) = name.split_at(end);
+    let mut path = path_in_message(outer.strip_suffix('.')?, catalog)?;
+    path.keys.extend(inner.split('.').map(|key| key.trim_end_matches("[]").into()));
+    // Filters can't select elements by their index, and a condition on such a name would silently never match.
+    let is_indexed = |key: &str| key.split_once('[').is_some_and(|(_, index)| index.starts_with(char::is_numeric));
+    path.keys.iter().all(|key| !key.is_empty() && !is_indexed(key)).then_some(path)
+}
+
+fn path_in_message(name: &str, catalog: &Catalog) -> Option<FieldPath> {
+    // Contents of a field have its name with an underscore: `_metadata`.
+    let keys = name.split('.').map(|key| key.strip_prefix('_').unwrap_or(key));
+    let name = keys.collect::<Vec<_>>().join(".");
+    let (path, _) =
+        FieldPath::parse(name.strip_prefix("body.").unwrap_or(&name)).filter(|(_, rest)| rest.is_empty())?;
+    field::is_known(&path, catalog).then_some(path)
+}

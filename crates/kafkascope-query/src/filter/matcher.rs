@@ -1,0 +1,307 @@
+//! Evaluates filters on messages, in stages from cheap to expensive.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use kafkascope_protocol::dissect::{DecodeOptions, Visitor, dissect};
+use kafkascope_protocol::select::{PlanMap, Selector};
+use kafkascope_traffic::conversation::Message;
+
+use super::contents::Contents;
+use super::evaluation::{Evaluation, Program};
+use super::topic::Topics;
+use super::wireshark::bytes;
+use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, Source, Tree};
+use crate::row::RowBuilder;
+
+/// Evaluates a filter on one thread.
+#[derive(Debug)]
+pub struct Matcher<'p> {
+    filter: Arc<Filter>,
+    decoding: DecodeOptions<'p>,
+    /// Which fields to read: for a message as a whole, and for each of its elements.
+    programs: [PlanMap<'p, Program<'p>>; 2],
+    rows: RowBuilder<'p>,
+    /// Conditions by the stage that evaluates them, as bits.
+    stages: Stages,
+    findings: Arc<Findings>,
+    /// Conditions that this thread has added to `findings.present` and `findings.skipped`.
+    added: (u64, u64),
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Stages {
+    envelope: u64,
+    body: u64,
+    /// The conditions in `body` that may need more than the fields of the message's schema, such as records.
+    contents: u64,
+    /// The conditions in `body` on topics, and those on topics or partitions.
+    topics: u64,
+    places: u64,
+    /// The conditions in `body` that search the bytes of the message.
+    bytes: u64,
+    line: u64,
+}
+
+/// Shared by all threads, to explain why nothing matched.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    has_matched: AtomicBool,
+    /// Conditions whose fields occurred in a message, as bits.
+    present: AtomicU64,
+    /// Conditions that weren't evaluated for all messages, because others already decided the result.
+    skipped: AtomicU64,
+}
+
+impl<'p> Matcher<'p> {
+    /// Creates a matcher. Secrets are compared only if `decoding` shows them.
+    pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
+        let line = filter.conditions_on(&Field::Line);
+        let body = filter.conditions_from(Source::Subject)
+            | filter.conditions_from(Source::Body)
+            | filter.conditions_from(Source::Connection);
+        let stages = Stages {
+            envelope: filter.conditions_from(Source::Envelope),
+            body: body & !line,
+            contents: filter.bits(|condition| matches!(condition.field, Field::Fault | Field::User))
+                | filter.in_contents,
+            topics: filter.conditions_on(&Field::Topic),
+            places: filter.bits(|condition| matches!(condition.field, Field::Topic | Field::Partition)),
+            bytes: filter.bits(|condition| matches!(condition.field, Field::Wireshark(it) if it.is_whole_message())),
+            line,
+        };
+        Self {
+            filter,
+            decoding,
+            programs: Default::default(),
+            rows: RowBuilder::new(decoding.catalog),
+            stages,
+            findings: Arc::default(),
+            added: (0, 0),
+        }
+    }
+
+    /// Creates a matcher for another thread.
+    #[must_use]
+    pub fn for_thread(&self) -> Self {
+        Self { findings: Arc::clone(&self.findings), ..Self::new(Arc::clone(&self.filter), self.decoding) }
+    }
+
+    pub fn filter(&self) -> &Filter {
+        &self.filter
+    }
+
+    /// Evaluates the conditions that don't need the body, which is cheap.
+    pub fn envelope(&self, message: &Message<'_, 'p>) -> Conditions {
+        let mut met = 0;
+        for (number, condition) in self.filter.conditions.iter().enumerate() {
+            let bit = 1 << number;
+            if self.stages.envelope & bit != 0 && self.is_met(condition, message) {
+                met |= bit;
+            }
+        }
+        Conditions { evaluated: self.stages.envelope, met }
+    }
+
+    fn is_met(&self, condition: &Condition, message: &Message<'_, 'p>) -> bool {
+        let number = |number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
+        match condition.field {
+            Field::Packet => message.packets.iter().any(|packet| condition.accepts_number(packet.cast_signed())),
+            Field::Wireshark(field) => field.is_met(condition, message, self.decoding.show_secrets),
+            Field::Time => condition.accepts_time(message.time, &self.filter.zone),
+            Field::Client => condition.accepts_address(message.client),
+            Field::Broker => condition.accepts_address(message.broker),
+            Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
+            Field::Cluster => message.cluster_id().is_some_and(|id| condition.accepts_text(&id)),
+            Field::ClientId => message.client_id().is_some_and(|id| {
+                id.get(self.decoding.show_secrets).is_ok_and(|id| !id.is_empty() && condition.accepts_text(id))
+            }),
+            // On its own, `waited` means that there was a wait.
+            Field::Queued | Field::Waited | Field::Delay | Field::Transfer | Field::RoundTrip
+                if condition.operator == Operator::Exists =>
+            {
+                condition.field.number_in(message) > Some(0)
+            }
+            ref field => field.flag_in(message).unwrap_or_else(|| number(field.number_in(message))),
+        }
+    }
+
+    /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those that
+    /// were before, and decodes only fields that the filter names.
+    pub fn matches(
+        &mut self,
+        message: &Message<'_, 'p>,
+        mut conditions: Conditions,
+        request: Option<&Elements>,
+    ) -> bool {
+        let mut result = self.filter.evaluate(conditions);
+        for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
+            if result.is_none() && stage & !conditions.evaluated != 0 {
+                conditions = conditions | self.evaluate(message, stage & !conditions.evaluated);
+                result = self.filter.evaluate(conditions);
+            }
+        }
+        self.skip(conditions);
+        let matches = result.unwrap_or_else(|| {
+            let binding = &self.filter.binding;
+            let (_, own) = self.with_elements(message, binding.bound & conditions.met | binding.counts);
+            let elements = [&own].into_iter().chain(request);
+            self.filter.is_complete(conditions) && self.filter.matches(conditions, elements)
+        });
+        if matches {
+            self.note_match();
+        }
+        matches
+    }
+
+    /// Notes that something has matched, so that there is nothing to explain.
+    pub fn note_match(&self) {
+        if !self.findings.has_matched.load(Ordering::Relaxed) {
+            self.findings.has_matched.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Evaluates the conditions that the rows of a message have in common, unless none of them can match.
+    pub fn for_rows(&mut self, message: &Message<'_, 'p>, mut known: Conditions, rows: RowBits) -> Conditions {
+        for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
+            if self.filter.expression.evaluate(rows.loosen(known)) == Some(false) {
+                break;
+            }
+            known = known | self.evaluate(message, stage & !known.evaluated & !rows.contents);
+        }
+        self.skip(known);
+        known
+    }
+
+    /// Where a message meets the conditions that its rows take from their partitions. `None` if it meets none.
+    pub fn partitions(&mut self, message: &Message<'_, 'p>, known: Conditions, rows: RowBits) -> Option<Tree> {
+        let wanted = Some(rows.around & known.met).filter(|wanted| *wanted != 0)?;
+        let (_, elements) = self.with_elements(message, wanted);
+        Some(self.filter.tree(wanted, wanted, [&elements]))
+    }
+
+    /// Notes that only the conditions in `known` are evaluated for a message.
+    pub fn skip(&mut self, known: Conditions) {
+        self.add_findings(0, self.stages.body & !known.evaluated);
+    }
+
+    /// Evaluates all conditions that can be evaluated on a single message, for combining them with those of the other
+    /// half of its exchange.
+    pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
+        let Stages { envelope, body, line, .. } = self.stages;
+        self.with_elements(message, envelope | body | line)
+    }
+
+    /// Evaluates the wanted conditions, and finds the elements that meet those of them that are bound.
+    pub fn with_elements(&mut self, message: &Message<'_, 'p>, wanted: u64) -> (Conditions, Elements) {
+        let mut elements = Elements::default();
+        (self.evaluate_placed(message, wanted, (wanted & self.filter.binding.bound, &mut elements)), elements)
+    }
+
+    /// Evaluates the wanted conditions.
+    pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: u64) -> Conditions {
+        self.evaluate_placed(message, wanted, (0, &mut Elements::default()))
+    }
+
+    fn evaluate_placed(&mut self, message: &Message<'_, 'p>, wanted: u64, placed: (u64, &mut Elements)) -> Conditions {
+        let mut met = 0;
+        if wanted & self.stages.envelope != 0 {
+            met |= self.envelope(message).met & wanted;
+        }
+        if wanted & self.stages.body != 0 {
+            met |= self.decode(message, wanted & self.stages.body, placed);
+        }
+        if wanted & self.stages.line != 0 {
+            let line = self.rows.row(message).searchable();
+            let contains = |condition: &Condition| condition.field == Field::Line && condition.is_in(&line);
+            met |= self.filter.bits(contains) & wanted;
+        }
+        Conditions { evaluated: wanted, met }
+    }
+
+    /// Returns those of the wanted conditions that the body meets. Adds the elements that meet those in `placed`.
+    fn decode(&mut self, message: &Message<'_, 'p>, wanted: u64, (placed, elements): (u64, &mut Elements)) -> u64 {
+        let Self { filter, decoding, programs: [whole, each], stages, .. } = self;
+        let topics = Topics::of(message);
+        let mut evaluation = Evaluation::new(&filter.conditions, *decoding, topics, wanted, placed);
+        let mut contents = stages.contents & wanted;
+        if let Some(plan) = message.layout.body {
+            let (programs, bound) = if placed == 0 { (whole, 0) } else { (each, filter.binding.bound) };
+            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions, bound));
+            if !program.has_contents {
+                contents &= !filter.in_contents;
+            }
+            if contents & placed != 0 && plan.has_records() {
+                evaluation.by_record = placed & filter.binding.offsets;
+                contents |= evaluation.by_record;
+            }
+            if program.has_payloads {
+                contents |= wanted & stages.places;
+            }
+            if program.selected & wanted != 0 {
+                let mut selector = Selector::new(&program.selection, message.frame, evaluation);
+                dissect(&message.layout, message.frame, &mut selector);
+                evaluation = selector.consumer;
+                evaluation.finish();
+            }
+        }
+        if stages.topics & evaluation.open() != 0
+            && let Some(session) = message.session_topics()
+        {
+            session.iter().for_each(|topic| evaluation.note_session_topic(stages.topics, topic.as_bytes()));
+        }
+        let (mut met, mut present) = (evaluation.met, evaluation.present);
+        contents &= evaluation.open();
+        *elements = evaluation.elements;
+        if contents != 0 {
+            let decoding = decoding.with_topics(message.topics);
+            let mut evaluation = Evaluation::new(&filter.conditions, decoding, topics, contents, placed);
+            evaluation.elements = std::mem::take(elements);
+            let mut contents = Contents::new(evaluation);
+            dissect::<dyn Visitor>(&message.layout, message.frame, &mut contents);
+            met |= contents.evaluation.met;
+            present |= contents.evaluation.present;
+            *elements = contents.take_elements();
+        }
+        if wanted & stages.bytes != 0 {
+            for (number, condition) in filter.conditions.iter().enumerate() {
+                if wanted & stages.bytes & 1 << number != 0 && bytes::is_met(condition, message, *decoding) {
+                    met |= 1 << number;
+                }
+            }
+            present |= stages.bytes;
+        }
+        self.add_findings(present, 0);
+        met
+    }
+
+    fn add_findings(&mut self, present: u64, skipped: u64) {
+        if (present & !self.added.0) | (skipped & !self.added.1) != 0 {
+            self.added = (self.added.0 | present, self.added.1 | skipped);
+            self.findings.present.fetch_or(present, Ordering::Relaxed);
+            self.findings.skipped.fetch_or(skipped, Ordering::Relaxed);
+        }
+    }
+
+    /// Explains why no message matched; `None` if one did. Call it after all other threads have finished.
+    pub fn explain_no_match(&self) -> Option<String> {
+        if self.findings.has_matched.load(Ordering::Relaxed) {
+            return None;
+        }
+        let known = self.findings.present.load(Ordering::Relaxed) | self.findings.skipped.load(Ordering::Relaxed);
+        let absent = self.stages.body & !known;
+        let conditions = self.filter.conditions.iter().enumerate();
+        let mut names: Vec<String> = conditions
+            .filter(|(number, _)| absent & 1 << number != 0)
+            .map(|(_, condition)| condition.field.to_string())
+            .collect();
+        names.dedup();
+        Some(match names.as_slice() {
+            [] if !self.filter.searched.is_empty() => {
+                "no message matches the filter; to search in records, use records.value contains TEXT".to_owned()
+            }
+            [] => "no message matches the filter".to_owned(),
+            _ => format!("no message matches the filter; none has the field {}", names.join(" or ")),
+        })
+    }
+}

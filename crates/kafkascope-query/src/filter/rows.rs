@@ -1,0 +1,171 @@
+//! Applies a filter to the partitions, batches and records of a message instead of the message as a whole.
+
+use kafkascope_protocol::dissect::{DecodeOptions, TopicId};
+use kafkascope_traffic::conversation::Message;
+
+use super::contents::Contents;
+use super::evaluation::Evaluation;
+use super::topic::{Topic, Topics};
+use super::{Condition, Conditions, Elements, Field, Filter, Tree};
+
+/// The conditions of a filter that differ between the rows of a message, as bits.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RowBits {
+    /// On topics and partitions.
+    place: u64,
+    /// On producer ids and codecs.
+    batch: u64,
+    offset: u64,
+    /// On keys, values, headers and other fields in batches.
+    pub(super) contents: u64,
+    /// Those in `contents` that have to be met by the same header.
+    headers: u64,
+    /// Bound conditions on other fields, such as errors. A row meets them if its partition does.
+    pub(super) around: u64,
+}
+
+impl RowBits {
+    pub fn new(filter: &Filter) -> Self {
+        let offset = filter.bits(is_on_offset);
+        let headers = filter.bits(is_on_any_header) & filter.binding.bound;
+        let on_fields = filter.bits(|condition| matches!(condition.field, Field::Error | Field::Path(_)));
+        Self {
+            place: filter.bits(|condition| matches!(condition.field.own(), Field::Topic | Field::Partition)),
+            batch: filter.bits(|condition| matches!(condition.field.own(), Field::ProducerId | Field::Codec)),
+            offset,
+            contents: filter.in_contents & !offset,
+            headers: if headers.count_ones() > 1 { headers } else { 0 },
+            around: on_fields & filter.binding.bound & !filter.in_contents,
+        }
+    }
+
+    /// Whether some records of a partition may match, and others not.
+    pub fn selects_records(self) -> bool {
+        self.batch | self.offset | self.contents != 0
+    }
+
+    pub fn needs_offsets(self) -> bool {
+        self.offset != 0
+    }
+
+    /// What the conditions of a message say about all of its rows. A row can't meet what its message doesn't, except for
+    /// the offset that the broker assigns.
+    pub fn loosen(self, message: Conditions) -> Conditions {
+        message.without((self.place | self.batch | self.contents | self.around) & message.met | self.offset)
+    }
+}
+
+fn is_on_offset(condition: &Condition) -> bool {
+    match condition.field.own() {
+        Field::Path(path) => {
+            matches!(&*path.keys, [.., records, offset] if &**records == "records" && &**offset == "offset")
+        }
+        field => *field == Field::Offset,
+    }
+}
+
+/// Whether it is on `headers.key` or `headers.value`.
+fn is_on_any_header(condition: &Condition) -> bool {
+    let Field::Path(path) = &condition.field else { return false };
+    matches!(&*path.keys, [.., headers, _] if headers.eq_ignore_ascii_case("headers"))
+}
+
+/// A batch or record.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RowValues<'v> {
+    /// As it is shown.
+    pub topic: Option<&'v [u8]>,
+    /// Set if the message has it.
+    pub topic_id: Option<TopicId>,
+    pub partition: Option<i64>,
+    /// The first and the last one.
+    pub offsets: Option<(i64, i64)>,
+    pub codec: Option<i64>,
+    pub producer: Option<i64>,
+    /// The conditions on contents that it meets.
+    pub contents: u64,
+    /// Which of its headers meet them.
+    pub headers: Option<&'v Elements>,
+}
+
+/// A filter for the rows of one message. By default, it accepts all.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RowFilter<'f> {
+    filter: Option<(&'f Filter, Topics<'f>)>,
+    bits: RowBits,
+    /// Conditions that aren't known count as met.
+    message: Conditions,
+    partitions: Option<&'f Tree>,
+}
+
+impl<'f> RowFilter<'f> {
+    pub fn new(filter: &'f Filter, bits: RowBits, message: &Message<'f, '_>, known: Conditions) -> Self {
+        Self { filter: Some((filter, Topics::of(message))), bits, message: bits.loosen(known), partitions: None }
+    }
+
+    /// Adds the result of [`Matcher::partitions`](super::Matcher::partitions).
+    pub fn with_partitions(self, partitions: Option<&'f Tree>) -> Self {
+        Self { partitions, ..self }
+    }
+
+    pub fn bits(&self) -> RowBits {
+        self.bits
+    }
+
+    pub fn has_filter(&self) -> bool {
+        self.filter.is_some()
+    }
+
+    pub fn accepts_all(&self) -> bool {
+        self.filter.is_none_or(|(filter, _)| filter.expression.evaluate(self.message) == Some(true))
+    }
+
+    pub fn may_accept(&self) -> bool {
+        self.filter.is_none_or(|(filter, _)| filter.expression.evaluate(self.message) != Some(false))
+    }
+
+    /// Whether a partition, or some of its records, may match.
+    pub fn accepts_partition(&self, topic: Option<&[u8]>, topic_id: Option<TopicId>, partition: Option<i64>) -> bool {
+        self.evaluate(&RowValues { topic, topic_id, partition, ..RowValues::default() }, self.bits.place)
+    }
+
+    pub fn accepts(&self, row: &RowValues<'_>) -> bool {
+        let RowBits { place, batch, offset, contents, .. } = self.bits;
+        self.evaluate(row, place | batch | offset | contents)
+    }
+
+    fn evaluate(&self, row: &RowValues<'_>, mut wanted: u64) -> bool {
+        let Some((filter, topics)) = self.filter else { return true };
+        let topic = || row.topic_id.map(Topic::Id).or(row.topic.map(Topic::Name));
+        let number =
+            |condition: &Condition, number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
+        let mut met = filter.bits(|condition| match condition.field.own() {
+            // Wireshark doesn't know the names of ids.
+            Field::Topic if condition.field != Field::Topic && row.topic_id.is_some() => false,
+            Field::Topic => topic().is_some_and(|topic| topics.accepts(condition, topic)),
+            Field::Partition => number(condition, row.partition),
+            Field::Codec => number(condition, row.codec),
+            Field::ProducerId => number(condition, row.producer),
+            _ => {
+                is_on_offset(condition) && row.offsets.is_some_and(|(first, last)| condition.accepts_range(first, last))
+            }
+        });
+        if let Some(tree) = self.partitions {
+            met |= tree.around(topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
+            wanted |= self.bits.around;
+        }
+        let met = (met | row.contents & self.bits.contents) & wanted | self.message.met & !wanted;
+        let conditions = Conditions { evaluated: self.message.evaluated | wanted, met };
+        if (met & self.bits.headers).count_ones() > 1 && filter.is_complete(conditions) {
+            return filter.binding.matches(&filter.tree(met, self.bits.headers, row.headers));
+        }
+        filter.expression.evaluate(conditions) != Some(false)
+    }
+
+    /// A visitor that evaluates the conditions on contents, if there are any.
+    pub fn contents<'p>(&self, decoding: DecodeOptions<'p>) -> Option<Contents<'f, 'p>> {
+        let RowBits { contents, headers, .. } = self.bits;
+        let (filter, topics) = self.filter.filter(|_| contents != 0)?;
+        Some(Contents::new(Evaluation::new(&filter.conditions, decoding, topics, contents, headers)))
+    }
+}
