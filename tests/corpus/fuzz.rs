@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("schema", targets::schema::run),
         ("stream", targets::stream::run),
         ("topics", targets::topics::run),
+        ("filter", targets::filter::run),
         ("dns", targets::capture::dns),
         ("avro", targets::value::avro),
         ("protobuf", targets::value::protobuf),
