@@ -146,7 +146,7 @@ const THREE_FILES: Option<Ring> = Some(Ring { size: 1000, files: Some(3) });
 #[test]
 fn ring_continues_and_counts_earlier_files() {
     let folder = tempfile::tempdir().unwrap();
-    for name in ["a_00007.pcap", "a_99999.pcap", "a_100000.pcap"] {
+    for name in ["a_00007.pcap", "a_99993.pcap", "a_99994.pcap"] {
         fs::write(folder.path().join(name), pcap_of(&[9])).unwrap();
     }
     let path = folder.path().join("a.pcap");
@@ -154,17 +154,26 @@ fn ring_continues_and_counts_earlier_files() {
     for bytes in [Vec::new(), pcap_of(&[]), Vec::new(), pcap_of(&[500])] {
         record(&path, THREE_FILES, &bytes, 300);
     }
-    assert_eq!(names(folder.path()), ["a_100000.pcap", "a_100004.pcap", "a_99999.pcap"]);
+    assert_eq!(names(folder.path()), ["a_99993.pcap", "a_99994.pcap", "a_99998.pcap"]);
     Recorder::create(&path, THREE_FILES, true).unwrap().take(&pcap_of(&[500; 2])).unwrap();
-    assert_eq!(names(folder.path()), ["a_100004.pcap", "a_100005.pcap", "a_100006.pcap"]);
+    assert_eq!(names(folder.path()), ["a_100000.pcap", "a_99998.pcap", "a_99999.pcap"]);
     record(&path, Some(Ring { size: 1000, files: None }), &pcap_of(&[500]), 300);
-    assert_eq!(names(folder.path()).len(), 4);
+    assert_eq!(names(folder.path()), ["a_100000.pcap", "a_100001.pcap", "a_99998.pcap", "a_99999.pcap"]);
 }
 
 #[test]
 fn ring_leaves_other_files_alone() {
     let folder = tempfile::tempdir().unwrap();
-    for name in ["a.pcap", "a_1.pcap", "a_00001.pcapng", "a_b_00001.pcap", "a_20261129.pcap", "a_00001.pcap.gz"] {
+    for name in [
+        "a.pcap",
+        "a_1.pcap",
+        "a_00001.pcapng",
+        "a_b_00001.pcap",
+        "a_20261129.pcap",
+        "a_261129.pcap",
+        "a_261130.pcap",
+        "a_00001.pcap.gz",
+    ] {
         fs::write(folder.path().join(name), pcap_of(&[9])).unwrap();
     }
     fs::create_dir(folder.path().join("a_00001.pcap")).unwrap();

@@ -8,8 +8,8 @@ use kafkascope_traffic::capture::{CaptureError, CaptureReader};
 
 use crate::os::files::{Content, Lock, folder_of};
 
-/// Larger numbers are taken for dates and times: `shop_20261129.pcap` must not be deleted.
-const MAX_NUMBER: u64 = 9_999_999;
+/// Larger numbers may be dates and times, unless they continue this one: `shop_261129.pcap` must not be deleted.
+const MAX_NUMBER: u64 = 99_999;
 
 /// What has the name of a ring's file, by number. The folders of incidents aren't entered.
 pub(super) struct Earlier(BTreeMap<u64, PathBuf>);
@@ -19,9 +19,11 @@ impl Earlier {
     pub(super) fn find(path: &Path) -> io::Result<Self> {
         let entries = fs::read_dir(folder_of(path)).into_iter().flatten().flatten();
         let numbers = entries.filter_map(|entry| number_of(path, &entry.path()));
-        let earlier =
-            Self(numbers.filter(|it| (1..=MAX_NUMBER).contains(it)).map(|it| (it, numbered(path, it))).collect());
-        earlier.check_unused().map(|()| earlier)
+        let mut earlier = Self(numbers.filter(|it| *it > 0).map(|it| (it, numbered(path, it))).collect());
+        earlier.check_unused()?;
+        let end = (MAX_NUMBER..u64::MAX).find(|it| !earlier.0.contains_key(it));
+        earlier.0.retain(|number, _| Some(*number) < end);
+        Ok(earlier)
     }
 
     /// 0 if there is none.
