@@ -95,7 +95,7 @@ impl Models {
     pub fn kafka_connections(&self, are_selected: bool) -> Vec<&Connection> {
         let is_in_time: &dyn Fn(Time) -> bool = &|time| self.coverage.selected.overlaps((time, time));
         let selected = (are_selected && self.coverage.is_filtered).then_some(is_in_time);
-        self.connections.of_kafka(&self.connections.brokers(&self.cluster, &self.names), selected)
+        self.connections.of_kafka(&self.connections.brokers(self.cluster.listeners(&self.names)), selected)
     }
 
     fn message<'p>(
@@ -114,7 +114,7 @@ impl Models {
             self.cluster.message(message, &mut self.names, &mut self.timeline);
         }
         if needs.findings || !message.statements.is_empty() {
-            self.cluster.control(message, &mut self.names, &mut self.timeline);
+            self.cluster.control(message, &self.coverage, &mut self.names, &mut self.timeline);
         }
         if needs.findings {
             if message.is_replication {

@@ -41,7 +41,7 @@ impl<'m> Survey<'m> {
         let Models { connections, names, .. } = models;
         let mut survey = Self {
             models,
-            brokers: connections.brokers(&models.cluster, names),
+            brokers: connections.brokers(models.cluster.listeners(names)),
             // Connections whose messages are all outside of the range would look as if they had none.
             all: models.kafka_connections(models.coverage.has_range()),
             attempts: Vec::new(),

@@ -165,6 +165,15 @@ impl Scenario {
         self.response(link, api, version, id, response);
     }
 
+    /// Plays traffic, which the capture may lack.
+    pub(crate) fn missed_if(&mut self, is_missed: bool, play: impl FnOnce(&mut Self)) {
+        let length = self.capture.len();
+        play(self);
+        if is_missed {
+            self.capture.truncate(length);
+        }
+    }
+
     /// Closes a connection.
     pub(crate) fn close(&mut self, link: Link, by: Side) {
         self.segment(link, by, 0x11, &[]);

@@ -100,6 +100,11 @@ impl Cluster {
 }
 
 impl Clusters {
+    /// The advertised addresses, which are unknown for host names, and ports.
+    pub(crate) fn listeners(&self, names: &Symbols) -> impl Iterator<Item = (Option<IpAddr>, i64)> {
+        self.advertised.rows().map(|((host, port), _)| (address_of(names.bytes(*host)), *port))
+    }
+
     pub fn all(&self) -> impl ExactSizeIterator<Item = &Cluster> {
         self.all.values()
     }

@@ -14,7 +14,7 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS
 use kafkascope_traffic::stream::{Handshake, Mark, Stage, Start, Transport};
 
 pub use self::trouble::{RefusedLogin, Requests, Trouble};
-use super::cluster::{Clusters, address_of};
+
 use super::library::Library;
 use super::tally::Peers;
 use crate::bounded::Table;
@@ -299,14 +299,15 @@ impl Connections {
         self.all.get(*self.by_number.get(&number)?)
     }
 
-    pub fn brokers(&self, cluster: &Clusters, names: &Symbols) -> Brokers<'_> {
+    /// `advertised` has the ports of listeners, and their addresses unless they have names.
+    pub fn brokers(&self, advertised: impl Iterator<Item = (Option<IpAddr>, i64)>) -> Brokers<'_> {
         let mut brokers = Brokers { connections: self, addresses: HashSet::default(), named_ports: HashSet::default() };
-        for ((host, port), _) in cluster.advertised.rows() {
-            match address_of(names.bytes(*host)) {
+        for (address, port) in advertised {
+            match address {
                 Some(address) => {
-                    brokers.addresses.extend(u16::try_from(*port).map(|port| SocketAddr::new(address, port)));
+                    brokers.addresses.extend(u16::try_from(port).map(|port| SocketAddr::new(address, port)));
                 }
-                None => brokers.named_ports.extend([*port]),
+                None => brokers.named_ports.extend([port]),
             }
         }
         brokers

@@ -11,7 +11,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance, reason), departures) in cx.members.departures.rows() {
         let (subject, tally) = (Subject::of(*instance).group(*group), &departures.requests);
         // librdkafka fetches in the background, so only the time when it leaves speaks for it.
-        let is_silent = departures.without_fetches == tally.count;
+        let is_silent = departures.without_fetches == tally.count && cx.survey.sight.client(*instance).is_some();
         let case = if cx.bytes(*reason).windows(REASON.len()).any(|part| part == REASON) {
             cases.add(subject, tally).filter(STATED)
         } else if departures.returns > u64::from(!is_silent) && cx.may_have(tally, Some(*group), "max.poll.interval.ms")
@@ -66,6 +66,20 @@ mod tests {
         scenario.exchange(LINK, ApiKey::LEAVE_GROUP, 1, &request, &[("errorCode", int(0))]);
         Member { link: returns_on, id: "b" }.join(&mut scenario, 2, "range");
         summaries(&scenario.findings(), "poll-timeout")
+    }
+
+    #[test]
+    fn missed_fetches_are_no_silence() {
+        let (mut scenario, fetcher) = (Scenario::new(), Link("billing-1", 2, 1));
+        let fetch = |scenario: &mut Scenario| scenario.exchange(fetcher, ApiKey::FETCH, 11, &[], &[]);
+        MEMBERS[0].join(&mut scenario, 1, "range");
+        fetch(&mut scenario);
+        scenario.wait(301_000);
+        scenario.missed_if(true, fetch);
+        scenario.exchange(LINK, ApiKey::LEAVE_GROUP, 1, &[("groupId", text("billing")), ("memberId", text("a"))], &[]);
+        MEMBERS[1].join(&mut scenario, 2, "range");
+        fetch(&mut scenario);
+        assert_eq!(summaries(&scenario.findings(), "poll-timeout"), [""; 0]);
     }
 
     /// KafkaJS, Sarama and franz-go only leave when the application tells them to.

@@ -8,11 +8,12 @@ const MIN_COMMITS: u64 = 3;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut topics = Ordered::<_, (Tally, bool)>::default();
     for ((instance, (topic, _)), position) in cx.ledger.positions.all.rows() {
-        let (tally, is_right) = topics.entry(Subject::of(*instance).topic(*topic)).or_default();
+        let (tally, may_be_right) = topics.entry(Subject::of(*instance).topic(*topic)).or_default();
         position.short_commits.iter().for_each(|commits| tally.append(commits));
-        *is_right |= position.has_committed_all;
+        *may_be_right |= position.has_committed_all || cx.survey.sight.client(*instance).is_none();
     }
-    for (subject, (tally, _)) in topics.iter().filter(|(_, (tally, is_right))| tally.count >= MIN_COMMITS && !is_right)
+    for (subject, (tally, _)) in
+        topics.iter().filter(|(_, (tally, may_be_right))| tally.count >= MIN_COMMITS && !may_be_right)
     {
         cases.add(*subject, tally).filter("api=OffsetCommit");
     }

@@ -4,6 +4,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::Clusters;
+use crate::model::coverage::Coverage;
 use crate::model::subject::Subject;
 use crate::model::timeline::{EventKind, Timeline};
 use crate::observation::{EventType, Field, NodeState, Observation, Statement, Symbols};
@@ -21,11 +22,12 @@ impl Clusters {
     pub(in crate::model) fn control(
         &mut self,
         message: &Observation<'_>,
+        coverage: &Coverage,
         names: &mut Symbols,
         timeline: &mut Timeline,
     ) {
         let Some(cluster) = self.all.get_mut(&message.cluster).filter(|_| message.fault.is_none()) else { return };
-        cluster.quorum.message(message, timeline);
+        cluster.quorum.message(message, coverage, timeline);
         if let Some((_, id)) = message.rows_with(Field::Sender).find(|(_, id)| id.int() >= 0) {
             let node = cluster.roster.nodes.row(id.int()).1;
             node.host = Some(message.client.ip());

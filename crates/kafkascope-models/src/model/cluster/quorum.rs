@@ -8,6 +8,7 @@ use kafkascope_query::codes::INVALID_VOTER_KEY;
 
 use super::MAX_BROKERS;
 use crate::bounded::Table;
+use crate::model::coverage::{Aspect, Coverage, Moment, Silence};
 use crate::model::subject::Subject;
 use crate::model::tally::Tally;
 use crate::model::timeline::Timeline;
@@ -26,8 +27,11 @@ pub struct Quorum {
     pub leader: Option<(i64, i64)>,
     /// The controller is a broker that `ZooKeeper` has elected.
     pub is_zookeeper: bool,
-    /// Vote requests since a leader was last named.
+    /// Vote requests since a leader was last named, or could have been in a message that is missing.
     pub campaign: Tally,
+    /// The longest time between two of them.
+    pub longest_pause: Option<Silence>,
+    last_vote: Option<Moment>,
     pub addresses: Table<SocketAddr, VoterAddress, MAX_BROKERS>,
 }
 
@@ -40,7 +44,7 @@ pub struct VoterAddress {
 }
 
 impl Quorum {
-    pub(super) fn message(&mut self, message: &Observation<'_>, timeline: &mut Timeline) {
+    pub(super) fn message(&mut self, message: &Observation<'_>, coverage: &Coverage, timeline: &mut Timeline) {
         let first = |field| message.rows_with(field).next().map(|(_, fact)| fact.int()).filter(|it| *it >= 0);
         if matches!(message.key, Some(VOTE | BEGIN_QUORUM_EPOCH)) {
             let (address, voter) = (self.addresses.row(message.broker).1, first(Field::Voter));
@@ -50,7 +54,7 @@ impl Quorum {
                 self.addresses.row(message.broker).1.refusals.add(message, Some(error));
             }
             if message.key == Some(VOTE) && message.is_request() {
-                self.campaign.add(message, None);
+                self.vote(message, coverage);
             }
         }
         // Other Fetch responses name the leaders of ordinary partitions.
@@ -73,7 +77,18 @@ impl Quorum {
                 message.reference(),
             );
         }
-        self.campaign = Tally::default();
+        (self.campaign, self.last_vote) = (Tally::default(), None);
+    }
+
+    fn vote(&mut self, request: &Observation<'_>, coverage: &Coverage) {
+        let previous = self.last_vote.replace(Moment::of(request));
+        match previous.and_then(|previous| coverage.between(previous, request, Aspect::Messages)) {
+            Some(pause) => {
+                self.longest_pause = self.longest_pause.filter(|it| it.duration() > pause.duration()).or(Some(pause))
+            }
+            None => (self.campaign, self.longest_pause) = (Tally::default(), None),
+        }
+        self.campaign.add(request, None);
     }
 
     pub(super) fn set_voters(&mut self, voters: &[i64]) {
