@@ -29,7 +29,7 @@ fn what_failed_and_why() {
         ui.press("4");
         ui.assert_shown(&[
             "denied got TOPIC_AUTHORIZATION_FAILED from Metadata for topic secret",
-            "Check that the client logs in as the right user, then add the missing ACL.",
+            "Check that the client logs in as the right user, then add the missing ACL if it should have access.",
             "enter evidence",
         ]);
     });
