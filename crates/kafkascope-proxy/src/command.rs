@@ -117,6 +117,7 @@ impl ClientCommand {
             application: Some(&self.application),
             arguments: self.original.settings(!self.is_tool(), |place| !self.is_overridden(place)),
             options: self.options.clone(),
+            has_hidden_profiles: self.original.has_hidden_profiles(),
         }
     }
 
@@ -180,7 +181,10 @@ impl ClientCommand {
         let mut environment: BTreeMap<_, _> = environment.iter().cloned().collect();
         environment.extend(variables.into_iter().map(|(name, value)| (name, value.to_string_lossy().into_owned())));
         let new = Invocation::new(words, environment.into_iter().collect());
-        let warnings = remains::warnings(self, &new, (redirect, brokers), (folder.path(), is_replaced));
+        let mut warnings = remains::warnings(self, &new, (redirect, brokers), (folder.path(), is_replaced));
+        if !self.is_tool() && self.original.has_env_options() {
+            warnings.push("the options of env can remove the variables that lead the command to the proxy; put env before kafkascope".to_owned());
+        }
         Ok(Redirected { command, folder, warnings })
     }
 

@@ -192,6 +192,17 @@ fn follows_the_profiles_of_spring() {
         project.leads_to("SPRING_PROFILES_ACTIVE=eu", &format!("{app} --spring.profiles.active={profiles}"), broker);
     }
     project.leads_to("", &format!("-X spring.profiles.active=test {app}"), "@B");
+    for (variable, argument) in
+        [(" JAVA_OPTS=-Dspring.profiles.active=test", ""), ("", " -Dspring-boot.run.profiles=test")]
+    {
+        project.expect(
+            &format!("SPRING_PROFILES_ACTIVE=x{variable}"),
+            &format!("{app}{argument}"),
+            2,
+            "-X spring.profiles.active=NAME",
+        );
+    }
+    project.expect("", "@A -- env -i true", 0, "put env before kafkascope");
     project.leads_to("SPRING_PROFILES_ACTIVE=x", &format!("{app} --app.kafka=@B"), "@B");
 }
 

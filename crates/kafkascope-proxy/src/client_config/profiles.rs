@@ -126,6 +126,9 @@ impl Profiles {
             Some(known.expand(list)?.split(',').map(str::trim).filter(|it| !it.is_empty()).map(Into::into).collect())
         };
         let chosen = sources.options.iter().rfind(|(key, _)| key::letters(key) == key::letters(ACTIVE));
+        if chosen.is_none() && sources.has_hidden_profiles && !sources.is_complete() {
+            return None;
+        }
         let chosen = chosen.map(|(_, list)| list.as_str()).or_else(|| known.of_command(ACTIVE));
         let active = chosen.or_else(|| sources.is_complete().then(|| get(ACTIVE).unwrap_or_default()))?;
         included.extend(known.of_command(INCLUDE));

@@ -32,6 +32,8 @@ pub struct Sources<'s> {
     pub arguments: Vec<Setting>,
     /// What the user has chosen for the proxy. These take precedence, and the last one most.
     pub options: Vec<Setting>,
+    /// The command mentions profiles in a place that only a script reads.
+    pub has_hidden_profiles: bool,
 }
 
 /// A warning if the proxy has no use for a key that it was given.
@@ -185,7 +187,8 @@ impl Merger<'_> {
         }
         let keys: Vec<_> = entries.iter().filter(|it| it.key.name == BOOTSTRAP).map(|it| it.key.identity()).collect();
         let is_general = |key: &String| key.replace("properties", "") == "springkafkabootstrapservers";
-        let has_default = keys.iter().any(|key| key.starts_with("springkafka")) && !keys.iter().any(is_general);
+        let is_spring = self.sources.is_complete() || keys.iter().any(|key| key.starts_with("springkafka"));
+        let has_default = is_spring && !keys.iter().any(is_general);
         let is_other = merged.raw(BOOTSTRAP).is_some_and(|used| !agree(BOOTSTRAP, used, DEFAULT));
         if has_default && is_other && !is_chosen && self.sources.environment.is_some() {
             merged.warnings.push(format!(

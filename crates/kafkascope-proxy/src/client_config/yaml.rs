@@ -45,7 +45,10 @@ fn parse(text: &str) -> Result<Vec<Vec<Setting>>, String> {
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| {
             let cause = error.info().split(": `").next().unwrap_or_default();
-            format!("line {}: invalid YAML: {cause}", error.marker().line())
+            // Spring's parser is less strict about this than the standard.
+            let hint =
+                if cause.contains("indentation") { "; indent a continued value further than its key" } else { "" };
+            format!("line {}: invalid YAML: {cause}{hint}", error.marker().line())
         })?;
         let failed = |cause: &str| format!("line {}: {cause}", span.start.line());
         room.take(0)?;

@@ -85,6 +85,24 @@ impl Invocation {
         files_in(self.texts().chain(self.environment.iter().map(|(_, value)| value.as_str())))
     }
 
+    /// Whether `env` runs it with an option like `-i` or `-u`.
+    pub(super) fn has_env_options(&self) -> bool {
+        let is_option = |word: &str| word.starts_with('-') && word != "--";
+        self.texts().zip(self.texts().skip(1)).any(|(word, next)| Path::new(word).ends_with("env") && is_option(next))
+    }
+
+    /// Whether a script, a build tool or `JAVA_OPTS` may choose other profiles than those in the settings.
+    pub(super) fn has_hidden_profiles(&self) -> bool {
+        let mentions = |text: &str| ["springprofiles", "runprofiles"].iter().any(|it| key::letters(text).contains(it));
+        let is_setting = |word: &str| {
+            word.contains('=')
+                && !word.contains(' ')
+                && ["--spring.", "-Dspring.", "SPRING_"].iter().any(|it| word.starts_with(it))
+        };
+        self.texts().any(|word| mentions(word) && !is_setting(word))
+            || self.environment.iter().any(|(name, value)| mentions(value) && !is_always_read(name))
+    }
+
     pub(super) fn launch(&self) -> Launch {
         let runs = |names: &[&str]| {
             self.words.iter().filter_map(|word| Path::new(word).file_stem()?.to_str()).any(|it| names.contains(&it))
@@ -92,7 +110,8 @@ impl Invocation {
         let after =
             |options: &[&str]| self.texts().skip_while(|it| !options.contains(it)).find(|it| !it.starts_with('-'));
         if let Some(jar) = after(&["-jar"]).filter(|jar| Path::new(jar).is_file()) {
-            let is_direct = runs(&["java", "javaw"]) && !self.texts().any(|word| word.starts_with('@'));
+            let is_direct =
+                runs(&["java", "javaw"]) && !self.has_env_options() && !self.texts().any(|word| word.starts_with('@'));
             return Launch { class_path: vec![jar.into()], is_direct, ..Launch::default() };
         }
         let listed = after(&["-cp", "-classpath", "--class-path"]).into_iter().flat_map(env::split_paths);
