@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
+use kafkascope_traffic::pcapng::PacketBuilder;
 
 /// Replaces each folder by its captures, in the order of their names. Subfolders are left out: those of the flight
 /// recorder repeat its packets.
@@ -32,7 +33,18 @@ fn captures_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
         return Err(io::Error::other("the folder has no captures (subfolders aren't searched)"));
     }
     files.sort();
+    // Its packets differ from the originals, so merging wouldn't recognize them.
+    if let Some(slice) = files.iter().find(|file| is_slice(file)).filter(|_| !files.iter().all(|file| is_slice(file))) {
+        let name = slice.display();
+        return Err(io::Error::other(format!(
+            "{name} is a slice, and may repeat the other captures; name the files that you want"
+        )));
+    }
     Ok(files)
+}
+
+fn is_slice(path: &Path) -> bool {
+    Captures::open([path], Reread::No).is_ok_and(|it| it.comments().any(|comment| comment == PacketBuilder::COMMENT))
 }
 
 /// A file with the name of a capture counts even if it can't be read, so that it isn't silently missing. An empty one

@@ -100,7 +100,7 @@ fn without_secret(word: &str) -> String {
     let end = start.and_then(|start| Some(start + word.get(start..)?.find('=')?));
     let name = end
         .and_then(|end| word.get(..end))
-        .filter(|name| name.contains('.') && !name.contains(' ') && !name.contains("records."));
+        .filter(|name| name.contains('.') && !name.contains([' ', '&', '|']) && !name.contains("records."));
     name.map_or_else(|| word.to_owned(), |name| format!("{name}=***"))
 }
 

@@ -75,6 +75,10 @@ impl<'a> Session<'a> {
             return Ok(Self { arguments, common, recording, printing: None });
         }
         common::check_output(common)?;
+        // A start that fails later has already pushed a file out of the ring. Opening a pipe would be noticed by its reader.
+        if common::file(common).is_some_and(|path| path.is_file() || path.is_dir() || !path.exists()) {
+            common::output(common, false)?;
+        }
         let mut watching = Watching::default();
         if check {
             watching.thresholds = check::thresholds(common)?;

@@ -40,6 +40,10 @@ fn the_line_in_the_error_does_what_was_meant() {
     let folder = folder();
     for (typed, meant) in [
         ("-nr @", "list @"),
+        ("-r @ -O kafka -c2", "show -c2 @"),
+        ("@ -Q -t txn:0:-1", "stats --by partition -f topic=txn @"),
+        ("-r @ -qz conv,tcp,tcp.stream==1", "stats --by connection -f tcp.stream==1 @"),
+        ("stats @ -o csv", "stats --by api --format csv @"),
         ("-r @ -V -c2", "show -c2 @"),
         ("-XX -r @ -c2", "show -c2 --format hex @"),
         ("-r @ -T fields -e frame.number -e ip.src -E header=y", "export --format csv --columns packets @"),
@@ -91,6 +95,24 @@ fn a_folder_stands_for_its_captures() {
     assert!(run("diff one .", folder).status.success());
     assert!(run("none", folder).stderr.escape_ascii().to_string().contains("has no captures"));
     assert_eq!(run("slice . -o pcap", folder).status.code(), Some(2));
+    assert!(run("slice one -o one/s.pcapng", folder).status.success());
+    assert!(run("one", folder).stderr.escape_ascii().to_string().contains("s.pcapng is a slice"));
     fs::write(folder.join("broken.pcap"), "something else entirely").unwrap();
     assert!(run(".", folder).stderr.escape_ascii().to_string().contains("broken.pcap"));
+}
+
+#[test]
+fn groupings_by_wiresharks_numbers_have_ours_beside_them() {
+    let rows = run("stats --by tcp.stream --format json -f connection=1 @", folder().path()).stdout;
+    let row = &serde_json::from_slice::<serde_json::Value>(&rows).unwrap()[0];
+    assert_eq!(["connection", "tcp.stream", "connections"].map(|key| row[key].as_u64()), [1, 0, 1].map(Some));
+}
+
+#[test]
+fn an_output_that_cannot_be_written_costs_no_file_of_the_ring() {
+    let folder = folder();
+    fs::rename(folder.path().join("pcap"), folder.path().join("r_00001.pcap")).unwrap();
+    let failure = run("live lo -w r.pcap --ring-size 1M --ring-files 1 -o no/x", folder.path());
+    assert!(failure.stderr.escape_ascii().to_string().contains("no such folder"));
+    assert!(folder.path().join("r_00001.pcap").exists());
 }

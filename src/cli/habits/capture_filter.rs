@@ -13,7 +13,8 @@ pub(super) fn is_capture_filter(text: &str) -> bool {
     let is_primitive = |[kind, value]: &[String; 2]| {
         matches!(&**kind, "host" | "net" | "port" | "portrange" | "src" | "dst") && is_value(value)
     };
-    let compares = text.contains(['=', '<', '>', '~']) && !text.contains('[');
+    let compares = text.contains(['=', '<', '>', '~']) && !text.contains('[')
+        || words.iter().any(|word| ["contains", "matches", "eq", "ne"].contains(&&**word));
     !compares && !text.contains(['"', '\'']) && words.array_windows().any(is_primitive)
 }
 

@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 use kafkascope_query::filter::literal;
 
 use super::capture_filter::{self, is_capture_filter};
-use super::table::{HABITS, Habit};
+use super::table::{HABITS, Habit, KCAT};
 
 /// A command line in our terms.
 #[derive(Debug, Default)]
@@ -59,7 +59,15 @@ impl Line {
                 line.positional.push(word.clone());
             }
         }
-        line.find_trailing_filter();
+        if tool != KCAT {
+            line.find_trailing_filter();
+        } else if line.has(&["--group"]) && line.positional.iter().any(|word| exists(word)) {
+            // The topics of the group follow it.
+            let topics = line.positional.extract_if(.., |word| !exists(word));
+            line.remarks.extend(
+                topics.map(|topic| format!("{}: left out; all topics of the group are shown", literal(&topic))),
+            );
+        }
         Some(line)
     }
 
@@ -103,6 +111,12 @@ impl Line {
         for word in habit.ours.split_whitespace() {
             match word.split_once('=') {
                 Some(("-f", filter)) if filter != "{}" => self.filters.push(filter.replace("{}", &literal(captured))),
+                Some((option, value)) if option.ends_with('?') => {
+                    let option = option.trim_end_matches('?');
+                    if !self.has(&[option]) {
+                        self.add(option, Some(value.to_owned()));
+                    }
+                }
                 Some((option, value)) => {
                     self.take(&[option]);
                     self.add(option, Some(value.replace("{}", captured)));
@@ -221,6 +235,11 @@ impl Line {
             });
             self.remarks.push(format!("`kafkascope {view}` comes closer, but needs a capture; save one with -w"));
         }
+        if is_json && self.take(&["--list", "--records", "--exchanges", "--events", "--check", "--describe"]).is_some()
+        {
+            self.remarks
+                .push("live, only messages are written as JSON; for the rest, save a capture with -w".to_owned());
+        }
         match view {
             Some("show") => self.add("--export", Some("tree".to_owned())),
             _ if is_json => self.add("--export", None),
@@ -255,6 +274,9 @@ impl Line {
         let is_json = self.take(&["--json"]).is_some();
         let named = self.named.clone();
         let mut command = self.wanted.or(named.as_deref()).or(self.fallback);
+        if command == Some("stats") && self.fallback == Some("export") && !self.has(&["--by", "--interval"]) {
+            self.add("--by", Some("api".to_owned()));
+        }
         if !is_json && self.fallback != Some("export") {
             return command.map(str::to_owned);
         }

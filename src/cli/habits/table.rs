@@ -15,7 +15,7 @@ pub(super) struct Habit {
     pub(super) names: &'static str,
     /// Patterns of its value, separated by spaces: `*` is any text, and `#` a number. Empty if it has no value.
     pub(super) values: &'static str,
-    /// A command, options, or both. `{}` is what the pattern has matched. A command with `?` yields to any other.
+    /// A command, options, or both. `{}` is what the pattern has matched. What has a `?` yields to any other.
     pub(super) ours: &'static str,
     /// What differs from the other tool.
     pub(super) remark: &'static str,
@@ -50,7 +50,7 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-e", "kafka.topic_name", CSV, "see the column topics"),
     row(TSHARK, "-e", "kafka.message_* kafka.header_*", "export --format=csv --table=records", ""),
     row(TSHARK, "-e", "kafka.* frame.time*", CSV, ""),
-    row(TSHARK, "-e", "frame.* tcp.* tls.* eth.* _ws.*", CSV, LEFT_OUT),
+    row(TSHARK, "-e", "frame.* tcp.* tls.* eth.* _ws.* data data.*", CSV, LEFT_OUT),
     row(TSHARK, "-E", "header=y separator=, quote=d", "", ""),
     row(TSHARK, "-E", "header=* separator=* quote=* occurrence=* aggregator=* bom=*", "", LEFT_OUT),
     row(TSHARK, "-V", "", "show", ""),
@@ -58,7 +58,9 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-j -J", "kafka*", "", ""),
     row(SNIFFERS, "-x -X", "", "show --format=hex", "without --format, `show` prints the field at each offset"),
     row(TCPDUMP, "-A", "", "show", ""),
+    row(TSHARK, "-z", "conv,tcp,* conv,ip,*", "stats --by=connection -f={}", ""),
     row(TSHARK, "-z", "conv,*", "stats --by=connection", ""),
+    row(TSHARK, "-z", "endpoints,tcp,* endpoints,ip,*", "stats --by=host -f={}", ""),
     row(TSHARK, "-z", "endpoints,* ip_hosts,tree", "stats --by=host", ""),
     row(TSHARK, "-z", "io,stat,0 io,phs", "stats", ""),
     row(TSHARK, "-z", "io,stat,#", "stats --interval={}s", ""),
@@ -98,9 +100,9 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-a --autostop", "files:#", "", "left out; stop with --size or --duration"),
     row(TSHARK, "-b --ring-buffer", "filesize:#", "--ring-size={}kB", ""),
     row(TSHARK, "-b --ring-buffer", "files:#", "--ring-files={}", ""),
-    row(TSHARK, "-b --ring-buffer", "duration:# interval:# packets:#", "--ring-size=100M", "files rotate only by size"),
+    row(TSHARK, "-b --ring-buffer", "duration:# interval:# packets:#", "--ring-size?=100M", "files rotate only by size"),
     row(TCPDUMP, "-C", "#", "--ring-size={}M", ""),
-    row(TCPDUMP, "-G", "#", "--ring-size=100M", "files rotate only by size"),
+    row(TCPDUMP, "-G", "#", "--ring-size?=100M", "files rotate only by size; --ring-files deletes the oldest ones"),
     row(TCPDUMP, "-W", "#", "--ring-files={}", ""),
     row(TSHARK, "-F", "pcap libpcap pcapng", "", LEFT_OUT),
     // Records.
@@ -110,6 +112,7 @@ pub(super) static HABITS: &[Habit] = &[
     row(KCAT, "-Q", "", "stats --by=partition", ""),
     row(KCAT, "-G", "*", "describe --group={}", ""),
     row(KCAT, "-J", "", "records? --json", ""),
+    row(KCAT, "-t", "*:", "-f=topic={}", "partition and time are left out"),
     row(KCAT, "-t --topic", "*", "records? -f=topic={}", ""),
     row(KCAT, "-p --partition", "#", "records? -f=partition={}", ""),
     row(KCAT, "--group", "*", "-f=group={}", ""),
@@ -148,7 +151,10 @@ impl Habit {
             };
             let rest = value.strip_prefix(before)?;
             if after == ":" {
-                return rest.split_once(':').map(|(name, _)| name).filter(|name| name.ends_with(char::is_alphabetic));
+                return rest
+                    .split_once(':')
+                    .map(|(name, _)| name)
+                    .filter(|name| before.is_empty() || name.ends_with(char::is_alphabetic));
             }
             let is_number =
                 |text: &str| text.starts_with(|it: char| it.is_ascii_digit()) && text.parse::<f64>().is_ok();

@@ -13,6 +13,9 @@ fn error(line: &str) -> Option<String> {
 fn rewrites_lines_for_live_traffic() {
     for (typed, meant) in [
         ("-D", "live"),
+        ("-i lo -C 1000 -G 60 -w a", "live -i lo --ring-size 1000M -w a"),
+        ("-i lo --check --json", "live -i lo --export"),
+        ("-ni lo -Y topic=a.secrets&&partition=0", "live -i lo -f 'topic=a.secrets&&partition=0'"),
         ("-i eth0 -nn -s0 port 9092", "live -i eth0 port 9092"),
         ("-nni lo -B 4096 -C 100 -W 5 -w a", "live -i lo --buffer 4096KiB --ring-size 100M --ring-files 5 -w a"),
         ("-i lo -f tcp~port~9092 -Y error -w a -c 9", "live -i lo -w a -c 9 -f error 'tcp port 9092'"),
@@ -34,6 +37,7 @@ fn leaves_our_own_lines_alone() {
     for line in [
         "a -o ./json",
         "a -o 5",
+        "a -f client_id~contains~net~Produce",
         "a -o kafka.18:49.txt",
         "a -f records.value~contains~%s",
         "a -f port~=~9092",

@@ -71,6 +71,15 @@ impl Grouping {
             if dimensions.iter().any(|other| other.name == dimension.name) {
                 return Err(format!("cannot group by {} twice", dimension.name));
             }
+            // Wireshark counts these differently. Our other commands take our own numbers.
+            let own = match &*dimension.name {
+                "tcp.stream" => Some("connection"),
+                "kafka.len" => Some("size"),
+                _ => None,
+            };
+            if let Some(own) = own.filter(|own| names.iter().all(|name| name.trim() != *own)) {
+                dimensions.push(Dimension::parse(own, catalog)?);
+            }
             dimensions.push(dimension);
         }
         if dimensions.len() > MAX_DIMENSIONS {
@@ -175,6 +184,6 @@ impl Dimension {
         matches!(
             self.field,
             Address | Broker | Client | ClientId | Cluster | Connection | Forwarded | Software | Tls | User
-        )
+        ) || self.name == "tcp.stream"
     }
 }

@@ -30,6 +30,10 @@ pub struct PacketBuilder {
 }
 
 impl PacketBuilder {
+    /// The comment on each such file.
+    pub const COMMENT: &str = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps and payloads \
+                               are from the original capture, other header fields aren't.";
+
     /// Creates a writer and writes the file header.
     pub fn new(out: &mut Vec<u8>) -> Self {
         Self::with_comments(out, &[])
@@ -37,9 +41,7 @@ impl PacketBuilder {
 
     /// Like [`PacketBuilder::new`], with more comments on the file.
     pub fn with_comments(out: &mut Vec<u8>, comments: &[String]) -> Self {
-        let comment = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps and payloads are \
-                       from the original capture, other header fields aren't.";
-        let comments = std::iter::once(comment).chain(comments.iter().map(String::as_str));
+        let comments = std::iter::once(Self::COMMENT).chain(comments.iter().map(String::as_str));
         commented_section_header(out, comments, Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         interface(out, LinkType::RAW, Resolution::Nanoseconds);
         Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false }
