@@ -50,3 +50,27 @@ fn services_and_node_ports_are_no_further_brokers() {
     let others = run("kubernetes", &["describe"], "/cluster/other_servers", &["addresses"]);
     assert_eq!(others, json!([[["10.96.0.10:9092"]], [["192.168.90.1:31090"]]]));
 }
+
+#[test]
+fn a_filter_for_second_legs_is_no_all_clear() {
+    let file = project_path("tests/data/defects/load-balancer.pcap.gz");
+    for command in ["check", "stats"] {
+        let text = crate::stdout(&[command, "-q", "-f", "broker=10.90.0.12", file.to_str().unwrap()]);
+        assert!(text.contains("only copies that a proxy has forwarded") && !text.contains("no problems"), "{text}");
+    }
+}
+
+#[test]
+fn one_cluster_id_in_the_middle_goes_only_to_its_own_servers() {
+    for (name, expected) in
+        [("kubernetes", vec![]), ("mirror", vec!["10.90.0.1:9092"]), ("relay", vec!["10.82.0.11:9092"])]
+    {
+        let file = project_path(&format!("tests/data/clusters/{name}-middle.pcap.gz"));
+        let text =
+            crate::stdout(&["stats", "-q", "--by", "broker,cluster", "--format", "json", file.to_str().unwrap()]);
+        let rows: Vec<Value> = serde_json::from_str(&text).unwrap();
+        let unknown: Vec<_> = rows.iter().filter(|row| row["cluster"].is_null()).map(|row| &row["broker"]).collect();
+        assert!(rows.len() > 1);
+        assert_eq!(unknown, expected, "{name}");
+    }
+}

@@ -322,6 +322,7 @@ impl<'p> Follower<'p> {
                     self.has_too_many_values |= half.data.is_limited();
                     let frame = std::mem::take(&mut half.data.frame);
                     half.size -= frame.len();
+                    self.models.coverage.selected.forwarded += u64::from(half.link.is_forwarded && half.data.is_match);
                     if !half.link.is_forwarded {
                         self.models.message(&half.data, frame, self.needs, listener);
                     } else if self.needs.connections {

@@ -90,7 +90,9 @@ impl Results<'_, '_> {
     fn inconclusive(&self) -> Option<&'static str> {
         let coverage = &self.analysis.models().coverage;
         let examined = &coverage.selected;
-        if examined.messages == 0 {
+        if examined.messages == 0 && examined.forwarded > 0 {
+            Some("the filter matches only copies that a proxy has forwarded")
+        } else if examined.messages == 0 {
             Some(if self.summary.messages.messages == 0 {
                 "no Kafka messages"
             } else {
@@ -148,6 +150,10 @@ impl Results<'_, '_> {
         lines
     }
 }
+
+/// Said in place of results if a filter matches nothing else than the second legs of proxies.
+pub(crate) const ONLY_FORWARDED: &str =
+    "The filter matches only copies that a proxy has forwarded, which don't count; select the proxy's address instead";
 
 /// What was examined, and what is healthy, as sentences.
 pub fn closing(analysis: &Analysis<'_>, checked: &Checked, summary: &Summary) -> Vec<String> {

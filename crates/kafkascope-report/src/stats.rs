@@ -304,6 +304,9 @@ fn tables_of<'s, 'p>(analysis: &'s Analysis<'p>, decoding: DecodeOptions<'p>, zo
 fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
     let statistics = tables.statistics;
     let packets = counted(summary.packets.packets, "packet", "packets");
+    if statistics.total.messages() == 0 && tables.models.coverage.selected.forwarded > 0 {
+        return vec![crate::findings::ONLY_FORWARDED.to_owned()];
+    }
     let Some((first, last)) = statistics.times else {
         let what = if tables.is_filtered { "No message matches the filter" } else { "No Kafka messages" };
         return vec![format!("{what} in {packets}")];

@@ -1,6 +1,7 @@
 //! Servers are assigned to clusters, and addresses to nodes.
 
-use kafkascope_models::description::nodes;
+use kafkascope_models::description::{nodes, unreachable};
+use kafkascope_models::survey::Survey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::produce::{produce, rejected};
@@ -107,4 +108,44 @@ fn an_address_belongs_to_the_node_that_had_it_last() {
     let owners =
         [1, 3, 100].map(|host| scenario.analyze(|it| it.models().cluster.owner(([10, 0, 0, host], 9092).into())));
     assert_eq!(owners, [Some(2), Some(1), None]);
+}
+
+#[test]
+fn a_connection_keeps_the_cluster_that_it_was_told() {
+    let (mut scenario, [older, newer]) = (Scenario::new(), [Link("shop", 1, 100), Link("mail", 2, 100)]);
+    scenario.exchange(older, ApiKey::API_VERSIONS, 3, &[], &[]);
+    metadata(&mut scenario, newer, "b", &["ingress"]);
+    metadata(&mut scenario, older, "a", &["ingress"]);
+    write(&mut scenario, older);
+    write(&mut scenario, newer);
+    assert_eq!(scenario.analyze(|it| it.models().topics()), 2);
+}
+
+#[test]
+fn only_failures_at_its_own_address_make_a_node_unreachable() {
+    for (host, expected) in [("10.0.0.7", true), ("kafka", false)] {
+        let mut scenario = Scenario::new();
+        metadata(&mut scenario, Link("shop", 1, 1), "a", &[host]);
+        scenario.wait(1000);
+        (2..8).for_each(|port| scenario.visit(Link("shop", port, 7), false));
+        scenario.analyze(|it| {
+            let nodes = nodes(it.models(), it.models().cluster.all().next().unwrap(), it.catalog());
+            assert_eq!(unreachable(&Survey::new(it.models()), &nodes)[0].is_some(), expected, "{host}");
+        });
+    }
+}
+
+#[test]
+fn brokers_without_a_cluster_id_are_only_compared_if_a_host_uses_both() {
+    for (host, count) in [(200, 1), (201, 0)] {
+        let (mut scenario, slow) = (Scenario::new(), Link("shop", 2, 2));
+        (0..30).for_each(|_| write(&mut scenario, Link("shop", 1, 1)));
+        scenario.host = host;
+        for wait in [1, 1, 400].repeat(10) {
+            let id = scenario.request(slow, ApiKey::PRODUCE, 9, &produce(0));
+            scenario.wait(wait);
+            scenario.response(slow, ApiKey::PRODUCE, 9, id, &rejected(0));
+        }
+        assert_eq!(summaries(&scenario.findings(), "slow-broker").len(), count);
+    }
 }

@@ -148,3 +148,14 @@ fn a_request_waits_until_the_end_of_the_files_that_continue_its_own() {
         );
     }
 }
+
+#[test]
+fn a_lost_exchange_of_another_client_hides_no_unanswered_request() {
+    let mut scenario = Scenario::new();
+    scenario.request(Link("shop", 1, 1), ApiKey::METADATA, 7, &[]);
+    for round in 0..20 {
+        scenario.missed_if(round == 1, |it| it.exchange(Link("report", 2, 2), ApiKey::LIST_OFFSETS, 5, &[], &[]));
+        scenario.wait(3000);
+    }
+    assert!(said(vec![scenario.capture]).0.contains("unanswered-requests"));
+}

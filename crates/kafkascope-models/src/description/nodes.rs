@@ -80,15 +80,17 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
 
 /// For each node, the time since which all attempts to connect to it have failed, and it hasn't answered.
 pub fn unreachable(survey: &Survey<'_>, nodes: &[Node<'_>]) -> Vec<Option<Time>> {
-    let (clusters, mut failures) = (&survey.models.cluster, HashMap::<_, Vec<Time>>::default());
+    let (clusters, mut failures) = (&survey.models.cluster, HashMap::<_, Vec<(String, Time)>>::default());
     for attempts in survey.attempts.iter().filter(|it| it.back.is_none() && !it.is_blocked) {
         let address = attempts.path.1;
         let node = clusters.at(address).map(|it| it.key).zip(clusters.owner(address)).ok_or(address);
-        failures.entry(node).or_default().extend(attempts.connections.first());
+        failures.entry(node).or_default().extend(attempts.connections.first().map(|time| (address.to_string(), time)));
     }
     let since = |node: &Node<'_>| {
         let key = node.id.map(|id| Ok((node.cluster, id))).or(node.servers.first().copied().map(Err))?;
-        failures.get(&key)?.iter().copied().filter(|time| node.answering.is_none_or(|(_, last)| last < *time)).min()
+        // Another port of its host, or its port on another host, may be anything.
+        let own = failures.get(&key)?.iter().filter(|(address, _)| node.addresses.contains(address));
+        own.map(|(_, time)| *time).filter(|time| node.answering.is_none_or(|(_, last)| last < *time)).min()
     };
     nodes.iter().map(since).collect()
 }

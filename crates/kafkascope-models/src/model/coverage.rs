@@ -58,6 +58,8 @@ impl Aspect {
 #[derive(Debug, Default)]
 pub struct Selected {
     pub messages: u64,
+    /// Copies that a proxy has forwarded. They are in none of the other figures.
+    pub forwarded: u64,
     /// Messages with missing bytes or an unknown layout, and responses with faults outside of batches.
     pub undecoded: u64,
     /// Responses with error codes that aren't routine.

@@ -104,6 +104,7 @@ impl<'f> RowFilter<'f> {
     }
 
     /// Adds the result of [`Matcher::partitions`](super::Matcher::partitions).
+    #[must_use]
     pub fn with_partitions(self, partitions: Option<&'f Tree>) -> Self {
         Self { partitions, ..self }
     }

@@ -72,7 +72,11 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
             .min()
             .zip(leads().max().filter(|most| *most > 0))
             .map(|(least, most)| format!("leading {least} to {most} partitions each"));
-        section.add("nodes", Weight::Detail, joined([Some(format!("{} (choose with --broker)", nodes.len())), spread]));
+        let count = match nodes.iter().filter(|(node, _)| node.id.is_none()).count() {
+            0 | 1 => nodes.len().to_string(),
+            _ => format!("{} addresses, of which several may be one node", nodes.len()),
+        };
+        section.add("nodes", Weight::Detail, joined([Some(format!("{count} (choose with --broker)")), spread]));
         nodes.cold_sort_by_key(|(node, lost)| (state(node).is_none() && lost.is_none(), Reverse(node.leads)));
     }
     for (node, lost) in nodes.iter().take(limit) {

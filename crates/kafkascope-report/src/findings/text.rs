@@ -91,6 +91,9 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let models = results.analysis.models();
     let examined = &models.coverage.selected;
     let Some((first, last)) = examined.times else {
+        if examined.forwarded > 0 {
+            return [vec![super::ONLY_FORWARDED.to_owned()], results.caveats()].concat();
+        }
         let is_filtered = models.coverage.is_filtered && results.summary.messages.messages > 0;
         let mut text =
             if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();

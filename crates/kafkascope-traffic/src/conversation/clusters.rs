@@ -6,6 +6,7 @@
 mod signs;
 mod ties;
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_protocol::dissect::{ClusterKey, MessageLayout, TopicNames};
@@ -28,6 +29,10 @@ pub(super) struct Attachment {
     responses: u64,
     /// A cluster id in a request, with the API of the response that accepts or refuses it.
     claim: Option<(ApiKey, Box<[u8]>)>,
+    /// The cluster that has named itself on it. Other connections to the same address don't change that.
+    stated: Option<ClusterKey>,
+    /// Its next response with partitions shows that the server works, although a list of brokers has left it out.
+    is_unlisted: bool,
 }
 
 /// A message whose API is certain.
@@ -46,6 +51,10 @@ const DESCRIBE_CLUSTER: ApiKey = ApiKey(60);
 /// Of the later requests and responses of a connection, only the 16th, 32nd, 64th and so on are examined.
 const FIRST_MESSAGES: u64 = 8;
 
+fn serves_partitions(key: ApiKey) -> bool {
+    matches!(key, ApiKey::PRODUCE | ApiKey::FETCH)
+}
+
 impl ClusterLearner {
     /// Returns the cluster of the message as far as it is known.
     #[inline]
@@ -60,7 +69,9 @@ impl ClusterLearner {
         *count += 1;
         let is_sample = *count <= FIRST_MESSAGES || count.is_power_of_two();
         let is_wanted = side == Side::Response
-            && (matches!(key, ApiKey::METADATA | DESCRIBE_CLUSTER) || attachment.claim.is_some());
+            && (matches!(key, ApiKey::METADATA | DESCRIBE_CLUSTER)
+                || attachment.claim.is_some()
+                || attachment.is_unlisted && serves_partitions(key));
         match attachment.known {
             Some((version, cluster, _)) if version == names.version() && !is_wanted && !is_sample => cluster,
             known => {
@@ -71,7 +82,8 @@ impl ClusterLearner {
     }
 
     /// Guesses once more, from everything that the capture has shown.
-    pub(super) fn finish(&mut self, names: &mut TopicNames) {
+    pub(super) fn finish(&mut self, names: &mut TopicNames, translated: BTreeSet<(SocketAddr, SocketAddr)>) {
+        self.ties.translated = translated;
         self.ties.settle(names, true);
     }
 
@@ -91,9 +103,15 @@ impl ClusterLearner {
         if let Some(key) = key.filter(|key| *key != ApiKey::API_VERSIONS) {
             self.examine(names, attachment, sighting, key);
         }
+        if let Some(cluster) = attachment.stated {
+            names.prove_cluster(server, connection, cluster);
+        }
         let proven = names.proven_cluster(server, connection);
+        attachment.is_unlisted = proven.is_none() && self.ties.has_list_since_service(server);
         if proven.is_none() {
             self.ties.settle(names, false);
+        } else if layout.body.and_then(|plan| plan.api_key).is_some_and(|key| serves_partitions(ApiKey(key))) {
+            self.ties.add_service(server);
         }
         let cluster = proven.unwrap_or_else(|| names.known_cluster(server, connection));
         attachment.known = Some((names.version(), cluster, proven.is_none() || self.ties.has_several_clusters()));
@@ -106,11 +124,15 @@ impl ClusterLearner {
             attachment.claim = signs.cluster_id.map(|id| (key, id));
             return;
         }
+        if signs.is_success && serves_partitions(key) {
+            self.ties.add_service(it.server);
+        }
         let accepted = attachment.claim.take().filter(|(api, _)| *api == key && signs.is_success);
         if let Some(id) = signs.cluster_id.or(accepted.map(|(_, id)| id)) {
             let cluster = names.add_cluster(&id);
             let is_replaced = names.proven_cluster(it.server, it.connection).is_some_and(|known| known != cluster);
             names.prove_cluster(it.server, it.connection, cluster);
+            attachment.stated = Some(cluster);
             self.ties.add_cluster(cluster, &signs.brokers);
             // A broker that advertises 127.0.0.1 to another host says nothing about the servers of that host.
             let is_meant = |ip: &IpAddr| !ip.is_loopback() || it.server.ip().is_loopback();

@@ -156,12 +156,16 @@ impl Legs {
         let Some(leg) = self.connections.get_mut(&connection) else { return };
         let (digest, ends) = (Digest::of(message), leg.ends);
         let alike = self.alike.entry(digest.head).or_default();
+        let cluster = |ends: Ends, connection: ConnectionId| message.topics.proven_cluster(ends.server, connection.0);
         let is_original = |other: &Request| {
             other.connection != connection
                 && other.digest.may_equal(&digest)
                 && other.ends.may_lead_to(ends)
                 && (time.since(other.time) <= MAX_HOLD || leg.front.is_some_and(|it| it.0 == other.connection))
                 && other.repeats.iter().all(|repeat| repeat.connection != connection)
+                && cluster(other.ends, other.connection)
+                    .zip(cluster(ends, connection))
+                    .is_none_or(|(one, own)| one == own)
         };
         let equal = alike.iter().filter_map(|number| Some((*number, self.requests.get(number)?)));
         let equal: Vec<_> = equal.filter(|(_, other)| is_original(other)).collect();

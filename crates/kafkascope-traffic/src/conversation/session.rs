@@ -264,10 +264,11 @@ impl DynamicReader<'_, '_> {
         self.reassembler
             .finish_earlier(&mut self.streams, |streams, end| streams.sink_mut().sink_mut().shared.now = end);
         self.shared().now = now;
+        let translated = self.reassembler.translated_servers();
         self.reassembler.finish(&mut self.streams);
         self.tls_stage().finish();
         self.shared().release_all(Urgency::Now);
         let Shared { cluster_learner, topics, .. } = self.shared();
-        cluster_learner.finish(topics);
+        cluster_learner.finish(topics, translated);
     }
 }

@@ -1,5 +1,7 @@
 //! `slow-broker`: a broker takes long to answer, although the network is fine.
 
+use std::net::SocketAddr;
+
 use kafkascope_models::model::{Cluster, Delays, Spread};
 
 use crate::prelude::*;
@@ -13,19 +15,19 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
     let servers = || cx.cluster.servers.rows().filter(|(_, server)| server.cluster == cluster.key);
     let (min, all) = (cx.milliseconds(), || servers().map(|(broker, server)| (*broker, &server.delays)));
-    let fastest_produce = all().filter_map(|(_, delays)| percentile(&delays.produce, 95)).min();
-    let fastest_other = all().filter_map(|(_, delays)| percentile(&delays.other, 95)).min();
+    let fastest_produce = fastest_peers(cx, cluster, all().map(|(broker, delays)| (broker, &delays.produce)));
+    let fastest_other = fastest_peers(cx, cluster, all().map(|(broker, delays)| (broker, &delays.other)));
     for (broker, delays) in all() {
         let slow = delays.worst.iter().filter_map(|slow| Some((slow, cx.connections.get(slow.connection)?)));
         let mut slow: Vec<_> =
             slow.filter(|(it, on)| it.delay >= min / 5 && !is_due_to_network(it.delay, on)).collect();
         let Some(&(worst, _)) = slow.first() else { continue };
         let (own, fastest, often) = match worst.response.key {
-            Some(ApiKey::PRODUCE) => (&delays.produce, fastest_produce, 3),
+            Some(ApiKey::PRODUCE) => (&delays.produce, fastest_produce.get(&broker).copied(), 3),
             // Coordinators take a moment for the first requests of each group.
-            _ => (&delays.other, fastest_other, 10),
+            _ => (&delays.other, fastest_other.get(&broker).copied(), 10),
         };
-        let p95 = percentile(own, 95).filter(|own| *own >= min / 5 && Some(own / 10) >= fastest);
+        let p95 = percentile(own, 95).filter(|own| *own >= min / 5 && fastest.is_some_and(|it| own / 10 >= it));
         let median = percentile(own, 50).filter(|median| *median >= min / 5);
         let very_slow = slow.iter().filter(|(slow, _)| slow.delay >= min).count();
         if (p95.or(median).is_none() || slow.len() < often) && very_slow < 3 && worst.delay / 5 < min {
@@ -47,6 +49,27 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         case.with("are_more", very_slow >= Delays::MAX_WORST);
         case.with("is_proxied", slow.iter().any(|(_, connection)| is_generated(connection)));
     }
+}
+
+/// For each broker, the lowest 95th percentile among its peers. Servers without a cluster id may be of several clusters,
+/// so those are only peers if one host uses both.
+fn fastest_peers<'m>(
+    cx: &Context<'_>,
+    cluster: &Cluster,
+    all: impl Iterator<Item = (SocketAddr, &'m Spread)>,
+) -> HashMap<SocketAddr, i64> {
+    let mut fastest: HashMap<_, _> =
+        all.filter_map(|(broker, delays)| Some((broker, percentile(delays, 95)?))).collect();
+    let lacks_id = cx.names.cluster_id(cluster.key).is_none();
+    let paths = || cx.survey.connections().map(|it| (lacks_id.then(|| it.client.ip()), it.broker));
+    let mut by_host = HashMap::<_, i64>::default();
+    for (host, own) in paths().filter_map(|(host, broker)| Some((host, *fastest.get(&broker)?))) {
+        by_host.entry(host).and_modify(|known| *known = own.min(*known)).or_insert(own);
+    }
+    for (broker, peer) in paths().filter_map(|(host, broker)| Some((broker, *by_host.get(&host)?))) {
+        fastest.entry(broker).and_modify(|known| *known = peer.min(*known));
+    }
+    fastest
 }
 
 /// Percentiles of few requests mean little.

@@ -82,11 +82,10 @@ impl Quorum {
 
     fn vote(&mut self, request: &Observation<'_>, coverage: &Coverage) {
         let previous = self.last_vote.replace(Moment::of(request));
-        match previous.and_then(|previous| coverage.between(previous, request, Aspect::Messages)) {
-            Some(pause) => {
-                self.longest_pause = self.longest_pause.filter(|it| it.duration() > pause.duration()).or(Some(pause))
-            }
-            None => (self.campaign, self.longest_pause) = (Tally::default(), None),
+        if let Some(pause) = previous.and_then(|previous| coverage.between(previous, request, Aspect::Messages)) {
+            self.longest_pause = self.longest_pause.filter(|it| it.duration() > pause.duration()).or(Some(pause));
+        } else {
+            (self.campaign, self.longest_pause) = (Tally::default(), None);
         }
         self.campaign.add(request, None);
     }

@@ -47,7 +47,7 @@ impl Roster {
         self.only(|node| node.listeners.iter().any(is_at))
     }
 
-    /// The only node that sends requests from a host , or is advertised on it.
+    /// The only node that sends requests from a host, or is advertised on it.
     pub(super) fn on_host(&self, host: IpAddr) -> Option<i64> {
         let is_advertised =
             |node: &ClusterNode| node.advertised.iter().any(|it| it.ip == Some(host) && it.listed.is_some());

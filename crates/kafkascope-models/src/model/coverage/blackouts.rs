@@ -9,12 +9,14 @@ use kafkascope_base::time::Time;
 
 /// No claim rests on a shorter time.
 const MIN_PAUSE: i64 = 2 * Time::SECOND;
+/// In quiet traffic, one lost packet leaves a shorter pause. That only counts with gaps in two connections.
+const LONG_PAUSE: i64 = 10 * Time::SECOND;
 const MAX_PERIODS: usize = 1 << 12;
 
 #[derive(Debug, Default, Clone)]
 pub(super) struct Blackouts {
-    /// The latest times without any message that no gap has fallen into so far.
-    pauses: VecDeque<(Time, Time)>,
+    /// The latest times without any message that may only have been quiet, and whether a gap has fallen into them.
+    pauses: VecDeque<(Time, Time, bool)>,
     /// The starts of the others, by their ends.
     starts: BTreeMap<Time, Time>,
 }
@@ -27,13 +29,18 @@ impl Blackouts {
             if self.pauses.len() >= MAX_PERIODS {
                 self.pauses.pop_front();
             }
-            self.pauses.push_back((start, end));
+            self.pauses.push_back((start, end, false));
         }
     }
 
     /// Messages are missing between a time and now.
     pub(super) fn gap(&mut self, since: Time) {
-        while let Some((start, end)) = self.pauses.pop_back_if(|(start, _)| *start >= since) {
+        let first = self.pauses.partition_point(|(start, ..)| *start < since);
+        for (start, end, has_gap) in self.pauses.split_off(first) {
+            if !has_gap && end.since(start) < LONG_PAUSE {
+                self.pauses.push_back((start, end, true));
+                continue;
+            }
             self.starts.insert(end, start);
             if self.starts.len() > MAX_PERIODS
                 && let (Some((_, start)), Some(mut next)) = (self.starts.pop_first(), self.starts.first_entry())

@@ -41,6 +41,12 @@ pub(super) struct Ties {
     servers: BTreeMap<SocketAddr, HashSet<Tie>>,
     /// The clusters with an id, and the ports and addresses that they advertise.
     clusters: BTreeMap<ClusterKey, BTreeSet<(u16, Option<IpAddr>)>>,
+    /// How many of them had appeared when each server last served partitions.
+    services: HashMap<SocketAddr, usize>,
+    /// The most brokers that each cluster has listed at once.
+    listed: HashMap<ClusterKey, usize>,
+    /// Pairs of addresses that NAT translates into each other.
+    pub(super) translated: BTreeSet<(SocketAddr, SocketAddr)>,
     size: usize,
     /// The size at the last guess.
     settled: usize,
@@ -56,6 +62,10 @@ impl Ties {
     }
 
     pub(super) fn add_cluster(&mut self, cluster: ClusterKey, brokers: &[(Option<IpAddr>, u16)]) {
+        if !brokers.is_empty() {
+            let listed = self.listed.entry(cluster).or_default();
+            *listed = brokers.len().max(*listed);
+        }
         let known = self.clusters.entry(cluster).or_default();
         for (ip, port) in brokers {
             self.size += usize::from(self.size < MAX_SIZE && known.insert((*port, *ip)));
@@ -71,6 +81,16 @@ impl Ties {
 
     pub(super) fn add_topic(&mut self, server: SocketAddr, topic: TopicId) {
         self.add(server, Tie::Topic(topic));
+    }
+
+    pub(super) fn add_service(&mut self, server: SocketAddr) {
+        if self.servers.contains_key(&server) {
+            self.services.insert(server, self.clusters.len());
+        }
+    }
+
+    pub(super) fn has_list_since_service(&self, server: SocketAddr) -> bool {
+        self.servers.contains_key(&server) && self.services.get(&server).copied().unwrap_or(0) < self.clusters.len()
     }
 
     fn add(&mut self, server: SocketAddr, tie: Tie) {
@@ -104,15 +124,38 @@ impl Ties {
                 }
             }
         }
+        for (server, other) in &self.translated {
+            let candidates = owners.0.get(&Tie::Machine(other.ip())).filter(|it| it.len() == 1);
+            if let Some(&cluster) = candidates.and_then(BTreeSet::first)
+                && open.remove(server)
+            {
+                names.guess_cluster(*server, cluster);
+                owners.add(cluster, self.of(*server, Tie::WEAKEST));
+            }
+        }
         let direct = self.direct_ports();
         for weakness in 0..=Tie::WEAKEST {
+            let placed = self.services.keys().filter(|it| !open.contains(it));
+            let serving = counts(placed.map(|it| (names.known_cluster(*it, u64::MAX), it.port())));
             for family in self.families(&open, weakness) {
                 let ties = family.iter().flat_map(|server| self.of(*server, weakness));
                 let mut candidates: BTreeSet<_> =
                     ties.filter_map(|tie| owners.0.get(&tie)).flatten().copied().collect();
                 let ports = || family.iter().map(SocketAddr::port);
-                if weakness == Tie::WEAKEST || candidates.len() > 1 {
+                // A broker that has stopped isn't listed either, but it serves nothing afterwards.
+                let goes_on =
+                    |cluster: &ClusterKey| family.iter().any(|it| self.services.get(it) > Some(&cluster.0.into()));
+                if weakness == Tie::WEAKEST || candidates.len() > 1 || weakness > 0 && candidates.iter().any(goes_on) {
                     candidates.retain(|cluster| !ports().any(|port| direct.contains(&(*cluster, port))));
+                }
+                // A common host is too little to give a cluster more servers of partitions on a port than it has brokers.
+                if weakness == Tie::WEAKEST {
+                    let own = counts(family.iter().filter(|it| self.services.contains_key(it)).map(SocketAddr::port));
+                    candidates.retain(|cluster| {
+                        let mut totals =
+                            own.iter().map(|(port, count)| count + serving.get(&(*cluster, *port)).unwrap_or(&0));
+                        self.listed.get(cluster).is_none_or(|listed| totals.all(|total| total <= *listed))
+                    });
                 }
                 if candidates.len() > 1 {
                     candidates.retain(|cluster| ports().all(|port| self.advertises_name(*cluster, port)));
@@ -167,6 +210,12 @@ impl Ties {
             .filter(|(cluster, port)| !self.advertises_name(*cluster, *port))
             .collect()
     }
+}
+
+fn counts<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {
+    let mut counts = BTreeMap::new();
+    keys.for_each(|key| *counts.entry(key).or_default() += 1);
+    counts
 }
 
 /// The clusters that have each tie.

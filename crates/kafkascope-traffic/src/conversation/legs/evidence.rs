@@ -44,8 +44,8 @@ impl Rounds {
 
     /// After a contradiction it takes twice as much, because chance gets further tries.
     pub(super) fn prove(self, relation: Relation, is_doubted: bool) -> bool {
-        // A client that writes the same records to two clusters has these, too.
-        let unanswered = if relation <= Relation::Through { self.unanswered } else { 0 };
+        // A client that writes the same records to two clusters has these, too, but gets different answers to lookups.
+        let unanswered = if relation <= Relation::Through || self.lookups >= 2 { self.unanswered } else { 0 };
         let points = u16::from(self.lookups.min(2))
             + u16::from(unanswered)
             + u16::from(self.common)
@@ -53,7 +53,7 @@ impl Rounds {
         let needed = match relation {
             Relation::Known => 1,
             Relation::Through => 2,
-            Relation::Unknown if self.individual == 0 => return false,
+            Relation::Unknown if self.individual == 0 && unanswered == 0 => return false,
             Relation::Local | Relation::Unknown => 5,
         };
         points >= if is_doubted { 2 * needed } else { needed }

@@ -141,6 +141,10 @@ fn pairs_after_a_proxy_protocol_header() {
 
 #[test]
 fn pairs_requests_that_have_no_responses() {
+    assert_eq!(
+        Traffic::new(&UNRELATED).play(METADATA, 0..2, "ABba").play(ACKS_0, 2..30, "AB").forwarded(),
+        [0, 32, 0, 0]
+    );
     assert_eq!(Traffic::new(&BALANCER).play(ACKS_0, 0..30, "AB").forwarded(), [0, 30, 0, 0]);
     assert_eq!(Traffic::new(&LOOPBACK).play(ACKS_0, 0..30, "AB").forwarded(), [0; 4]);
 }

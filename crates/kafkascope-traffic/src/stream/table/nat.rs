@@ -3,6 +3,7 @@
 //! Packets are only compared where a connection appears: SYNs, and the packets after a start without one. From then on,
 //! segments of the copy get the endpoints of the original, where they are retransmissions or fill gaps.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
@@ -18,6 +19,7 @@ const COMPARED_PACKETS: u64 = 1024;
 const REMEMBERED: usize = 14_000;
 /// Maximum number of translations of a connection.
 const MAX_COPIES: usize = 4;
+const MAX_SERVERS: usize = 1 << 12;
 
 /// Source and destination.
 type Endpoints = (SocketAddr, SocketAddr);
@@ -30,6 +32,7 @@ pub(super) struct Nat {
     older: HashMap<Fingerprint, Sighting>,
     /// For each copy, the slot of the original, and its endpoints for segments from [`Endpoint::Low`].
     originals: HashMap<Key, (u32, Endpoints)>,
+    servers: BTreeSet<(SocketAddr, SocketAddr)>,
 }
 
 /// A packet that was compared.
@@ -69,6 +72,11 @@ impl Reassembler {
     /// Compares every packet, for captures from both sides of NAT: one of them may start at any time.
     pub(crate) fn expect_nat(&mut self) {
         self.nat.compare_until = u64::MAX;
+    }
+
+    /// The addresses of servers on both sides of NAT, in both orders.
+    pub(crate) fn translated_servers(&self) -> BTreeSet<(SocketAddr, SocketAddr)> {
+        self.nat.servers.clone()
     }
 
     /// Processes a segment if it is the copy of another connection's. `own` is the slot for its endpoints.
@@ -175,6 +183,11 @@ impl Reassembler {
         }
         let endpoints = oriented((original.source, original.destination), side);
         self.nat.originals.insert(key, (slot, endpoints));
+        let ends = [(copy.source, original.source), (copy.destination, original.destination)];
+        let server = ends.into_iter().min_by_key(|(one, other)| one.port().min(other.port()));
+        if let Some((one, other)) = server.filter(|(one, other)| one != other && self.nat.servers.len() < MAX_SERVERS) {
+            self.nat.servers.extend([(one, other), (other, one)]);
+        }
 
         let Some(redundant) = self.find(key) else { return true };
         let mut undelivered = Vec::new();
