@@ -62,9 +62,12 @@ fn a_filter_for_second_legs_is_no_all_clear() {
 
 #[test]
 fn one_cluster_id_in_the_middle_goes_only_to_its_own_servers() {
-    for (name, expected) in
-        [("kubernetes", vec![]), ("mirror", vec!["10.90.0.1:9092"]), ("relay", vec!["10.82.0.11:9092"])]
-    {
+    for (name, expected) in [
+        ("kubernetes", vec![]),
+        ("controller", vec![]),
+        ("mirror", vec!["10.90.0.1:9092"]),
+        ("relay", vec!["10.82.0.11:9092"]),
+    ] {
         let file = project_path(&format!("tests/data/clusters/{name}-middle.pcap.gz"));
         let text =
             crate::stdout(&["stats", "-q", "--by", "broker,cluster", "--format", "json", file.to_str().unwrap()]);

@@ -133,7 +133,7 @@ impl ClusterLearner {
             let is_replaced = names.proven_cluster(it.server, it.connection).is_some_and(|known| known != cluster);
             names.prove_cluster(it.server, it.connection, cluster);
             attachment.stated = Some(cluster);
-            self.ties.add_cluster(cluster, &signs.brokers);
+            self.ties.add_cluster(cluster, &signs.brokers, key == ApiKey::METADATA);
             // A broker that advertises 127.0.0.1 to another host says nothing about the servers of that host.
             let is_meant = |ip: &IpAddr| !ip.is_loopback() || it.server.ip().is_loopback();
             for broker in signs.brokers.iter().filter_map(|(ip, port)| Some((ip.filter(is_meant)?, *port).into())) {

@@ -61,8 +61,9 @@ impl Ties {
         self.clusters.len() > 1
     }
 
-    pub(super) fn add_cluster(&mut self, cluster: ClusterKey, brokers: &[(Option<IpAddr>, u16)]) {
-        if !brokers.is_empty() {
+    /// Other responses than Metadata name only some nodes, such as the active controller.
+    pub(super) fn add_cluster(&mut self, cluster: ClusterKey, brokers: &[(Option<IpAddr>, u16)], are_all: bool) {
+        if are_all && !brokers.is_empty() {
             let listed = self.listed.entry(cluster).or_default();
             *listed = brokers.len().max(*listed);
         }
@@ -207,7 +208,7 @@ impl Ties {
         brokers
             .filter(|(_, (port, ip))| ip.is_some_and(|ip| self.servers.contains_key(&(ip, *port).into())))
             .map(|(cluster, (port, _))| (cluster, port))
-            .filter(|(cluster, port)| !self.advertises_name(*cluster, *port))
+            .filter(|(cluster, port)| self.listed.contains_key(cluster) && !self.advertises_name(*cluster, *port))
             .collect()
     }
 }
