@@ -77,3 +77,28 @@ fn one_cluster_id_in_the_middle_goes_only_to_its_own_servers() {
         assert_eq!(unknown, expected, "{name}");
     }
 }
+
+/// Runs a command on slices of the load balancer's capture, in which 120 records are written, fetched and committed.
+fn on_parts(filters: [&str; 2], command: &[&str]) -> Value {
+    let (folder, whole) = (tempfile::tempdir().unwrap(), project_path("tests/data/defects/load-balancer.pcap.gz"));
+    for (name, filter) in ["a.pcapng", "b.pcapng"].into_iter().zip(filters) {
+        kafkascope(&["slice", "-f", filter, "-o"]).arg(folder.path().join(name)).arg(&whole).assert().success();
+    }
+    serde_json::from_str(&crate::stdout(
+        &[command, &["-q", "--format", "json", folder.path().to_str().unwrap()]].concat(),
+    ))
+    .unwrap()
+}
+
+#[test]
+fn fetches_after_the_end_of_their_file_are_not_skipped() {
+    let all = on_parts(["broker=:19091 time<+9s", "broker=:19093"], &["describe"]);
+    let readers = all["partitions"].as_array().unwrap().iter().flat_map(|it| it["readers"].as_array().unwrap());
+    assert_eq!(readers.filter_map(|it| it["skipped"].as_u64()).collect::<Vec<_>>(), [0]);
+}
+
+#[test]
+fn a_commit_in_a_shorter_file_gives_no_lag() {
+    let lag = |commits| on_parts(["broker=:19091", commits], &["stats", "--by", "group"])[0]["lag"].as_u64();
+    assert_eq!([lag("connection=7"), lag("connection=7 time<+11s")], [Some(0), None]);
+}

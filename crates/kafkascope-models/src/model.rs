@@ -362,7 +362,8 @@ impl<'p> Follower<'p> {
         }
     }
 
-    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic.
+    /// Adds what was counted under the id of a topic before its name was known to the rest of that topic, and then
+    /// compares how long each partition and its commits were captured.
     pub fn unite_topics(&mut self) {
         let successors = self.models.names.successors();
         if !successors.is_empty() {
@@ -370,6 +371,7 @@ impl<'p> Follower<'p> {
             self.models.ledger.unite(united);
             self.models.cluster.leaders.unite(united);
         }
+        self.models.ledger.expire_commits(&self.models.coverage);
     }
 
     /// Adds the state of a connection. It may come before or after the messages of its time.

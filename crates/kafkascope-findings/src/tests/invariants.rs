@@ -6,7 +6,7 @@ use kafkascope_models::description::Description;
 use kafkascope_models::model::Fate;
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::Decoders;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_testing::{project_path, read, report, thoroughness};
 
 use super::{Link, Scenario, analyze_files};
@@ -158,4 +158,24 @@ fn a_lost_exchange_of_another_client_hides_no_unanswered_request() {
         scenario.wait(3000);
     }
     assert!(said(vec![scenario.capture]).0.contains("unanswered-requests"));
+}
+
+#[test]
+fn legs_are_paired_if_the_file_of_the_second_begins_later() {
+    let mut scenario = Scenario::new();
+    let mut files = vec![std::mem::take(&mut scenario.capture); 2];
+    let legs = [(200, Link("shop", 1, 50)), (50, Link("shop", 2, 1))];
+    for id in 0..40 {
+        for (leg, side) in [(0, Side::Request), (1, Side::Request), (1, Side::Response), (0, Side::Response)] {
+            // Heartbeat v0.
+            let request = [0, 0, 0, 21, 0, 12, 0, 0, 0, 0, 0, id, 0, 1, b'c', 0, 1, b'g', 0, 0, 0, 1, 0, 1, b'm'];
+            let response = [0, 0, 0, 6, 0, 0, 0, id, 0, 0];
+            scenario.host = legs[leg].0;
+            scenario.wait(1);
+            scenario.segment(legs[leg].1, side, 0x18, if side == Side::Request { &request } else { &response });
+            files[leg].extend(scenario.capture.drain(..).filter(|_| leg == 0 || id >= 20));
+        }
+        scenario.wait(3000);
+    }
+    assert_eq!(analyze_files(files, &Decoders::default(), None, |it| it.models().coverage.selected.forwarded), 40);
 }

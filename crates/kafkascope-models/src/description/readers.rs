@@ -131,10 +131,11 @@ pub(super) fn of<'m>(
         let mut reader = Reader { group, committed, ..Reader::default() };
         reader.count(models, &sessions, key.is_err_and(|instance| mixed.contains(&instance)));
         reader.has_gap |= group.is_some() && reader.shares.keys().any(|instance| mixed.contains(instance));
+        reader.has_gap |= reader.may_have_fetched_unwatched(models, &sessions);
         reader.began = reader.origin(models, place, &sessions);
         let partition = models.ledger.get(place);
         let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
-        reader.lag = committed.and_then(|committed| partition?.lag(committed.offset)).map(i64::unsigned_abs);
+        reader.lag = committed.and_then(|committed| models.ledger.lag(place, committed)).map(i64::unsigned_abs);
         reader.backlog = latest.and_then(|session| session.reading.backlog());
         reader.skipped = reader.skipped(&sessions, partition.and_then(crate::model::Partition::end), has_strangers);
         for (instance, share) in &reader.shares {
@@ -215,6 +216,23 @@ impl Reader<'_> {
         self.is_approximate = all.is_approximate;
     }
 
+    /// Whether its commits were captured at times at which its fetches weren't, as in files of different lengths.
+    fn may_have_fetched_unwatched(&self, models: &Models, sessions: &[SessionReading<'_>]) -> bool {
+        let Some(Committed { first: Some((_, first, _)), last: Some((last, _)), .. }) = self.committed else {
+            return false;
+        };
+        sessions.iter().filter_map(|it| Some((it, models.connections.get(it.connection)?))).any(
+            |(session, connection)| {
+                let has_resumed = session
+                    .reading
+                    .start
+                    .is_some_and(|(asked, fetch)| self.resumed(fetch).is_some_and(|it| it < asked));
+                let begins_late = has_resumed && !connection.has_start() && connection.opened() > first.time;
+                begins_late || models.coverage.packets(connection).end() < *last
+            },
+        )
+    }
+
     fn origin(&self, models: &Models, place: Place, sessions: &[SessionReading<'_>]) -> Option<(Origin, u64)> {
         let (session, (offset, request)) =
             sessions.iter().filter_map(|it| Some((it, it.reading.start?))).min_by_key(|(_, (_, it))| it.message)?;
@@ -223,7 +241,9 @@ impl Reader<'_> {
             .positions
             .all
             .get(&(session.peers.instance, place))
-            .is_some_and(|it| it.first_start.is_some());
+            .and_then(|it| it.first_start.as_ref())
+            // Another group may have the same client id.
+            .is_some_and(|it| it.group.zip(self.group).is_none_or(|(one, own)| one == own));
         let origin = if is_reset {
             Origin::Reset
         } else {

@@ -6,6 +6,7 @@
 mod blackouts;
 mod watched;
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
@@ -100,6 +101,11 @@ impl Coverage {
 
     pub fn use_spans(&mut self, spans: Arc<Spans>) {
         self.spans = spans;
+    }
+
+    /// The end of the files that have a connection, if others go on.
+    pub(super) fn early_end(&self, [client, server]: [SocketAddr; 2]) -> Option<Time> {
+        self.spans.early_end(client, server)
     }
 
     /// For a follower that starts with these connections.

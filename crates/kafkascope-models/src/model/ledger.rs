@@ -128,6 +128,8 @@ pub struct Partition {
     pub last_stable_offset: Option<i64>,
     /// The offset after the last record that a broker has acknowledged.
     acknowledged: Option<i64>,
+    /// When a broker last reported its end.
+    reported: Time,
     /// From producing to fetching, for each record of which both was captured.
     pub end_to_end: Spread,
     /// Batches with their offsets, in order.
@@ -157,6 +159,7 @@ impl Partition {
     /// Adds what was seen of the partition under another name.
     fn absorb(&mut self, later: &Self) {
         self.is_used |= later.is_used;
+        self.reported = self.reported.max(later.reported);
         self.volume.absorb(&later.volume);
         self.broker = later.broker.or(self.broker);
         self.high_watermark = self.high_watermark.max(later.high_watermark);
@@ -212,9 +215,24 @@ impl Ledger {
 
     /// The lag of each group in each partition for which it has committed an offset.
     pub fn lags(&self) -> impl Iterator<Item = (Symbol, Place, Option<i64>)> {
-        let lag = |place, offset| self.get(place)?.lag(offset);
         let commits = self.commits.all.rows().filter(|(_, commit)| commit.is_selected);
-        commits.map(move |((group, place), commit)| (*group, *place, lag(*place, commit.offset)))
+        commits.map(move |((group, place), commit)| (*group, *place, self.lag(*place, commit)))
+    }
+
+    /// The offsets after a committed one, if they are known.
+    pub fn lag(&self, place: Place, committed: &Committed) -> Option<i64> {
+        self.get(place).filter(|_| !committed.is_outdated)?.lag(committed.offset)
+    }
+
+    /// Finds the commits whose files end before those of their partitions.
+    pub(super) fn expire_commits(&mut self, coverage: &Coverage) {
+        /// The default of `auto.commit.interval.ms`. Any lag is about that old, and files never end at the same instant.
+        const TOLERANCE: i64 = 5 * Time::SECOND;
+        for ((_, place), committed) in self.commits.all.rows_mut() {
+            let end = committed.last.and_then(|(_, ends)| coverage.early_end(ends));
+            committed.is_outdated =
+                end.zip(self.partitions.get(place)).is_some_and(|(end, it)| it.reported.since(end) > TOLERANCE);
+        }
     }
 
     /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
@@ -436,7 +454,7 @@ impl Ledger {
         for (row, place) in request.partitions() {
             let (Some((_, base)), Some(carried)) = (base(place), row.carried()) else { continue };
             let Some(partition) = self.partitions.entry(place) else { continue };
-            partition.broker = Some(response.broker);
+            (partition.broker, partition.reported) = (Some(response.broker), response.time);
             partition.acknowledged =
                 partition.acknowledged.max(Some(base.saturating_add_unsigned(carried.all.records)));
             for batch in followed(row, needs) {
@@ -470,7 +488,7 @@ impl Ledger {
                 continue;
             };
             let offset = |field| row.int(field).filter(|offset| *offset >= 0);
-            partition.broker = Some(response.broker);
+            (partition.broker, partition.reported) = (Some(response.broker), response.time);
             partition.high_watermark = offset(Field::HighWatermark).or(partition.high_watermark);
             partition.last_stable_offset = offset(Field::LastStableOffset).or(partition.last_stable_offset);
             if let Some(start @ 1..) = offset(Field::LogStartOffset) {
@@ -522,6 +540,7 @@ impl Ledger {
                 let known =
                     if is_read_committed { &mut partition.last_stable_offset } else { &mut partition.high_watermark };
                 *known = Some(offset.int());
+                partition.reported = response.time;
             }
         }
     }

@@ -338,7 +338,9 @@ fn agree(name: &str, one: &str, other: &str) -> bool {
         let [one, other] = [one, other].map(|list| Address::parse_list(list).unwrap_or_default());
         one.iter().any(|broker| other.iter().any(|it| it.is_same(broker)))
     };
-    one == other.trim() || (name == BOOTSTRAP && is_shared())
+    one == other.trim()
+        || (name == PROTOCOL && one.eq_ignore_ascii_case(other.trim()))
+        || (name == BOOTSTRAP && is_shared())
 }
 
 /// Whether it is `security.protocol` with a prefix or spelling that isn't known.

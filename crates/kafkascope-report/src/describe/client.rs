@@ -130,6 +130,8 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     ]);
     let records = client.fetched.unwrap_or(consumer.pace.data.records);
     let volume = format!("{what}: {} in {}", amount(records, "record"), duration(client.duration()));
+    // Each group has a lag of its own.
+    read.lag.take_if(|_| client.groups.len() > 1);
     let is_lagging = read.backlog > records || read.lag > Some(records.max(100));
     let parts = [Some(volume), batching(&consumer.pace.data, "fetch"), Some(read.lag_text())];
     section.add("reads", if is_lagging { Weight::Unusual } else { Weight::Work }, joined(parts));

@@ -31,7 +31,7 @@ impl Tables<'_, '_> {
         }
         let row = |member: &Membership| {
             let places = partitions.remove(&(member.group, member.member)).or(member.assigned.map(|_| Vec::new()));
-            let lag = |place: &Place| ledger.get(*place)?.lag(ledger.commits.all.get(&(member.group, *place))?.offset);
+            let lag = |place: &Place| ledger.lag(*place, ledger.commits.all.get(&(member.group, *place))?);
             let lags = places.iter().flatten().map(lag);
             let unknown = lags.clone().filter(Option::is_none).count() as u64;
             let source = Cell::text(if member.assigned.is_some() { "assignment" } else { "commits" });

@@ -308,6 +308,15 @@ impl Legs {
         message.layout.marks = message.layout.marks.with(Marks::FORWARDED, is_forwarded).with_proxy_time(time);
     }
 
+    /// Compares all connections again: a further capture may have their other legs.
+    #[cold]
+    pub(super) fn begin_capture(&mut self) {
+        self.start = None;
+        for left in self.connections.values_mut().filter_map(|leg| leg.attention.as_mut()) {
+            *left = ATTENTION;
+        }
+    }
+
     /// Notes that no more messages of a connection follow.
     pub(super) fn close(&mut self, connection: ConnectionId) {
         if let Some(leg) = self.connections.get_mut(&connection) {

@@ -238,7 +238,9 @@ impl DynamicReader<'_, '_> {
         if !packet.secrets.is_empty() {
             self.learn(packet.secrets);
         }
-        self.reassembler.spans().packet(packet.place.capture, packet.time);
+        if self.reassembler.spans().packet(packet.place.capture, packet.time) {
+            self.shared().order.legs.begin_capture();
+        }
         let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {

@@ -48,12 +48,15 @@ impl Spans {
         *self.files.get(usize::from(capture))?
     }
 
+    /// Returns whether it is the first one of its capture.
     #[inline]
-    pub(crate) fn packet(&mut self, capture: u16, time: Time) {
-        match self.files.get_mut(usize::from(capture)) {
-            Some(Some((_, last))) => *last = time.max(*last),
-            _ => self.begin(capture.into(), time),
-        }
+    pub(crate) fn packet(&mut self, capture: u16, time: Time) -> bool {
+        let Some(Some((_, last))) = self.files.get_mut(usize::from(capture)) else {
+            self.begin(capture.into(), time);
+            return true;
+        };
+        *last = time.max(*last);
+        false
     }
 
     #[cold]

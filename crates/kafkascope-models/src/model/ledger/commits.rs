@@ -1,8 +1,11 @@
 //! The offsets that groups commit.
 
+use std::net::SocketAddr;
+
 use foldhash::HashSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
@@ -35,6 +38,10 @@ pub struct Committed {
     pub passed: Ranges,
     /// The latest clients that have committed.
     pub committers: Vec<Committer>,
+    /// The time of the last offset, and the ends of its connection.
+    pub last: Option<(Time, [SocketAddr; 2])>,
+    /// The partition was captured for longer than these commits, so the offset says nothing about the lag.
+    pub(super) is_outdated: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -59,6 +66,7 @@ struct Commit {
     is_member: bool,
     peers: Peers,
     message: Reference,
+    client_port: u16,
 }
 
 /// Offsets that wait for the end of one transaction.
@@ -110,13 +118,14 @@ impl Commits {
     }
 
     fn add(&mut self, key: (Symbol, Place), commit: Commit, select: &mut impl FnMut(Place)) {
-        let Commit { offset, is_selected, is_member, peers, message } = commit;
+        let Commit { offset, is_selected, is_member, peers, message, client_port } = commit;
         if is_selected {
             select(key.1);
         }
         let known = self.all.row(key).1;
         let step = known.first.map_or(offset, |_| known.offset)..offset;
         (known.offset, known.is_selected) = (offset, known.is_selected || is_selected);
+        known.last = Some((message.time, [(peers.instance.host, client_port).into(), peers.broker]));
         known.first.get_or_insert((offset, message, peers.instance));
         if message.key == Some(ApiKey::OFFSET_FETCH) {
             return;
@@ -145,6 +154,7 @@ impl Committed {
     pub(super) fn absorb(&mut self, other: Self) {
         self.offset = self.offset.max(other.offset);
         self.is_selected |= other.is_selected;
+        self.last = self.last.max(other.last);
         self.passed.absorb(&other.passed);
         self.committers.extend(other.committers);
     }
@@ -161,6 +171,7 @@ fn offsets(message: &Observation<'_>, group: Option<Symbol>) -> impl Iterator<It
                 is_member,
                 peers,
                 message: message.reference(),
+                client_port: message.client.port(),
             };
             Some(((row.name(Field::Group).or(group)?, row.place()?), commit))
         },
