@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_models::model::{Subject, Tally};
 use kafkascope_models::observation::{Client, Symbol};
 
-use crate::info::{Info, Severity};
+use crate::info::{Inference, Info, Severity};
 
 /// The cases of one rule.
 #[derive(Debug)]
@@ -25,8 +25,12 @@ pub(crate) struct Case {
     pub severity: Severity,
     /// As a note, it is shown in full if nothing is worse. The page has the default.
     pub is_prominent: bool,
-    /// Latest possible start of the problem. `None` if an earlier event can't explain it.
-    pub onset: Option<Time>,
+    /// Bounds of the problem's start that its tally doesn't show.
+    earliest: Option<Time>,
+    latest: Option<Time>,
+    /// A cause on the page that doesn't fit this case.
+    pub ruled_out: Option<&'static str>,
+    pub inference: Option<&'static Inference>,
     pub count: u64,
     pub figures: Vec<(&'static str, Figure)>,
     pub variant: Cow<'static, str>,
@@ -60,7 +64,10 @@ impl Cases {
             tally: tally.clone(),
             severity: self.info.severity,
             is_prominent: self.info.is_prominent,
-            onset: None,
+            earliest: None,
+            latest: None,
+            ruled_out: None,
+            inference: None,
             count: tally.count,
             figures: Vec::new(),
             variant: Cow::Borrowed(""),
@@ -126,6 +133,32 @@ impl Case {
 
     pub(crate) fn variant_if(&mut self, applies: bool, name: &'static str) -> &mut Self {
         if applies { self.variant(name) } else { self }
+    }
+
+    /// Adds the inference with this name on the page, unless the capture contradicts it. The first one that stands counts.
+    pub(crate) fn infer(&mut self, name: &str, is_contradicted: bool) -> &mut Self {
+        let inference = self.info.inferences.iter().find(|inference| inference.name == name);
+        debug_assert!(inference.is_some(), "the page of {} has no inference {name}", self.info.name);
+        self.inference = self.inference.or(inference.filter(|_| !is_contradicted));
+        self
+    }
+
+    /// Says that the problem may be older than its first citation, so that it can be the cause of what came since.
+    pub(crate) fn may_begin_at(&mut self, time: impl Into<Option<Time>>) -> &mut Self {
+        self.earliest = self.earliest.into_iter().chain(time.into()).min();
+        self
+    }
+
+    /// Says that the first citations may be from before the problem, so that what came until then can be its cause.
+    pub(crate) fn may_begin_as_late_as(&mut self, time: impl Into<Option<Time>>) -> &mut Self {
+        self.latest = self.latest.max(time.into());
+        self
+    }
+
+    /// The earliest and the latest time at which the problem may have begun.
+    pub(crate) fn onset(&self) -> Option<(Time, Time)> {
+        let times = || [self.earliest, self.tally.first(), self.latest].into_iter().flatten();
+        times().min().zip(times().max())
     }
 
     /// Replaces the severity on the page.

@@ -11,9 +11,10 @@ use kafkascope_protocol::dissect::ClusterKey;
 use crate::case::Case;
 use crate::info::{Link, Severity};
 
-/// Consequences may show this much earlier than their cause does, or later.
-const BEFORE: i64 = 5 * Time::SECOND;
-const AFTER: i64 = 120 * Time::SECOND;
+/// Cause and consequence can be two steps of one attempt, such as a connection and the refusal of its login.
+const ATTEMPT: i64 = Time::SECOND;
+/// After a cause has ended, its consequences show within a timeout. Of the defaults, that of a session is the longest.
+const TIMEOUT: i64 = 45 * Time::SECOND;
 /// Further cases of a rule with the same subject aren't considered as causes, so that the work stays linear.
 const MAX_CAUSES: usize = 256;
 
@@ -50,7 +51,8 @@ pub(crate) fn link(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>
         let earlier = found.clone();
         let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
         for ((case, own), cause) in cases.iter().zip(&clusters).zip(&mut found).filter(|(_, cause)| cause.is_none()) {
-            let mut possible = case.info.causes.iter().filter(|(_, link)| (*link == Link::Member) == replaces);
+            let possible = case.info.causes.iter().filter(|(name, _)| case.ruled_out != Some(name));
+            let mut possible = possible.filter(|(_, link)| (*link == Link::Member) == replaces);
             *cause = possible.find_map(|(name, link)| {
                 let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
                 let candidates = candidates.copied().take(MAX_CAUSES).filter(is_reported);
@@ -74,7 +76,7 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
     match link {
         Link::Client | Link::Path => hosts.collect(),
         Link::Broker => brokers.collect(),
-        Link::HostOrBroker | Link::Aftermath => brokers.chain(hosts).collect(),
+        Link::HostOrBroker => brokers.chain(hosts).collect(),
         Link::Topic => case.topics.iter().chain(&case.subject.topic).map(|topic| Key::Topic(*topic)).collect(),
         Link::Member => case.members.iter().filter_map(|it| Some(Key::Member(case.subject.group?, *it))).collect(),
     }
@@ -82,14 +84,9 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
 
 /// The first candidate that concerns a case, if they account for at least half of its messages together.
 fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize, &'c Case)>) -> Option<usize> {
-    let mut candidates = candidates.filter(|(_, cause)| match link {
+    let mut candidates = candidates.filter(|(_, cause)| precedes(cause, case)).filter(|(_, cause)| match link {
         Link::Member => cause.severity == Severity::Error,
-        Link::Aftermath if case.onset.is_none() || case.onset < cause.tally.first() => false,
-        _ => {
-            is_near(cause, case)
-                && may_be(cause.subject.topic, case.subject.topic)
-                && may_be(cause.subject.group, case.subject.group)
-        }
+        _ => may_be(cause.subject.topic, case.subject.topic) && may_be(cause.subject.group, case.subject.group),
     });
     if matches!(link, Link::Topic | Link::Member) {
         return candidates.next().map(|(position, _)| position);
@@ -115,7 +112,7 @@ fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> 
     match link {
         Link::Path => is_client && is_broker,
         Link::Broker => is_broker,
-        Link::HostOrBroker | Link::Aftermath => is_host || is_broker,
+        Link::HostOrBroker => is_host || is_broker,
         Link::Client | Link::Topic | Link::Member => is_client,
     }
 }
@@ -124,7 +121,8 @@ fn may_be<T: PartialEq>(one: Option<T>, other: Option<T>) -> bool {
     one.zip(other).is_none_or(|(one, other)| one == other)
 }
 
-fn is_near(cause: &Case, consequence: &Case) -> bool {
-    let times = cause.tally.times.zip(consequence.tally.times);
-    times.is_none_or(|((start, end), (first, last))| start.since(last) <= BEFORE && first.since(end) <= AFTER)
+/// Whether a cause began first, and hadn't long ended when the consequence began.
+fn precedes(cause: &Case, consequence: &Case) -> bool {
+    let Some(((start, _), (earliest, latest))) = cause.onset().zip(consequence.onset()) else { return false };
+    start.since(latest) <= ATTEMPT && earliest.since(cause.tally.last().unwrap_or(start)) <= TIMEOUT
 }

@@ -10,7 +10,7 @@ use kafkascope_traffic::stream::Mark;
 use crate::case::{Case, Duration, Figure};
 use crate::context::Context;
 use crate::folding::{Family, filter, pattern};
-use crate::info::{Area, Info, Severity};
+use crate::info::{Area, Basis, Info, Severity};
 use crate::onset::Precursor;
 use crate::{advice, template};
 
@@ -21,11 +21,12 @@ pub struct Finding {
     pub severity: Severity,
     /// One sentence with the figures of this case. Escaped.
     pub summary: String,
+    pub basis: Basis,
     /// What to do in this case, as sentences.
     pub advice: Vec<String>,
     /// The advice has Java's names of settings, because the client's library isn't known.
     pub assumes_java: bool,
-    /// The name of the finding that this one follows from.
+    /// The name of the finding that this one probably follows from.
     pub caused_by: Option<&'static str>,
     /// The client that it is about, if it is a single one. Escaped.
     pub client: Option<String>,
@@ -100,6 +101,7 @@ impl Finding {
         let named_family = family.filter(|_| !has_one_name);
         let signs = if case.signs.is_empty() { &[&*case.conditions] } else { case.signs };
         let mut summary = fill(info.summary(&case.variant));
+        summary.extend(case.inference.map(|it| format!("; {}, since {}", fill(&it.claim), fill(&it.from))));
         if let Some((family, host)) = family.zip(case.subject.host).filter(|_| !others.is_empty()) {
             let count = others.len() + 1;
             summary = match family {
@@ -136,7 +138,8 @@ impl Finding {
             all().flat_map(|case| &case.listed.items).map(String::as_str).collect();
         let list = Vec::from_iter(listed).join(case.listed.separator) + case.listed.end;
         let is_broker = case.tally.common(|it| Some(cx.description.clients.get(&it.instance)?.is_broker)) == Some(true);
-        let advice = info.advice(&case.variant);
+        let advice = case.inference.map(|it| it.name).filter(|name| info.has_advice(name));
+        let advice = info.advice(advice.unwrap_or(&case.variant));
         let first_step = (!info.first_step.is_empty()).then(|| fill(&info.first_step));
         let identity = |case: &Case| Identity {
             filters: signs
@@ -151,10 +154,11 @@ impl Finding {
             info,
             severity: case.severity,
             summary,
-            advice: match caused_by {
-                Some(rule) => vec![format!("This follows from {rule}.")],
-                None if is_broker && advice.settings().next().is_some() => advice.for_brokers(),
-                None => first_step.into_iter().chain(advice.sentences(library.unwrap_or(Library::Java))).collect(),
+            basis: if case.inference.is_some() { Basis::Inferred } else { Basis::Observed },
+            advice: if is_broker && advice.settings().next().is_some() {
+                advice.for_brokers()
+            } else {
+                first_step.into_iter().chain(advice.sentences(library.unwrap_or(Library::Java))).collect()
             },
             assumes_java: library.is_none() && !is_broker && advice.settings().next().is_some(),
             caused_by,

@@ -62,7 +62,8 @@ pub(crate) fn fold<'c>(
     for (position, case, cause) in cases {
         // Replicas read different partitions of a topic.
         let subjects = (case.subject.without_client(), Subject { partition: None, ..case.also });
-        let problem = (case.info.name, &case.variant, &case.conditions, subjects, cause);
+        let wording = (&case.variant, case.inference.map(|inference| inference.name));
+        let problem = (case.info.name, wording, &case.conditions, subjects, cause);
         // Several cases of one instance differ in something else, such as the reason of a failure.
         let repeat = repeats.entry((problem, case.subject)).or_default();
         *repeat += 1;

@@ -79,8 +79,6 @@ pub(crate) enum Link {
     Broker,
     Path,
     HostOrBroker,
-    /// Like `HostOrBroker`, but the cause must start no later than the consequence's onset.
-    Aftermath,
     Topic,
     /// A client in a group. The cause must be an error, and is reported instead of the consequence.
     Member,
@@ -93,7 +91,6 @@ impl Link {
             "broker" => Self::Broker,
             "client and broker" => Self::Path,
             "host or broker" => Self::HostOrBroker,
-            "host or broker; if it began first" => Self::Aftermath,
             "topic" => Self::Topic,
             "member; replaces this finding" => Self::Member,
             _ => return None,
@@ -122,6 +119,7 @@ pub struct Info {
     pub(crate) is_symptom: bool,
     /// Templates by variant. The general one has an empty name.
     pub(crate) summaries: Vec<(&'static str, String)>,
+    pub inferences: Vec<Inference>,
     pub(crate) advice: Vec<(&'static str, Advice)>,
     /// The name of a rule whose variants of advice also apply, or empty.
     pub(crate) more_advice: &'static str,
@@ -129,6 +127,35 @@ pub struct Info {
     pub(crate) first_step: String,
     /// The names of its possible causes, the likeliest first.
     pub(crate) causes: Vec<(&'static str, Link)>,
+}
+
+/// What may explain an observation, but isn't in the packets.
+#[derive(Debug, Default)]
+pub struct Inference {
+    pub name: &'static str,
+    /// Templates of two clauses: what is probably so, and the observation that suggests it.
+    pub(crate) claim: String,
+    pub(crate) from: String,
+    /// What would contradict it. The rule has to look for that.
+    pub unless: String,
+}
+
+/// What a finding rests on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// The capture shows all that it says.
+    Observed,
+    /// It ends with an [`Inference`].
+    Inferred,
+}
+
+impl Basis {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Observed => "observed",
+            Self::Inferred => "inferred",
+        }
+    }
 }
 
 /// A number that decides whether something is reported.
@@ -154,6 +181,7 @@ impl Info {
             is_prominent: false,
             is_symptom: false,
             summaries: Vec::new(),
+            inferences: Vec::new(),
             advice: Vec::new(),
             more_advice: "",
             first_step: String::new(),
@@ -169,6 +197,10 @@ impl Info {
     pub(crate) fn advice(&self, name: &str) -> &Advice {
         static NONE: Advice = Advice(Vec::new());
         variant(&self.advice, name).unwrap_or(&NONE)
+    }
+
+    pub(crate) fn has_advice(&self, name: &str) -> bool {
+        self.advice.iter().any(|(names, _)| names.split(", ").any(|own| own == name))
     }
 
     pub(crate) fn summary(&self, name: &str) -> &str {

@@ -26,7 +26,7 @@ mod thresholds;
 pub use self::advice::{Advice, default, setting};
 pub use self::check::{Checked, check};
 pub use self::finding::{Finding, Identity};
-pub use self::info::{Area, Info, Severity};
+pub use self::info::{Area, Basis, Inference, Info, Severity};
 pub use self::onset::Precursor;
 pub use self::rules::{Unexamined, infos};
 pub use self::thresholds::Thresholds;

@@ -1,7 +1,7 @@
 //! Reads the Markdown page of a rule. `rules/README.md` describes its sections.
 
 use crate::advice::Advice;
-use crate::info::{Area, Info, Link, Severity, Threshold};
+use crate::info::{Area, Inference, Info, Link, Severity, Threshold};
 
 /// What isn't understood is left out, and returned for the tests.
 pub(crate) fn parse(page: &'static str, area: Area) -> (Info, Vec<&'static str>) {
@@ -32,6 +32,18 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
         },
         "Why it matters" => continue_text(&mut info.why, line),
         "Summary" => continue_text(entry(&mut info.summaries, variant)?, line),
+        "Inference" => {
+            if info.inferences.last().is_none_or(|last| last.name != variant) {
+                info.inferences.push(Inference { name: variant, ..Inference::default() });
+            }
+            let Inference { claim, from, unless, .. } = info.inferences.last_mut()?;
+            match line.split_once(": ") {
+                Some(("- Claim", text)) => continue_text(claim, text),
+                Some(("- From", text)) => continue_text(from, text),
+                Some(("- Unless", text)) => continue_text(unless, text),
+                _ => continue_text([unless, from, claim].into_iter().find(|item| !item.is_empty())?, line),
+            }
+        }
         "First step" => continue_text(&mut info.first_step, line),
         "Advice" => {
             let Advice(sentences) = entry(&mut info.advice, variant)?;

@@ -7,6 +7,7 @@ mod formats;
 mod json;
 mod ledger;
 mod live;
+mod pace;
 mod scope;
 pub(crate) mod settings;
 

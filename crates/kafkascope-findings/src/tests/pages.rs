@@ -21,6 +21,11 @@ fn path(info: &Info) -> String {
     format!("{RULES}/{}/{}", info.area.name(), info.name.replace('-', "_"))
 }
 
+fn is_hedged(template: &str) -> bool {
+    let mut words = template.split(|it: char| !it.is_alphabetic() && it != '_');
+    words.any(|word| ["probably", "may", "might", "perhaps", "likely", "suggests", "seems"].contains(&word))
+}
+
 #[test]
 fn pages_are_complete() {
     for (area, text, _) in SOURCES {
@@ -28,12 +33,18 @@ fn pages_are_complete() {
         assert!(ignored.is_empty() && text.contains("- Severity: "), "{}: {ignored:?}", info.name);
         assert!(!info.why.is_empty() && info.source.starts_with("https://"), "{}", info.name);
         assert_eq!((info.summaries[0].0, info.advice[0].0), ("", ""), "{}", info.name);
-        for (_, template) in &info.summaries {
+        for it in &info.inferences {
+            assert!(is_hedged(&it.claim) && !is_hedged(&it.from), "{}: {it:?}", info.name);
+            assert!(!it.from.is_empty() && !it.unless.is_empty(), "{}: {it:?}", info.name);
+        }
+        let inferences = info.inferences.iter().flat_map(|it| [&it.claim, &it.from]);
+        for template in info.summaries.iter().map(|it| &it.1).chain(inferences) {
             let count = |character| template.matches(character).count();
             assert_eq!([count('['), count('{')], [count(']'), count('}')], "{template}");
         }
         let source = fs::read_to_string(project_path(&format!("{}.rs", path(&info)))).unwrap();
         let variants = info.summaries.iter().map(|it| it.0).chain(info.advice.iter().map(|it| it.0));
+        let variants = variants.chain(info.inferences.iter().map(|it| it.name));
         // The others are names of errors.
         for variant in variants.flat_map(|names| names.split(", ")).filter(|it| it.starts_with(char::is_lowercase)) {
             assert!(source.contains(&format!("\"{variant}\"")), "{} never chooses {variant}", info.name);

@@ -26,7 +26,7 @@ fn object(finding: &Finding) -> String {
     format!(
         concat!(
             r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
-            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{}{}{}{}}}"#
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{},"basis":{}{}{}{}}}"#
         ),
         text(info.name),
         text(finding.severity.name()),
@@ -37,6 +37,7 @@ fn object(finding: &Finding) -> String {
         finding.count,
         evidence.join(","),
         Value::from(finding.caused_by),
+        text(finding.basis.name()),
         finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default(),
         if let count @ 2.. = finding.cases.len() { format!(r#","instances":{count}"#) } else { String::new() },
         precursors(finding)

@@ -10,7 +10,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let burst = errors.bursts.longest();
         if burst.count >= cx.threshold("count") && (is_final(cx, *code, errors) || burst.duration() >= cx.seconds()) {
             // An outage only explains errors that can end with it.
-            add(cx, cases, *key, errors, burst).onset = burst.first().filter(|_| is_retriable(cx, *code));
+            add(cx, cases, *key, errors, burst).ruled_out = (!is_retriable(cx, *code)).then_some("broker-outage");
         }
     }
 }

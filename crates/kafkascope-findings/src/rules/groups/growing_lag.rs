@@ -27,7 +27,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if to.abs_diff(from) >= cx.threshold("records") {
             let case = cases.add(subject, &tally).filter(filter).signs(&[FETCHES, COMMITS]);
             // Growth starts in the trend's first interval, which is at most a quarter of its duration.
-            case.onset = tally.first().map(|first| first.after(duration / 4));
+            case.may_begin_as_late_as(tally.first().map(|first| first.after(duration / 4)));
             case.rank(0).with("partitions", partitions);
             case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
         }
