@@ -56,7 +56,8 @@ fn evidence_cites_packets() {
 fn consequences_have_no_advice_of_their_own() {
     let text = stdout(&["check", "-q", &path("plain-to-sasl-kafkajs-client")]);
     assert!(
-        text.starts_with("error: ") && text.contains("\n  as a result of sasl-mismatch: shop-js got no response"),
+        text.starts_with("error: ")
+            && text.contains("\n  probably as a result of sasl-mismatch: shop-js got no response"),
         "{text}"
     );
     assert!(!text.contains("request.timeout.ms") && !text.contains("warning:"), "{text}");

@@ -8,7 +8,7 @@ use foldhash::{HashMap, HashSet};
 use indexmap::map::Entry;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_base::sort::ColdSort;
-use kafkascope_models::description::{Description, story};
+use kafkascope_models::description::{Description, failures, story};
 use kafkascope_models::model::{Connection, Peers};
 use kafkascope_models::survey::{Survey, is_generated};
 
@@ -44,6 +44,7 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
     let cx = &Context {
         survey,
         description: &Description::new(survey),
+        failures: &failures(survey.models, analysis.catalog()),
         catalog: analysis.catalog(),
         rule: "",
         thresholds: &|rule, name| thresholds.get(rule, name),

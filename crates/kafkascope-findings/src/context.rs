@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Deref;
 
 use kafkascope_base::time::Time;
-use kafkascope_models::description::{Description, Limit, Profile, Reader, Role, Written, percent};
+use kafkascope_models::description::{Description, Failure, Limit, Profile, Reader, Role, Written, percent};
 use kafkascope_models::model::{Library, Mishaps, Models, Subject, Tally};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_models::survey::Survey;
@@ -20,6 +20,7 @@ use crate::prelude::Ordered;
 pub(crate) struct Context<'a> {
     pub survey: &'a Survey<'a>,
     pub description: &'a Description<'a>,
+    pub failures: &'a [Failure<'a>],
     pub catalog: &'a Catalog,
     pub rule: &'static str,
     /// By the names of a rule and its threshold.

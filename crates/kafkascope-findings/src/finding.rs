@@ -98,7 +98,8 @@ impl Finding {
         let filter_of = |family: Option<Family<'_>>, conditions: &str| {
             family.map_or_else(|| filter(case.subject, conditions, names), |it| it.filter(case, conditions, names))
         };
-        let named_family = family.filter(|_| !has_one_name);
+        let has_one_id = others.iter().all(|other| other.subject.transaction == case.subject.transaction);
+        let named_family = family.filter(|_| !has_one_name || !has_one_id);
         let signs = if case.signs.is_empty() { &[&*case.conditions] } else { case.signs };
         let mut summary = fill(info.summary(&case.variant));
         summary.extend(case.inference.map(|it| format!("; {}, since {}", fill(&it.claim), fill(&it.from))));
@@ -106,6 +107,9 @@ impl Finding {
             let count = others.len() + 1;
             summary = match family {
                 Family::Hosts => format!("{summary} (one of {count} hosts with this problem)"),
+                Family::Transactions(stem) if !has_one_id => {
+                    format!("{summary} (one of {count} transactional ids named {} with this problem)", pattern(stem))
+                }
                 Family::Numbered(stem) if !has_one_name => {
                     format!("{summary} (one of {count} clients named {} with this problem)", pattern(stem))
                 }

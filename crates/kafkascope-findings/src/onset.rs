@@ -66,7 +66,7 @@ fn distance(change: &Folded<'_>, case: &Case, names: &Symbols) -> Option<u8> {
         EventType::Error | EventType::Dns | EventType::Icmp | EventType::Disconnected | EventType::Unreachable => {
             case.tally.peers.iter().any(is_own).then_some(1)
         }
-        EventType::TopicCreated => None,
+        EventType::TopicCreated | EventType::Refused => None,
         _ if subject.client.is_some()
             && let Some(name) = topic.or(case.subject.group).or(case.subject.transaction) =>
         {

@@ -4,6 +4,7 @@ mod cluster;
 mod clusters;
 mod consumers;
 mod damage;
+mod endings;
 mod examples;
 mod instances;
 mod invariants;

@@ -51,7 +51,7 @@ pub use self::producers::*;
 pub use self::ranges::Ranges;
 pub use self::sample::Sample;
 pub use self::spread::Spread;
-pub use self::subject::{Path, Subject, without_number};
+pub use self::subject::{Path, Subject, before_numbers, without_number};
 pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
 pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};

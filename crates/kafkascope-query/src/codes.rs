@@ -12,6 +12,12 @@ pub fn name(catalog: &Catalog, code: i64) -> String {
     errors.and_then(|errors| errors.label(code)).map_or_else(|| code.to_string(), ToOwned::to_owned)
 }
 
+/// Whether Kafka marks an error code as one after which the same request can succeed.
+pub fn is_retriable(catalog: &Catalog, code: i64) -> bool {
+    let errors = catalog.enumerations().by_name("ErrorCode");
+    errors.and_then(|errors| errors.code(code)?.retriable) == Some(true)
+}
+
 macro_rules! codes {
     ($($name:ident = $code:expr;)*) => {
         $(pub const $name: i64 = $code;)*
@@ -46,6 +52,7 @@ codes! {
     CLUSTER_AUTHORIZATION_FAILED = 31;
     UNSUPPORTED_SASL_MECHANISM = 33;
     ILLEGAL_SASL_STATE = 34;
+    TOPIC_ALREADY_EXISTS = 36;
     NOT_CONTROLLER = 41;
     OUT_OF_ORDER_SEQUENCE_NUMBER = 45;
     DUPLICATE_SEQUENCE_NUMBER = 46;

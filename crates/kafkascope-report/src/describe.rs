@@ -166,6 +166,7 @@ pub(crate) fn highlights(analysis: &Analysis<'_>, summary: &Summary) -> Vec<Stri
         let others = cluster::sections(facts).into_iter().chain(facts.notable_others());
         let sections: Vec<Section> = clients.chain(others).collect();
         let mut lines: Vec<_> = sections.iter().flat_map(|it| it.lines.iter().map(move |line| (it, line))).collect();
+        lines.retain(|(_, line)| line.stands_out());
         lines.cold_sort_by_key(|(_, line)| Reverse(line.weight));
         lines
             .iter()

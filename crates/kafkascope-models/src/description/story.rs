@@ -8,10 +8,11 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_query::codes;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::stream::Mark;
 
-use super::{Description, Ordered};
+use super::{Description, Failure, Ordered, failures};
 use crate::model::{Connection, EventKind, Models, Progress, Subject, Tally};
 use crate::observation::{EventType, Place, Reference, Symbol, Symbols};
 use crate::survey::Survey;
@@ -31,7 +32,7 @@ pub struct StoryEvent {
     /// The filter selects it.
     pub is_selected: bool,
     pub evidence: Evidence,
-    /// A healthy client has no such event.
+    /// It did harm, or hadn't ended well when the capture did.
     pub is_notable: bool,
 }
 
@@ -116,23 +117,13 @@ pub fn story(
     story.offsets(description);
     story.memberships();
     story.assignments();
-    for ((subject, code), count) in models.clients.errors.counts.rows() {
-        let about = Some(subject.without_client()).filter(|it| *it != Subject::ALL);
-        let about = about.map(|it| format!(" for {}", it.name(&models.names))).unwrap_or_default();
-        let error = kafkascope_query::codes::name(catalog, *code);
-        let first = story.events.len();
-        story.first_of(&count.responses, EventType::Error, *subject, &format!("got {error}{about}"));
-        if count.responses.duration() >= Time::SECOND {
-            story.add(count.last, EventType::LastError, *subject, format!("got {error}{about} for the last time"));
-        }
-        story.events.iter_mut().skip(first).for_each(|event| event.code = Some(*code));
-    }
+    story.errors(catalog);
     for (place, account) in &description.partitions {
         let name = || Subject::ALL.place(*place).name(&models.names);
         for (instance, share) in account.readers.iter().flat_map(|reader| &reader.shares) {
             let moves = [
-                (&share.rewinds, EventType::Rewound, "went back"),
-                (&share.jumps, EventType::Jumped, "jumped forward"),
+                (&share.rewinds, EventType::Rewound, "fetched from an earlier offset"),
+                (&share.jumps, EventType::Jumped, "fetched from a later offset"),
             ];
             for (tally, kind, verb) in moves.into_iter().filter(|(tally, ..)| tally.count > 0) {
                 story.first_of(tally, kind, Subject::of(*instance).place(*place), &format!("{verb} in {}", name()));
@@ -140,12 +131,14 @@ pub fn story(
         }
         if let Some(truncation) = account.truncation {
             let summary = format!("offset {} was assigned again", truncation.offsets.start);
-            story.first_of(&truncation.responses, EventType::Truncated, Subject::ALL.place(*place), &summary);
+            let event =
+                story.first_of(&truncation.responses, EventType::Truncated, Subject::ALL.place(*place), &summary);
+            event.into_iter().for_each(|event| event.is_notable = true);
         }
     }
     for (place, it) in models.cluster.followers.divergences.rows() {
         let summary =
-            format!("replica {} goes back from offset {} to {}", it.follower, it.offsets.end, it.offsets.start);
+            format!("replica {} truncates its log from offset {} to {}", it.follower, it.offsets.end, it.offsets.start);
         story.first_of(&it.responses, EventType::Truncated, Subject::ALL.place(*place), &summary);
     }
     story.recreations();
@@ -191,11 +184,25 @@ impl Story<'_> {
         })
     }
 
-    fn first_of(&mut self, tally: &Tally, kind: EventType, subject: Subject, summary: &str) {
-        if let Some(first) = tally.citations.first() {
-            let summary = format!("{summary}{}", units::repeatedly(tally.count, tally.duration()));
-            self.add(Moment(first.time, Evidence::Message(first.message), tally.is_selected), kind, subject, summary)
-                .is_notable = true;
+    fn first_of(&mut self, tally: &Tally, kind: EventType, subject: Subject, summary: &str) -> Option<&mut StoryEvent> {
+        let first = tally.citations.first()?;
+        let summary = format!("{summary}{}", units::repeatedly(tally.count, tally.duration()));
+        Some(self.add(Moment(first.time, Evidence::Message(first.message), tally.is_selected), kind, subject, summary))
+    }
+
+    fn errors(&mut self, catalog: &Catalog) {
+        for failure @ Failure { subject, code, errors, resolution, .. } in failures(self.models, catalog) {
+            let about = Some(subject.without_client()).filter(|it| *it != Subject::ALL);
+            let about = about.map(|it| format!(" for {}", it.name(&self.models.names))).unwrap_or_default();
+            let (first, text) = (self.events.len(), format!("got {}{about}", codes::name(catalog, code)));
+            if let Some(event) = self.first_of(&errors.responses, EventType::Error, subject, &text) {
+                event.is_notable = failure.stands_out();
+                event.text.extend(resolution.map(|it| format!(", resolved at #{}", it.message)));
+            }
+            if errors.responses.duration() >= Time::SECOND {
+                self.add(errors.last, EventType::LastError, subject, format!("{text} for the last time"));
+            }
+            self.events.iter_mut().skip(first).for_each(|event| event.code = Some(code));
         }
     }
 
@@ -337,9 +344,8 @@ impl Story<'_> {
                 self.add(response, EventType::Removed, subject, format!("was removed from {group}")).is_notable = true;
             }
             if let Some(mark) = membership.abandoned(connections) {
-                // Static members are meant to.
-                self.add(mark, EventType::Abandoned, subject, format!("closed without leaving {group}")).is_notable =
-                    !membership.is_static;
+                // Static members and Kafka Streams are meant to. It only matters if others have to wait.
+                self.add(mark, EventType::Abandoned, subject, format!("closed without leaving {group}"));
             }
         }
     }
@@ -348,9 +354,10 @@ impl Story<'_> {
         let mut changes = Ordered::<_, (Reference, Vec<Place>)>::default();
         for (place, tenure) in self.models.ledger.owners.all() {
             let subject = Subject::of(tenure.instance).group(tenure.group);
-            for (words, message) in
-                [((EventType::Assigned, "got"), Some(tenure.from)), ((EventType::Revoked, "lost"), tenure.until)]
-            {
+            for (words, message) in [
+                ((EventType::Assigned, "was assigned"), Some(tenure.from)),
+                ((EventType::Revoked, "gave up"), tenure.until),
+            ] {
                 if let Some(message) = message {
                     changes.entry((words, subject, message.message)).or_insert((message, Vec::new())).1.push(place);
                 }

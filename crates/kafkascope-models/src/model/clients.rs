@@ -16,7 +16,7 @@ use kafkascope_protocol::protocol::ApiKey;
 
 pub use self::ages::{Ages, Implausible, Timestamp};
 pub use self::clock::{Clock, State, Totals};
-pub use self::errors::{ErrorCount, Errors};
+pub use self::errors::{ErrorBurst, ErrorCount, Errors};
 pub use self::faults::{Corrupt, Faults, Malformed, Reaction};
 pub use self::fetching::{AcrossRacks, EmptyPolls, Fetching, LostSessions};
 pub(super) use self::pace::Served;
@@ -153,8 +153,9 @@ impl Clients {
         if response.key == Some(ApiKey::FETCH) {
             self.fetching.response(request, response, cluster, names);
         }
+        self.errors.response(request, response);
         if response.has(Field::Error) {
-            return self.errors.response(request, response);
+            return;
         }
         if matches!(response.key, Some(ApiKey::METADATA | ApiKey::FIND_COORDINATOR)) {
             self.direct(request, response);

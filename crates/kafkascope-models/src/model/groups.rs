@@ -135,6 +135,8 @@ impl Rebalance {
 pub enum Cause {
     Joined,
     Left,
+    /// A member outside the capture is missing. It has left or timed out.
+    Gone,
     /// A member is missing although it didn't leave.
     TimedOut,
     /// A member asked for it: its subscription or the metadata changed, or it has revoked partitions.
@@ -148,6 +150,7 @@ impl Cause {
         match self {
             Self::Joined => Some("member joined"),
             Self::Left => Some("member left"),
+            Self::Gone => Some("member gone"),
             Self::TimedOut => Some("member timed out"),
             Self::Rejoined => Some("member rejoined"),
             Self::Unknown => None,
@@ -344,7 +347,7 @@ impl Groups {
             if let Some(gone) = group.roster.iter().find(|member| roster.binary_search(member).is_err()) {
                 // A member that wasn't captured may have left properly.
                 let participant = self.participants.of_member(name, *gone);
-                rebalance.cause = if participant.is_some() { Cause::TimedOut } else { Cause::Left };
+                rebalance.cause = if participant.is_some() { Cause::TimedOut } else { Cause::Gone };
                 rebalance.client = participant.map(|participant| participant.client);
             } else if roster.len() > group.roster.len() {
                 rebalance.cause = Cause::Joined;

@@ -15,7 +15,7 @@ use super::coverage::Silence;
 use super::groups::{Change, GroupEvent, GroupProtocol, Groups};
 use super::tally::Tally;
 use crate::bounded::{SmallTable, Table};
-use crate::observation::{Fact, Field, Instance, Observation, Symbol};
+use crate::observation::{Fact, Field, Instance, Observation, Row, Symbol};
 
 /// The first symbol of a key is the group.
 #[derive(Debug, Default)]
@@ -43,6 +43,8 @@ pub struct Silences {
     /// Only the broker knows that of the newer protocols, and that of members from before the capture.
     pub timeout: Option<i64>,
     pub is_set_by_broker: bool,
+    /// The longest one ended at another coordinator.
+    pub has_moved: bool,
     pub removals: u64,
 }
 
@@ -58,7 +60,8 @@ pub struct Departures {
     connection: u64,
 }
 
-const OUTDATED: [i64; 4] = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, STALE_MEMBER_EPOCH];
+/// The group has moved on, so a member joins again.
+pub const OUTDATED: [i64; 4] = [ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS, STALE_MEMBER_EPOCH];
 
 /// Commits that failed because the group had moved on.
 #[derive(Debug, Default)]
@@ -67,6 +70,9 @@ pub struct RejectedCommits {
     pub codes: ArrayVec<i64, { OUTDATED.len() }>,
     /// Errors at least a second apart.
     pub rounds: u64,
+    /// In how many generations that happened, and the last of them.
+    pub generations: u64,
+    generation: Option<i64>,
     /// The client didn't say which member it is.
     pub is_stranger: bool,
     /// When the last round began, and whether only the epoch was stale. Clients then commit again with the new one.
@@ -87,6 +93,8 @@ pub struct Assignments {
     pub empty: Tally,
     pub longest_idle: i64,
     idle_since: Option<Time>,
+    /// From the first to the last message about the member.
+    pub period: Option<(Time, Time)>,
     /// Assignments with a topic outside the subscription; the last such topic, and a subscribed one.
     pub foreign: Tally,
     pub mismatch: Option<(Symbol, Symbol)>,
@@ -140,11 +148,11 @@ impl Members {
             }
         }
         if matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT)) {
-            self.commit((group, request.instance()), top.get(Field::Member).is_none(), response);
+            self.commit((group, request.instance()), top, response);
         }
     }
 
-    fn commit(&mut self, key: (Symbol, Instance), is_stranger: bool, response: &Observation<'_>) {
+    fn commit(&mut self, key: (Symbol, Instance), request: Row<'_, '_>, response: &Observation<'_>) {
         let is_recent = |time: Time| response.time.since(time) < Time::SECOND;
         let Some(error) = response.error_among(&OUTDATED) else {
             if let Some(rejected) = self.rejected_commits.find(&key) {
@@ -155,7 +163,9 @@ impl Members {
         };
         let rejected = self.rejected_commits.row(key).1;
         rejected.responses.add(response, Some(error));
-        rejected.is_stranger = is_stranger;
+        rejected.is_stranger = request.get(Field::Member).is_none();
+        let generation = request.int(Field::Generation);
+        rejected.generations += u64::from(std::mem::replace(&mut rejected.generation, generation) != generation);
         rejected.codes.extend(Some(error.int()).filter(|code| !rejected.codes.contains(code)));
         if !rejected.last.is_some_and(|(time, _)| is_recent(time)) {
             rejected.rounds += 1;
@@ -183,6 +193,7 @@ impl Members {
                 silences.messages.add(message, message.top().get(Field::Member));
                 if Some(silence.duration()) > silences.longest.map(Silence::duration) {
                     (silences.longest, silences.timeout) = (Some(silence), Some(timeout));
+                    silences.has_moved = event.group.coordinator.is_some_and(|known| known != message.broker);
                 }
             }
             (Change::Removed, Some(timeout)) if longest >= timeout => self.silences.row(key).1.removals += 1,
@@ -227,6 +238,7 @@ impl Assignments {
         let is_idle = participant.is_member() && participant.has_partitions == Some(false);
         self.longest_idle = self.longest_idle.max(self.idle_since.map_or(0, |since| message.time.since(since)));
         self.idle_since.take_if(|_| !is_idle);
+        self.period = Some((self.period.map_or(message.time, |(first, _)| first), message.time));
         match event.change {
             Change::Assigned if is_idle && self.idle_since.is_none() => {
                 self.idle_since = Some(message.time);

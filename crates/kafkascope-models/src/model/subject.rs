@@ -105,3 +105,29 @@ impl Subject {
 pub fn without_number(id: &[u8]) -> &[u8] {
     id.get(..id.iter().rposition(|byte| !byte.is_ascii_digit()).map_or(0, |last| last + 1)).unwrap_or(id)
 }
+
+/// The start of a transactional id, before the numbers and UUIDs that tell apart those of one application: `sink-` of
+/// `sink-3-17`.
+pub fn before_numbers(id: &[u8]) -> &[u8] {
+    let Some(stem) = id.iter().position(u8::is_ascii_digit).and_then(|digit| id.get(..digit)) else { return id };
+    let word = stem.iter().rposition(|byte| !byte.is_ascii_alphanumeric()).map_or(0, |separator| separator + 1);
+    let is_uuid = id.get(word..word + 8).is_some_and(|start| start.iter().all(u8::is_ascii_hexdigit));
+    stem.get(..word).filter(|_| is_uuid).unwrap_or(stem)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn stems_end_before_numbers_and_uuids() {
+        for (id, stem) in [
+            ("sink-3-17", "sink-"),
+            ("tx7", "tx"),
+            ("feed2", "feed"),
+            ("ledger", "ledger"),
+            ("app-fa6c0b1e-27d4-4c1b-9f00-1b2c3d4e5f60-1", "app-"),
+            ("7", ""),
+        ] {
+            assert_eq!(super::before_numbers(id.as_bytes()), stem.as_bytes(), "{id}");
+        }
+    }
+}

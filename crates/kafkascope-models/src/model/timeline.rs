@@ -34,6 +34,8 @@ pub enum EventKind {
         kind: EventType,
         summary: Box<str>,
         error: Option<i64>,
+        /// No part of it has succeeded.
+        is_refused: bool,
         resources: Box<[Symbol]>,
         topics: Box<[Symbol]>,
         connection: u64,
@@ -49,6 +51,7 @@ impl EventKind {
             Self::Leader { .. } => EventType::Leader,
             Self::InSync { .. } => EventType::InSync,
             Self::Abort => EventType::Abort,
+            Self::Command { is_refused: true, .. } => EventType::Refused,
             Self::Command { kind, .. } | Self::Change(kind, _) => *kind,
         }
     }

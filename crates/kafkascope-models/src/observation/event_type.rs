@@ -44,6 +44,7 @@ event_types! {
     Reassignment "reassignment",
     Rebalance "rebalance",
     RecordsDeleted "records-deleted",
+    Refused "refused",
     Registered "registered",
     Removed "removed",
     Replicas "replicas",

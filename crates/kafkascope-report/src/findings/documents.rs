@@ -114,6 +114,7 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
                 "partialFingerprints": { "filter/v1": format!("{}{kind}", finding.filter) },
                 "properties": {
                     "caused_by": finding.caused_by,
+                    "basis": finding.basis.name(),
                     "packets": finding.packets.iter().map(|packet| packet.packet).collect::<Vec<_>>(),
                 },
             })
@@ -165,7 +166,7 @@ pub(super) fn junit(results: &Results<'_, '_>) -> String {
 }
 
 fn details(finding: &Finding) -> String {
-    let cause = finding.caused_by.map(|cause| format!("; caused by {cause}")).unwrap_or_default();
+    let cause = finding.caused_by.map(|cause| format!("; probably caused by {cause}")).unwrap_or_default();
     format!("{} ({}; filter: {}{cause})", finding.summary, cited(finding), finding.filter)
 }
 
@@ -184,9 +185,10 @@ pub(super) fn cited(finding: &Finding) -> String {
 pub(super) fn markdown(findings: &[Finding], closing: &[String]) -> String {
     let mut text = String::new();
     for finding in findings {
+        let cause = finding.caused_by.map(|cause| format!(", probably as a result of `{cause}`")).unwrap_or_default();
         let _ = writeln!(
             text,
-            "- **{}** `{}`: {}  \n  {}",
+            "- **{}** `{}`{cause}: {}  \n  {}",
             finding.severity.name(),
             finding.info.name,
             escape::markdown(&finding.summary),

@@ -171,7 +171,7 @@ pub(super) enum Advice {
     Full,
 }
 
-/// A finding with its evidence and what to do. A consequence is indented, and has neither.
+/// A finding with its evidence and what to do. A consequence is indented, and only has its first step.
 pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: Advice) -> Vec<String> {
     let colors = Colors { enabled: options.color };
     let width = options.width.unwrap_or(WIDTH).max(40);
@@ -182,12 +182,11 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: 
     };
     let severity = finding.severity.name();
     if let Some(cause) = finding.caused_by {
-        let text = format!("as a result of {cause}: {} [{}]", finding.summary, finding.info.name);
-        return wrap(&text, width, 4)
-            .into_iter()
-            .enumerate()
-            .map(|(number, line)| if number == 0 { format!("  {}", line.trim_start()) } else { line })
-            .collect();
+        let text = format!("probably as a result of {cause}: {} [{}]", finding.summary, finding.info.name);
+        let lines = wrap(&text, width, 4).into_iter().enumerate();
+        let lines = lines.map(|(number, line)| if number == 0 { format!("  {}", line.trim_start()) } else { line });
+        let step = finding.advice.first().filter(|_| advice != Advice::None);
+        return lines.chain(step.into_iter().flat_map(|step| wrap(step, width, 4))).collect();
     }
     let text = format!("{severity}: {} [{}]", finding.summary, finding.info.name);
     let mut lines = wrap(&text, width, 2);
@@ -261,6 +260,10 @@ pub fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Option<Stri
         lines.extend(wrap(&format!("{java} is {}", others.collect::<Vec<_>>().join(", ")), width, 0));
     }
     lines.extend((!names.is_empty()).then(String::new));
+    for inference in &info.inferences {
+        lines.extend(wrap(&format!("Inferred ({}) unless {}", inference.name, inference.unless), width, 0));
+    }
+    lines.extend((!info.inferences.is_empty()).then(String::new));
     for threshold in &info.thresholds {
         let value = thresholds.get(name, threshold.name);
         lines.extend(wrap(&format!("--set {name}.{}={value}  {}", threshold.name, threshold.about), width, 0));

@@ -18,7 +18,7 @@ fn findings_lead_to_their_evidence() {
         ui.press("N");
         assert_eq!(ui.notice(), "evidence 4 of 4: #60");
         ui.press("esc");
-        assert!(ui.text().contains("This follows from broker-outage"), "{}", ui.text());
+        assert!(ui.text().contains("This probably follows from broker-outage"), "{}", ui.text());
         ui.press("esc");
         assert_eq!(ui.app.list.selected(), Some(60));
     });

@@ -72,7 +72,7 @@ impl Content for Findings {
         for finding in &self.listed {
             let mut lines: Vec<Vec<(String, Style)>> = Vec::new();
             let text_width = width.saturating_sub(SEVERITY + 1).max(20);
-            let result = if finding.caused_by.is_some() { "as a result: " } else { "" };
+            let result = if finding.caused_by.is_some() { "probably as a result: " } else { "" };
             for text in wrap(&format!("{result}{}", finding.summary), text_width, 0) {
                 lines.push(vec![(" ".repeat(SEVERITY + 1), Style::new()), (text, Style::new())]);
             }
@@ -125,8 +125,9 @@ pub(crate) fn severity_style(severity: Severity, theme: Theme) -> Style {
 /// What a finding means and what to do, for the space below the findings.
 pub(crate) fn about(finding: &Finding, width: usize, theme: Theme) -> Vec<(String, Style)> {
     let mut lines = Vec::new();
+    let cause = finding.caused_by.map(|cause| format!("This probably follows from {cause}. ")).unwrap_or_default();
     for (text, style) in [
-        (finding.remedy(), Style::new()),
+        (cause + &finding.remedy(), Style::new()),
         (finding.info.why.clone(), theme.faint()),
         (format!("Filter: {}", finding.filter), theme.faint()),
         (format!("See {}", finding.info.source), theme.faint()),

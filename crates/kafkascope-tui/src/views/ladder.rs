@@ -115,6 +115,7 @@ fn generation_line(
     let verb = match generation.cause {
         Cause::Joined => Some("joined"),
         Cause::Left => Some("left"),
+        Cause::Gone => Some("gone"),
         Cause::TimedOut => Some("timed out"),
         Cause::Rejoined => Some("rejoined"),
         Cause::Unknown => None,

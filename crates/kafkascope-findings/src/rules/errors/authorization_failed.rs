@@ -4,9 +4,9 @@ use super::repeated_errors::{AUTHORIZATION, add};
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for (key @ (_, code), errors) in cx.clients.errors.counts.rows() {
-        if AUTHORIZATION.contains(code) && errors.responses.count >= cx.threshold("count") {
-            add(cx, cases, *key, errors, &errors.responses);
+    for failure in cx.failures.iter().filter(|it| AUTHORIZATION.contains(&it.code)) {
+        if failure.errors.responses.count >= cx.threshold("count") {
+            add(cx, cases, failure, &failure.errors.responses);
         }
     }
 }

@@ -5,9 +5,9 @@ use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let repeated = Context { rule: "repeated-errors", ..*cx }.threshold("count");
-    for (key @ (_, code), errors) in cx.clients.errors.counts.rows() {
-        if is_general(*code) && is_final(cx, *code, errors) && errors.bursts.longest().count < repeated {
-            add(cx, cases, *key, errors, &errors.responses);
+    for failure in cx.failures.iter().filter(|it| is_general(it.code) && is_final(cx, it)) {
+        if failure.errors.bursts.longest().responses.count < repeated {
+            add(cx, cases, failure, &failure.errors.responses);
         }
     }
 }

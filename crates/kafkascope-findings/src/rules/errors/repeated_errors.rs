@@ -1,42 +1,39 @@
 //! `repeated-errors`: a client gets the same error again and again.
 
+use kafkascope_models::description::Failure;
 use kafkascope_models::model::ErrorCount;
 
 use crate::info::Area;
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for (key @ (_, code), errors) in cx.clients.errors.counts.rows().filter(|((_, code), _)| is_general(*code)) {
-        let burst = errors.bursts.longest();
-        if burst.count >= cx.threshold("count") && (is_final(cx, *code, errors) || burst.duration() >= cx.seconds()) {
+    for failure in cx.failures.iter().filter(|it| is_general(it.code) && !it.is_of_startup) {
+        let burst = failure.errors.bursts.longest();
+        if burst.responses.count >= cx.threshold("count") && (is_final(cx, failure) || burst.failing >= cx.seconds()) {
             // An outage only explains errors that can end with it.
-            add(cx, cases, *key, errors, burst).ruled_out = (!is_retriable(cx, *code)).then_some("broker-outage");
+            add(cx, cases, failure, &burst.responses).ruled_out = (!failure.is_retried).then_some("broker-outage");
         }
     }
 }
 
 /// Adds a case about an error code. Its name is the variant.
-pub(super) fn add<'c>(
-    cx: &Context<'_>,
-    cases: &'c mut Cases,
-    (subject, code): (Subject, i64),
-    all: &ErrorCount,
-    tally: &Tally,
-) -> &'c mut Case {
+pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, failure: &Failure<'_>, tally: &Tally) -> &'c mut Case {
+    let Failure { subject, code, errors, resolution, is_retried, .. } = *failure;
     let case = cases.add(subject, tally).filter(format!("error={}", cx.error(code))).variant(cx.error(code));
-    case.with("error", cx.error(code)).with("meaning", meaning(cx, code)).with("apis", cx.apis(&all.apis));
-    // Someone sees that a tool fails.
-    case.severity_if(!is_of_application(all), Severity::Warning)
+    case.with("error", cx.error(code)).with("meaning", meaning(cx, code)).with("apis", cx.apis(&errors.apis));
+    let resolution = resolution.filter(|_| is_retried);
+    case.with("resolution", resolution.map(|it| it.message));
+    // Someone sees that a tool fails, and an application whose retry succeeds has only waited.
+    case.severity_if(!is_of_application(errors) || resolution.is_some(), Severity::Warning)
 }
 
-/// Whether an application can't recover by repeating its request.
-pub(super) fn is_final(cx: &Context<'_>, code: i64, errors: &ErrorCount) -> bool {
-    is_of_application(errors) && !is_retriable(cx, code)
-}
-
-fn is_retriable(cx: &Context<'_>, code: i64) -> bool {
-    let codes = cx.catalog.enumerations().by_name("ErrorCode");
-    codes.and_then(|codes| codes.code(code)?.retriable) == Some(true)
+/// Whether an application didn't recover by repeating its request.
+pub(super) fn is_final(cx: &Context<'_>, failure: &Failure<'_>) -> bool {
+    let Failure { subject, errors, resolution, is_retried, .. } = *failure;
+    // The next batch may succeed although the refused one is dropped.
+    let client = subject.host.and_then(|host| cx.description.clients.get(&Instance { id: subject.client_id(), host }));
+    let has_dropped = errors.apis.contains(&ApiKey::PRODUCE) && client.is_none_or(|it| it.undelivered > 0);
+    is_of_application(errors) && !is_retried && (resolution.is_none() || has_dropped)
 }
 
 fn is_of_application(errors: &ErrorCount) -> bool {

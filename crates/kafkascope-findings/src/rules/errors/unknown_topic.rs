@@ -17,15 +17,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             *by = by.or(event.subject.client);
         }
     }
-    for (key @ (subject, code), errors) in cx.clients.errors.counts.rows() {
-        let (tally, is_unknown) = (&errors.responses, matches!(*code, UNKNOWN_TOPIC_OR_PARTITION | UNKNOWN_TOPIC_ID));
-        if is_unknown && tally.count >= cx.threshold("count") && tally.duration() >= cx.seconds() {
-            let deletion = deleted
-                .get(&(subject.cluster(&cx.names), cx.bytes(subject.topic)))
-                .filter(|(time, _)| Some(*time) <= tally.last());
-            add(cx, cases, *key, errors, tally)
-                .variant_if(deletion.is_some(), "deleted")
-                .with("by", deletion.and_then(|(_, by)| *by));
+    for failure in cx.failures.iter().filter(|it| matches!(it.code, UNKNOWN_TOPIC_OR_PARTITION | UNKNOWN_TOPIC_ID)) {
+        let (subject, tally) = (failure.subject, &failure.errors.responses);
+        let deletion = deleted.get(&(subject.cluster(&cx.names), cx.bytes(subject.topic)));
+        let deletion = deletion.filter(|(time, _)| Some(*time) <= tally.last());
+        // A broker that has just started doesn't know its topics yet.
+        let is_over = failure.resolution.is_some() && !failure.stands_out() && deletion.is_none();
+        if !is_over && tally.count >= cx.threshold("count") && tally.duration() >= cx.seconds() {
+            let case = add(cx, cases, failure, tally).variant_if(deletion.is_some(), "deleted");
+            case.with("by", deletion.and_then(|(_, by)| *by)).severity_if(deletion.is_some(), Severity::Error);
         }
     }
 }

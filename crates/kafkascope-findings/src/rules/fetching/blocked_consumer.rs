@@ -1,15 +1,41 @@
 //! `blocked-consumer`: an open transaction keeps a consumer from reading.
 
+use kafkascope_models::description::{Standing, longest_transactions};
+
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for (instance, place, block, blocked) in cx.ledger.sessions.blocks(&cx.ledger.owners) {
-        if blocked >= cx.seconds() {
-            let case = cases.add(Subject::of(instance).topic(place.0), &block.responses).filter("api=Fetch");
-            case.also(Subject::ALL.place(place)).with("blocked", Duration(blocked)).rank(blocked);
-            case.with("stable", block.stable_offset).with("watermark", block.high_watermark).extent(blocked);
-            case.tally.extend_to(block.responses.first().unwrap_or_default().after(blocked));
+    // The duration of the longest transaction of each standing.
+    let mut known = HashMap::<_, [i64; 3]>::default();
+    for longest in longest_transactions(cx.survey) {
+        for topic in &longest.transaction.topics {
+            if let Some(known) = known.entry(cx.names.united(*topic)).or_default().get_mut(longest.standing as usize) {
+                *known = longest.duration.max(*known);
+            }
         }
+    }
+    for (instance, place, block, blocked) in cx.ledger.sessions.blocks(&cx.ledger.owners) {
+        if blocked < cx.seconds() {
+            continue;
+        }
+        // A transaction that is much shorter can't be the one that blocks.
+        let fits = |duration: i64| duration >= blocked / 2;
+        let standing = match known.get(&cx.names.united(place.0)).copied().unwrap_or_default().map(fits) {
+            [_, _, true] => Standing::AtRisk,
+            [_, true, _] => Standing::Undecided,
+            [true, ..] => Standing::Usual,
+            _ if fits(block.longest_other) => Standing::Usual,
+            _ if block.has_ended => Standing::Undecided,
+            _ => Standing::AtRisk,
+        };
+        let case = cases.add(Subject::of(instance).topic(place.0), &block.responses).filter("api=Fetch");
+        case.also(Subject::ALL.place(place)).with("blocked", Duration(blocked)).with("has_ended", block.has_ended);
+        case.with("stable", block.stable_offset).with("watermark", block.high_watermark).extent(blocked);
+        case.severity_if(standing != Standing::AtRisk, Severity::Note).is_prominent = standing != Standing::Usual;
+        case.rank((standing as i64) << 56 | blocked.min((1 << 56) - 1));
+        case.tally.extend_to(block.responses.first().unwrap_or_default().after(blocked));
+        // The capture may have begun inside the transaction, and shows its producer only when that next writes.
+        case.may_begin_as_late_as(block.responses.first().map(|first| first.after(blocked / 2)));
     }
 }
 

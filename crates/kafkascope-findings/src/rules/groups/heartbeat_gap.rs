@@ -6,12 +6,17 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance), silences) in cx.members.silences.rows() {
         let Some(longest) = silences.longest.and_then(|it| cx.coverage.confirm(it, &cx.connections)) else { continue };
         let min = (silences.timeout.unwrap_or(0) / 100).saturating_mul(cx.threshold("percent").cast_signed());
-        if longest.duration() >= min {
+        // A new coordinator starts all sessions anew.
+        if longest.duration() >= min && (silences.removals > 0 || !silences.has_moved) {
             let case = cases.add(Subject::of(*instance).group(*group), &silences.messages).extent(longest.duration());
             case.with("longest", Duration(longest.duration())).with("timeout", silences.timeout.map(Duration));
+            case.may_begin_at(silences.messages.first().map(|heard| heard.after(-longest.duration())));
             if silences.removals > 0 {
                 case.severity(Severity::Error).with("removals", Some(silences.removals).filter(|count| *count > 1));
                 case.variant(if silences.is_set_by_broker { "broker-timeout" } else { "removed" });
+                if silences.timeout.is_none() {
+                    case.infer("expired", false);
+                }
             }
         }
     }
@@ -53,7 +58,7 @@ mod tests {
     #[test]
     fn reports_removed_members_once() {
         let findings = pause(50_000, UNKNOWN_MEMBER_ID);
-        let expected = "billing-1 was removed from group billing because it sent no heartbeat for 50 s \
+        let expected = "billing-1 was removed from group billing after it had sent no heartbeat for 50 s \
                         (session.timeout.ms is 45 s)";
         assert_eq!(findings.iter().map(|finding| &*finding.summary).collect::<Vec<_>>(), [expected]);
         assert_eq!(findings[0].severity, Severity::Error);

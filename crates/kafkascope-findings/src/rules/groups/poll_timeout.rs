@@ -16,12 +16,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             cases.add(subject, tally).filter(STATED)
         } else if departures.returns > u64::from(!is_silent) && cx.may_have(tally, Some(*group), "max.poll.interval.ms")
         {
-            cases.add(subject, tally).filter(INFERRED).variant("inferred")
+            cases.add(subject, tally).filter(INFERRED).variant("silent").infer("processing", false)
         } else {
             continue;
         };
         case.signs(&[STATED, INFERRED]);
         case.with("interval", departures.poll_interval.map(Duration)).with("is_silent", is_silent);
+        // The last call of poll() was that long before.
+        case.may_begin_at(tally.first().zip(departures.poll_interval).map(|(left, interval)| left.after(-interval)));
     }
 }
 
@@ -50,7 +52,7 @@ mod tests {
 
     #[test]
     fn reports_members_that_say_so() {
-        let expected = "billing-1 left group billing 3 times in 10 min because processing took longer than \
+        let expected = "billing-1 left group billing 3 times in 10 min and said that it hadn't polled for \
                         max.poll.interval.ms (5 min)";
         assert_eq!(leave("consumer poll timeout has expired."), [expected]);
         assert!(leave("the consumer is being closed").is_empty());
@@ -106,7 +108,8 @@ mod tests {
 
     #[test]
     fn recognizes_members_that_stop_fetching() {
-        let expected = "billing-1 left group billing after it had fetched nothing for max.poll.interval.ms (5 min)";
+        let expected = "billing-1 left group billing and came back on the same connection; processing probably took \
+                        longer than max.poll.interval.ms (5 min), since it had fetched nothing for at least that long";
         assert_eq!(leave_silently(301_000, LINK), [expected]);
         assert!(leave_silently(260_000, LINK).is_empty());
         assert!(leave_silently(301_000, Link("billing-1", 3, 1)).is_empty(), "a restart");

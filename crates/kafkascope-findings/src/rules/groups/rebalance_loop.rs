@@ -1,6 +1,7 @@
 //! `rebalance-loop`: a group rebalances again and again.
 
 use kafkascope_models::model::{GroupProtocol, Rebalance};
+use kafkascope_models::observation::Symbol;
 
 use crate::prelude::*;
 
@@ -11,26 +12,43 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     find_among(cx, cases, false);
 }
 
-/// Rebalances are normal when members start or stop. What remains after subtracting those is a problem.
-pub(super) fn find_among(cx: &Context<'_>, cases: &mut Cases, are_cooperative: bool) {
+/// For each group, how many rebalances of its longest series were for members that start or stop.
+pub(super) fn expected(cx: &Context<'_>) -> HashMap<Symbol, u64> {
     let mut listed = HashMap::<_, Vec<&Rebalance>>::default();
     cx.groups.rebalances.iter().for_each(|rebalance| listed.entry(rebalance.group).or_default().push(rebalance));
+    let counts = cx.churn.rows().map(|(group, churn)| {
+        let series = churn.series.longest();
+        let (resized, unknown) = by_others(listed.get(group).map_or(&[], Vec::as_slice), &series.rebalances);
+        let each = if is_cooperative(cx.assignor(*group)) { 2 } else { 1 };
+        (*group, (series.turnover + resized) * each + unknown.min(MAX_UNSEEN))
+    });
+    counts.collect()
+}
+
+fn is_connect(assignor: &[u8]) -> bool {
+    matches!(assignor, b"compatible" | b"sessioned")
+}
+
+fn is_cooperative(assignor: &[u8]) -> bool {
+    is_connect(assignor) || assignor == b"stream" || assignor.starts_with(b"cooperative")
+}
+
+pub(super) fn find_among(cx: &Context<'_>, cases: &mut Cases, are_cooperative: bool) {
+    let expected = expected(cx);
     for (group, churn) in cx.churn.rows() {
         let (series, assignor) = (churn.series.longest(), cx.assignor(*group));
-        let is_connect = matches!(assignor, b"compatible" | b"sessioned");
-        let is_cooperative = is_connect || assignor == b"stream" || assignor.starts_with(b"cooperative");
-        let (resized, unknown) = by_others(listed.get(group).map_or(&[], Vec::as_slice), &series.rebalances);
-        let expected = (series.turnover + resized) * if is_cooperative { 2 } else { 1 } + unknown.min(MAX_UNSEEN);
         let (returner, returns) = series.returner.unzip();
         // Connect rebalances for each change of a connector. In a rolling restart, each client comes back once.
-        let is_normal = returns.map_or(is_connect, |returns| returns == 1) || series.rebalances.count == 0;
-        let unexpected = series.rebalances.count.saturating_sub(expected);
-        if is_cooperative == are_cooperative && !is_normal && unexpected >= cx.threshold("count") {
+        let is_normal = returns.map_or(is_connect(assignor), |returns| returns == 1) || series.rebalances.count == 0;
+        let unexpected = series.rebalances.count.saturating_sub(expected.get(group).copied().unwrap_or(0));
+        if is_cooperative(assignor) == are_cooperative && !is_normal && unexpected >= cx.threshold("count") {
             let case = cases.add(Subject::ALL.group(*group), &series.rebalances);
             case.filter("api in {JoinGroup, ConsumerGroupHeartbeat, ShareGroupHeartbeat, StreamsGroupHeartbeat}");
             case.with("stopped", (series.stopped > 0).then_some(Duration(series.stopped)));
             case.with("reason", series.reason.filter(|reason| !blames_others(cx.bytes(*reason))));
             case.with("returner", returner).with("returns", returns).members.extend(returner);
+            // The first few rebalances may be those of a normal start.
+            case.may_begin_as_late_as(series.rebalances.citations.last().map(|it| it.time));
             // Share consumers refuse to start with a `group.instance.id`.
             case.variant_if(cx.groups.groups.get(group).is_some_and(|it| it.protocol == GroupProtocol::Share), "share");
         }
@@ -92,7 +110,7 @@ mod tests {
     fn reports_members_that_come_and_go() {
         // Joining takes 2 ms, 13 times.
         let findings = restart(&["a", "b", "c", "d"], "range", 0);
-        let expected = "group billing rebalanced 9 times in 1 min 20 s and stopped consuming for 26 ms of it; \
+        let expected = "group billing rebalanced 9 times in 1 min 20 s, which took 26 ms in all; \
                         billing-2 went away and came back 3 times";
         assert_eq!(summaries(&findings, "rebalance-loop"), [expected]);
         assert_eq!(findings.len(), 1);

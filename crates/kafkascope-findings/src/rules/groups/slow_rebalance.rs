@@ -17,7 +17,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         // Members that went before the previous rebalance were removed by it.
         let mut gone = abandoned.get(group).into_iter().flatten().filter(|_| churn.awaited.is_none());
         if let Some((_, instance)) = gone.rfind(|(time, _)| churn.before_wait.contains(time)) {
-            case.also(Subject::of(*instance)).variant("abandoned");
+            case.also(Subject::of(*instance)).variant("absent").infer("abandoned", false);
         }
     }
 }

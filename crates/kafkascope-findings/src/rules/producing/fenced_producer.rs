@@ -36,12 +36,15 @@ mod tests {
     fn names_the_other_producer() {
         let (one, two, same) = (Link("one", 1, 1), Link("two", 2, 1), Link("one", 2, 1));
         let findings = produce(&[one, two], PRODUCER_FENCED);
-        assert_eq!(findings, ["one was shut out because two uses transactional id billing, too"]);
+        assert_eq!(findings, ["one was fenced (PRODUCER_FENCED): two has taken over transactional id billing"]);
         let findings = produce(&[one, same], PRODUCER_FENCED);
         let other = "another producer with the same client id";
-        assert_eq!(findings, [format!("one was shut out because {other} uses transactional id billing, too")]);
+        assert_eq!(
+            findings,
+            [format!("one was fenced (PRODUCER_FENCED): {other} has taken over transactional id billing")]
+        );
         let findings = produce(&[one], PRODUCER_FENCED);
-        assert_eq!(findings, ["one was shut out of transactional id billing 1 time: PRODUCER_FENCED"]);
+        assert_eq!(findings, ["one was fenced (PRODUCER_FENCED) for transactional id billing"]);
     }
 
     #[test]

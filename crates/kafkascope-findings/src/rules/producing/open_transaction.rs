@@ -1,22 +1,22 @@
 //! `open-transaction`: a transaction stays open for a long time.
 
+use kafkascope_models::description::{LongestTransaction, Standing, longest_transactions};
+use kafkascope_models::model::TransactionOutcome;
+
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for (name, id) in cx.producers.transactions.ids.rows().filter(|(_, id)| id.has_coordinator) {
-        let watched = id.watched(&cx.coverage, &cx.connections);
-        let (open, now) = (watched.and(id.open.as_ref()), watched.map(Watched::end).unwrap_or_default());
-        let is_abandoned = id.connections == 0 && open.is_some_and(|it| cx.survey.sight.client(it.instance).is_some());
-        let all = id.longest.iter().filter(|_| !is_abandoned).chain(open);
-        let all = all.filter(|it| it.reconnection.is_none_or(|it| cx.coverage.confirm(it, &cx.connections).is_some()));
-        let Some(transaction) = all.max_by_key(|transaction| transaction.rank(now)) else { continue };
-        let (open, has_timed_out) = transaction.duration(now);
-        if open >= cx.seconds() || is_abandoned {
-            let case = cases.add(Subject::of(transaction.instance).transaction(*name), &transaction.requests);
-            case.variant_if(is_abandoned, "abandoned")
-                .with("open", Duration(open))
-                .with("has_timed_out", has_timed_out);
-            case.tally.extend_to(transaction.requests.first().unwrap_or(now).after(open));
+    for longest in longest_transactions(cx.survey) {
+        let LongestTransaction { id, transaction, duration, has_timed_out, is_abandoned, standing } = longest;
+        if duration >= cx.seconds() || is_abandoned {
+            let case = cases.add(Subject::of(transaction.instance).transaction(id), &transaction.requests);
+            case.variant_if(is_abandoned, "abandoned").extent(duration).with("open", Duration(duration));
+            case.with("has_timed_out", has_timed_out).with("timeout", transaction.timeout.map(Duration));
+            case.with("is_committed", transaction.outcome == Some(TransactionOutcome::Committed));
+            case.with("is_aborted", matches!(transaction.outcome, Some(TransactionOutcome::Aborted(_))));
+            case.with("is_open", transaction.end.is_none());
+            case.severity_if(standing != Standing::AtRisk, Severity::Note).is_prominent = standing != Standing::Usual;
+            transaction.requests.first().into_iter().for_each(|first| case.tally.extend_to(first.after(duration)));
             case.topics.extend(&transaction.topics);
         }
     }
@@ -48,9 +48,9 @@ mod tests {
 
     #[test]
     fn reports_transactions_that_take_long() {
-        let expected = "ledger kept a transaction open for 20 s (transactional id transfer)";
-        assert_eq!(transaction(20, commit), [expected]);
-        assert_eq!(transaction(20, |_| {}), [expected]);
+        let expected = |end| format!("ledger kept a transaction open for 20 s{end} (transactional id transfer)");
+        assert_eq!(transaction(20, commit), [expected(", until it was aborted")]);
+        assert_eq!(transaction(20, |_| {}), [expected(" so far")]);
     }
 
     #[test]

@@ -6,12 +6,16 @@ use crate::prelude::*;
 const MIN_ERRORS: u64 = 5;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let resolved = cx.failures.iter().filter_map(|it| Some(((it.subject, it.code), it.resolution?.message)));
+    let resolved: HashMap<_, _> = resolved.collect();
     for ((peers, place, code), bursts) in cx.cluster.misdirected.rows() {
         let burst = bursts.longest();
         if burst.count >= MIN_ERRORS && burst.duration() >= cx.seconds() {
             let case = cases.add(Subject::of(peers.instance).topic(place.0), burst).rank(burst.count);
             case.filter(format!("error={}", cx.error(*code))).with("error", cx.error(*code));
             case.also(Subject::ALL.place(*place)).with("broker", peers.broker);
+            let resolution = resolved.get(&(case.subject, *code)).copied();
+            case.with("resolution", resolution).severity_if(resolution.is_some(), Severity::Warning);
         }
     }
 }

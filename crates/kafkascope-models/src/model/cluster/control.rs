@@ -78,6 +78,10 @@ impl Clusters {
         let topics = request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()).take(MAX_TOPICS);
         let topics: Box<[_]> =
             topics.filter(|topic| failed.iter().all(|it| it.is_some_and(|it| it != *topic))).collect();
+        let parts =
+            [Field::Partition, Field::Topic, Field::Resource, Field::Group].map(|it| request.rows_with(it).count());
+        let is_refused =
+            response.top().get(Field::Error).is_some() || failed.len() >= parts.into_iter().fold(1, usize::max);
         for topic in topics.iter().filter(|_| *kind == EventType::TopicDeleted) {
             *self.leaders.deleted.row(*topic).1 = response.time;
         }
@@ -88,6 +92,7 @@ impl Clusters {
             resources: mentioned.filter_map(|(_, it)| it.name()).take(MAX_TOPICS).collect(),
             summary: summary.clone(),
             error: response.error(),
+            is_refused,
             topics,
             connection: request.connection,
         };

@@ -86,6 +86,10 @@ pub struct Block {
     paused: (i64, i64),
     /// It lasts until the last response of the session, because the partition is still part of that.
     is_open: bool,
+    /// The last stable offset has moved on.
+    pub has_ended: bool,
+    /// The duration of the longest other block of the partition that has ended so, in nanoseconds.
+    pub longest_other: i64,
 }
 
 /// Clients leave partitions out of their fetches for moments, and pause between fetches.
@@ -116,11 +120,19 @@ impl Fetched {
         };
         if self.block.as_ref().is_some_and(|block| !continues(block)) {
             self.leave(asked_until);
+            if let Some(block) = &mut self.block {
+                block.has_ended = stable.int() > block.stable_offset;
+                for longest in self.longest_block.iter_mut().filter(|_| block.has_ended) {
+                    longest.longest_other = longest.longest_other.max(block.responses.duration());
+                }
+            }
             let both = self.block.take().into_iter().chain(self.longest_block.take());
             self.longest_block = both.max_by_key(|block| (block.responses.is_selected, block.responses.duration()));
         }
         if is_blocked {
             let block = self.block.get_or_insert_default();
+            block.longest_other =
+                self.longest_block.as_ref().filter(|it| it.has_ended).map_or(0, |it| it.responses.duration());
             (block.stable_offset, block.high_watermark, block.is_open) = (stable.int(), watermark, true);
             (block.listed, block.paused) =
                 (response.time, (if block.responses.count == 0 { paused } else { block.paused.0 }, paused));

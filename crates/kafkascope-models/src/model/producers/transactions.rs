@@ -37,6 +37,8 @@ pub struct TransactionalId {
     pub open: Option<Transaction>,
     /// Of those that have ended.
     pub longest: Option<Transaction>,
+    /// The duration of the longest one that was committed, in nanoseconds.
+    pub longest_committed: i64,
     /// Number of its connections that the client hasn't closed.
     pub connections: u64,
     /// Its coordinator was captured, so the end of a transaction would be too.
@@ -69,11 +71,13 @@ pub struct Transaction {
     pub topics: ArrayVec<Symbol, 16>,
     /// `None` while nothing says that it has ended.
     pub end: Option<TransactionEnd>,
+    pub outcome: Option<TransactionOutcome>,
     /// Its position in the journal.
     pub entry: Option<usize>,
     /// The last time in which its producer changed its connection to the coordinator. It may have ended then.
     pub reconnection: Option<Silence>,
-    timeout: Option<i64>,
+    /// In nanoseconds.
+    pub timeout: Option<i64>,
 }
 
 /// What shows that a transaction has ended.
@@ -87,7 +91,7 @@ pub enum TransactionEnd {
     Unseen,
 }
 
-/// Errors that shut a producer out.
+/// Errors that fence a producer.
 #[derive(Debug, Default)]
 pub struct Fenced {
     pub responses: Tally,
@@ -152,6 +156,10 @@ impl TransactionalId {
             Some(Aborted(Some(Ender::Producer | Ender::Successor))) if has_timed_out => Some(Aborted(None)),
             outcome => outcome,
         };
+        ended.outcome = outcome;
+        if outcome == Some(Committed) {
+            self.longest_committed = self.longest_committed.max(duration);
+        }
         journal.end(ended.entry, outcome, outcome.map(|_| duration), message);
         if is_cited {
             let active = ended.requests.times;
@@ -187,13 +195,18 @@ impl TransactionalId {
             requests: Tally::of(request, None),
             topics: ArrayVec::new(),
             end: None,
+            outcome: None,
             reconnection: None,
             entry: journal.begin(request, producer, has_start),
             timeout: self.timeout,
         });
-        journal.extend(open.entry, request, response);
         open.requests.extend_to(request.time);
         open.requests.is_selected |= request.is_match;
+        // Its partitions are those that were read.
+        if request.key == Some(ApiKey::TXN_OFFSET_COMMIT) {
+            return;
+        }
+        journal.extend(open.entry, request, response);
         for topic in request.rows_with(Field::Topic).filter_map(|(_, topic)| topic.name()) {
             open.topics.extend((!open.topics.is_full() && !open.topics.contains(&topic)).then_some(topic));
         }
@@ -323,7 +336,8 @@ impl Transactions {
                     journal.confirm(id.last.1.filter(|_| id.last.0 == producer), outcome);
                 }
             }
-            (Some(ApiKey::TXN_OFFSET_COMMIT), None) => {}
+            // Before KIP-890, AddOffsetsToTxn has begun the transaction.
+            (Some(ApiKey::TXN_OFFSET_COMMIT), None) if request.version < 5 => {}
             (_, None) => {
                 id.extend(request, response, producer, journal, coverage);
                 if let Some((producer, _)) = producer {

@@ -1,0 +1,77 @@
+//! How the errors of clients ended.
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_query::codes::{self, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION};
+
+use super::replicated;
+use crate::model::{ErrorCount, EventKind, Models, OUTDATED, Subject};
+use crate::observation::{EventType, Instance, Reference};
+
+/// One error code that a client has got for a topic, group or transactional id.
+#[derive(Debug, Clone, Copy)]
+pub struct Failure<'m> {
+    pub subject: Subject,
+    pub code: i64,
+    pub errors: &'m ErrorCount,
+    /// The first message after the last error that shows that it is over.
+    pub resolution: Option<Reference>,
+    /// Libraries try again by themselves after this code.
+    pub is_retried: bool,
+    /// It began before the client's first Produce or Fetch, and was over before a library gives up.
+    pub is_of_startup: bool,
+}
+
+/// The default of `max.block.ms` and `default.api.timeout.ms`.
+const PATIENCE: i64 = 60 * Time::SECOND;
+
+impl Failure<'_> {
+    /// An election or the move of a coordinator takes less.
+    pub const NOTABLE: i64 = 5 * Time::SECOND;
+
+    /// Whether it held the client up for long, or was final.
+    pub fn stands_out(&self) -> bool {
+        let is_final = !self.is_retried && self.resolution.is_none() && self.code != TOPIC_ALREADY_EXISTS;
+        is_final || !self.is_of_startup && self.errors.bursts.longest().failing >= Self::NOTABLE
+    }
+}
+
+pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
+    let names = &models.names;
+    let key = |topic| (names.cluster(topic), names.bytes(topic));
+    // Who creates a missing topic needn't ask for it again.
+    let mut created = HashMap::<_, Reference>::default();
+    let commands = models.timeline.events().iter().flat_map(|event| match &event.kind {
+        EventKind::Command { kind: EventType::TopicCreated, topics, .. } => {
+            topics.iter().map(|topic| (*topic, event.message)).collect()
+        }
+        _ => Vec::new(),
+    });
+    for (topic, message) in commands.chain(replicated(models).map(|((topic, _), it)| (topic, it.since))) {
+        let known = created.entry(key(topic)).or_insert(message);
+        *known = std::cmp::min_by_key(*known, message, |it| it.message);
+    }
+    let failure = |((subject, code), errors): (&(Subject, i64), &'m ErrorCount)| {
+        let is_missing = *code == UNKNOWN_TOPIC_OR_PARTITION && !errors.apis.iter().any(|api| carries_records(*api));
+        let creation = subject.topic.filter(|_| is_missing).and_then(|topic| created.get(&key(topic)).copied());
+        let resolution = errors.resolution().or(creation.filter(|it| it.message > errors.last.message));
+        let activity =
+            subject.host.and_then(|host| models.clients.instances.get(&Instance { id: subject.client_id(), host }));
+        let mut work = activity.into_iter().flat_map(|it| &it.calls).filter(|calls| carries_records(calls.api));
+        let is_first = work.all(|calls| Some(calls.first.time) > errors.responses.first());
+        Failure {
+            subject: *subject,
+            code: *code,
+            errors,
+            resolution,
+            is_retried: codes::is_retriable(catalog, *code) || OUTDATED.contains(code),
+            is_of_startup: is_first && resolution.is_some() && errors.responses.duration() < PATIENCE,
+        }
+    };
+    models.clients.errors.counts.rows().map(failure).collect()
+}
+
+fn carries_records(api: ApiKey) -> bool {
+    matches!(api, ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::SHARE_FETCH)
+}
