@@ -22,6 +22,7 @@ use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::search::{Found, Search, Searcher, is_close};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
+use super::timing::Backlogs;
 use crate::holds::Hold;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
@@ -53,8 +54,7 @@ pub(super) struct KafkaConnection {
     complete_from: u64,
     /// The latest request that was answered.
     last_answered: u64,
-    /// When the last fetch was answered, if it timed out without records.
-    empty_poll: Option<Time>,
+    backlogs: Backlogs,
     last_response: Option<LastResponse>,
     pub(super) hold: Hold,
     /// Data segments so far, of both directions.
@@ -203,7 +203,7 @@ impl KafkaConnection {
             last_request: None,
             complete_from: 0,
             last_answered: 0,
-            empty_poll: None,
+            backlogs: Backlogs::default(),
             last_response: None,
             hold: Hold::default(),
             segments: 0,
@@ -521,7 +521,9 @@ impl KafkaConnection {
             // The connection went on, or its end wasn't captured.
             Close::Evicted | Close::Reused => Unanswered::NotCaptured,
         };
-        while let Some((request, reason, time)) = self.in_flight.give_up(reason, shared.now) {
+        // A client that has closed the connection no longer waits, however late the broker closes its side.
+        let until = end.first.filter(|first| first.by == self.client).map_or(shared.now, |first| first.time);
+        while let Some((request, reason, time)) = self.in_flight.give_up(reason, until) {
             shared.unanswered(self.connection.id, request, reason, time);
         }
         shared.order.holds.remove(&mut self.hold);

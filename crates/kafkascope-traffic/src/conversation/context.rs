@@ -104,8 +104,10 @@ impl ConnectionContext {
                 known.enveloped_request = head.map(|head| (head.key, head.version));
             }
             ApiKey::FETCH => {
-                let [max_ms, min_bytes, session] = leading_ints(layout, frame, ["MaxWaitMs", "MinBytes", "SessionId"]);
-                wait = Wait::for_data(max_ms, min_bytes);
+                let [max_ms, min_bytes, isolation, session] =
+                    leading_ints(layout, frame, ["MaxWaitMs", "MinBytes", "IsolationLevel", "SessionId"]);
+                wait =
+                    Wait::for_data(max_ms, min_bytes).map(|it| Wait { is_read_committed: isolation == Some(1), ..it });
                 self.learn_fetch_session(version, session);
             }
             ApiKey::SHARE_FETCH => {

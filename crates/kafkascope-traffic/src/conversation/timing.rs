@@ -1,10 +1,13 @@
 //! Where the time between a request and its response went.
 
+use std::hash::BuildHasher;
 use std::num::{NonZeroI64, NonZeroU64};
 
+use foldhash::fast::FixedState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{BatchInfo, Member, MessageLayout, Span, Value, Visitor, dissect};
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Meaning};
+use kafkascope_protocol::wire::{self, batch::batch_header};
 
 /// How long a broker may wait, by design, before it answers: for data, or for other members of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,8 +16,8 @@ pub struct Wait {
     pub max_ms: u32,
     /// The broker answers as soon as it has this many bytes; 0 if it waits for other members of a group.
     pub min_bytes: u32,
-    /// The previous fetch has just timed out without records.
-    pub is_caught_up: bool,
+    /// Only records below the last stable offset count.
+    pub is_read_committed: bool,
 }
 
 impl Wait {
@@ -22,11 +25,11 @@ impl Wait {
     pub(super) fn for_data(max_ms: Option<i64>, min_bytes: Option<i64>) -> Option<Self> {
         let positive =
             |value: Option<i64>| value.and_then(|value| u32::try_from(value).ok()).filter(|value| *value > 0);
-        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_caught_up: false })
+        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_read_committed: false })
     }
 
     pub(super) fn for_group(max_ms: u32) -> Self {
-        Self { max_ms, min_bytes: 0, is_caught_up: false }
+        Self { max_ms, min_bytes: 0, is_read_committed: false }
     }
 }
 
@@ -74,50 +77,116 @@ impl Timing {
 /// Shorter times aren't waiting.
 pub const MIN_WAIT: i64 = 5 * Time::MILLISECOND;
 
-/// Returns how long the broker waited for data or other group members, of the `handled` nanoseconds before a response.
+/// A response that leaves records at the broker was cut at a size limit. Those limits are at least a page in practice, so
+/// smaller responses are only read if they were slow.
+const MIN_CUT_SIZE: usize = 4096;
+/// One partition with a backlog is enough to show that a fetch didn't wait.
+const MAX_BACKLOGS: usize = 32;
+
+/// What the Fetch responses of a connection have left at the broker.
 ///
-/// The broker doesn't wait if it already has enough data for a fetch. The timestamps of the returned batches show that,
-/// so they are read if the response was slow. Producers set them before they send, so they are ignored if the previous
-/// fetch has just found nothing.
-pub(super) fn waited(wait: Wait, (end, handled): (Time, i64), layout: &MessageLayout<'_>, frame: &[u8]) -> i64 {
-    if handled < MIN_WAIT || !wait.is_caught_up && was_data_available(wait, end.after(-handled), layout, frame) {
-        return 0;
+/// A broker doesn't wait if it already has enough data for a fetch. Only offsets can show that: timestamps are the
+/// application's, and records stay invisible until they are replicated or committed. Without such proof, the time up to
+/// the fetch's maximum counts as waiting, so a broker is never blamed for what may be a long poll.
+#[derive(Debug, Default)]
+pub(super) struct Backlogs {
+    /// Hashes of partitions, each with the offset up to which its records could be fetched. The oldest is first.
+    ends: Vec<(u64, i64)>,
+    has_fetched: bool,
+}
+
+/// The times of an exchange that limit its wait, in nanoseconds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Handling {
+    /// The latency without the time in the queue.
+    pub(super) total: i64,
+    /// From the first to the last byte of the response.
+    pub(super) transfer: i64,
+    pub(super) round_trip: i64,
+}
+
+impl Backlogs {
+    /// Returns how long the broker waited for data or other group members before a response.
+    pub(super) fn waited(&mut self, wait: Wait, times: Handling, layout: &MessageLayout<'_>, frame: &[u8]) -> i64 {
+        let mut time = times.total;
+        if wait.min_bytes > 0 {
+            let is_first = !std::mem::replace(&mut self.has_fetched, true);
+            if time < MIN_WAIT && frame.len() < MIN_CUT_SIZE {
+                return 0;
+            }
+            let mut read = Fetched::new(&mut self.ends, wait);
+            dissect::<dyn Visitor>(layout, frame, &mut read);
+            // A consumer that starts with more than a response can hold didn't wait, unless for a large transaction.
+            let starts_behind = is_first && read.leaves_backlog && !wait.is_read_committed;
+            if (if starts_behind { read.bytes } else { read.known_bytes }) >= wait.min_bytes.into() {
+                return 0;
+            }
+            // With too few bytes, the broker has waited as long as it could.
+            let network = if read.bytes >= wait.min_bytes.into() { times.round_trip } else { 0 };
+            time = time.saturating_sub(times.transfer).saturating_sub(network);
+        }
+        if time < MIN_WAIT { 0 } else { time.min(i64::from(wait.max_ms) * Time::MILLISECOND) }
     }
-    handled.min(i64::from(wait.max_ms) * Time::MILLISECOND)
 }
 
-/// Whether a fetch waited as long as it could, and got no records.
-pub(super) fn is_empty_poll(wait: Wait, latency: i64, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
-    let mut available = AvailableData { requested: i64::MAX, bytes: 0 };
-    wait.min_bytes > 0
-        && latency >= i64::from(wait.max_ms) * Time::MILLISECOND
-        && dissect::<dyn Visitor>(layout, frame, &mut available).is_exact()
-        && available.bytes == 0
-}
-
-fn was_data_available(wait: Wait, start: Time, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
-    // Batches have timestamps in milliseconds.
-    let mut available = AvailableData { requested: start.nanoseconds().div_euclid(Time::MILLISECOND), bytes: 0 };
-    if wait.min_bytes > 0 && frame.len() as u64 > u64::from(wait.min_bytes) {
-        dissect::<dyn Visitor>(layout, frame, &mut available);
-    }
-    wait.min_bytes > 0 && available.bytes >= u64::from(wait.min_bytes)
-}
-
-/// Adds up the batches that were older than the request.
-struct AvailableData {
-    /// Time of the request in milliseconds.
-    requested: i64,
+/// Compares the batches of a response with the backlogs, and updates these.
+struct Fetched<'b> {
+    ends: &'b mut Vec<(u64, i64)>,
+    /// The field with the offset up to which the client may fetch.
+    end_field: &'static str,
+    /// Of the current partition. Share consumers are told no end.
+    topic: u64,
+    partition: u64,
+    end: i64,
+    /// Of all batches, and of those that an earlier response has shown to be there.
     bytes: u64,
+    known_bytes: u64,
+    leaves_backlog: bool,
 }
 
-impl<'p> Visitor<'p> for AvailableData {
-    fn value(&mut self, _: Member<'p>, value: Value<'_>, _: Span) {
-        if let Value::Records(Some(records)) = value {
-            // Format 0 has no timestamps.
-            let is_older = |time: i64| time < self.requested && (time >= 0 || self.requested == i64::MAX);
-            let available = BatchInfo::batches(records).filter(|(info, _)| is_older(info.max_timestamp));
-            self.bytes += available.map(|(_, batch)| batch.len() as u64).sum::<u64>();
+impl<'b> Fetched<'b> {
+    fn new(ends: &'b mut Vec<(u64, i64)>, wait: Wait) -> Self {
+        let end_field = if wait.is_read_committed { "LastStableOffset" } else { "HighWatermark" };
+        Self { ends, end_field, topic: 0, partition: 0, end: -1, bytes: 0, known_bytes: 0, leaves_backlog: false }
+    }
+
+    fn records(&mut self, records: &[u8]) {
+        let known = self.ends.iter().position(|(partition, _)| *partition == self.partition);
+        let known_end = known.map(|at| self.ends.remove(at).1);
+        let mut last = None;
+        for (info, batch) in BatchInfo::batches(records) {
+            self.bytes += batch.len() as u64;
+            self.known_bytes += if Some(info.base_offset) < known_end { batch.len() as u64 } else { 0 };
+            last = Some((info.base_offset, batch));
+        }
+        // A legacy message has the offset of its last record.
+        let last = last.map(|(offset, batch)| {
+            offset.saturating_add(wire::read(batch, batch_header).map_or(0, |header| header.last_offset_delta.into()))
+        });
+        if last.is_some_and(|last| last < self.end.saturating_sub(1)) {
+            self.leaves_backlog = true;
+            self.ends.drain(..usize::from(self.ends.len() >= MAX_BACKLOGS));
+            self.ends.push((self.partition, self.end));
+        }
+    }
+}
+
+impl<'p> Visitor<'p> for Fetched<'_> {
+    fn checks_only(&self) -> bool {
+        true
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        let Some(field) = member.field() else { return };
+        match (field.meaning, value) {
+            (Some(Meaning::Topic), Value::String(name)) => self.topic = FixedState::default().hash_one(name),
+            (Some(Meaning::TopicId), Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
+            (Some(Meaning::Partition), Value::Int(number)) => {
+                (self.partition, self.end) = (self.topic.wrapping_add_signed(number), -1);
+            }
+            (None, Value::Int(end)) if &*field.name == self.end_field => self.end = end,
+            (_, Value::Records(Some(records @ [_, ..]))) => self.records(records),
+            _ => {}
         }
     }
 }

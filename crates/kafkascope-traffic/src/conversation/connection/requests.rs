@@ -1,6 +1,5 @@
 //! Decodes requests, and remembers them for their responses.
 
-use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
@@ -14,9 +13,6 @@ use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
-
-/// After a longer pause between two fetches, records may have piled up.
-const MAX_POLL_PAUSE: i64 = 100 * Time::MILLISECOND;
 
 impl KafkaConnection {
     pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
@@ -65,8 +61,6 @@ impl KafkaConnection {
                     && (frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes))
             }
         };
-        let is_caught_up = self.empty_poll.is_some_and(|time| frame.time.since(time) < MAX_POLL_PAUSE);
-        let wait = wait.map(|wait| Wait { is_caught_up, ..wait });
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };

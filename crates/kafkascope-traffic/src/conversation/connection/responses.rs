@@ -14,7 +14,7 @@ use crate::conversation::message::{AnsweredRequest, MessageKind};
 use crate::conversation::search::{MAX_STEP, step};
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;
-use crate::conversation::timing::{Timing, is_empty_poll, waited};
+use crate::conversation::timing::{Handling, Timing};
 
 /// A response that waits for its request.
 #[derive(Debug)]
@@ -254,18 +254,16 @@ impl KafkaConnection {
         let latency = frame.time.since(request.time);
         let queued = last.map_or(0, |last| last.time.since(request.time)).min(latency).max(0);
         let last = last.filter(|_| queued > 0);
-        let handled = latency - queued;
-        if let Some(wait) = request.wait {
-            self.empty_poll = is_empty_poll(wait, handled, layout, frame.bytes).then_some(frame.time);
-        }
+        let transfer = shared.origins.transfer(frame.time);
+        let times = Handling { total: latency - queued, transfer, round_trip: self.connection.round_trip.unwrap_or(0) };
         let timing = Timing {
             is_cut: frame.is_cut,
             follows_gap: frame.follows_gap,
             queued,
             previous: last.and_then(|last| last.request),
             previous_key: last.and_then(|last| last.key),
-            waited: request.wait.map_or(0, |wait| waited(wait, (frame.time, handled), layout, frame.bytes)),
-            transfer: request.transfer.saturating_add(shared.origins.transfer(frame.time)),
+            waited: request.wait.map_or(0, |wait| self.backlogs.waited(wait, times, layout, frame.bytes)),
+            transfer: request.transfer.saturating_add(transfer),
             round_trip: self.connection.round_trip.and_then(NonZeroI64::new),
         };
         let InFlightRequest { index, wait, is_skipped, tag, .. } = *request;

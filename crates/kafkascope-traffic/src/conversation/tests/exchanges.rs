@@ -147,29 +147,41 @@ fn last_token_of_gssapi_has_no_response() {
 }
 
 #[test]
-fn fetch_waits_only_without_enough_data() {
+fn fetch_waits_unless_offsets_show_enough_data() {
     let catalog = Catalog::builtin();
-    // The request is sent after one second, and answered a second later. Timestamp of the batch, minimum size, and how
-    // long the broker waited.
-    for (timestamp, min_bytes, expected) in [(900, 1, 0), (1900, 1, 500), (900, 1000, 500), (900, 0, -1)] {
+    // Each fetch is answered after a second with one old record. Isolation level and minimum size; high watermark and
+    // last stable offset in the second response; and how long the broker waited with the third.
+    for (isolation, min_bytes, watermark, stable, expected) in [
+        (0, 1, 2, 2, Some(500)),
+        (0, 1, 3, 2, Some(0)),
+        (1, 1, 3, 2, Some(500)),
+        (1, 1, 3, 3, Some(0)),
+        (0, 1000, 3, 3, Some(500)),
+        (0, 0, 3, 3, None),
+    ] {
         let mut connection = TestConnection::new(&catalog);
-        let batch = RecordBatch { max_timestamp: timestamp, ..RecordBatch::default() }.encode();
-        let fields = [
-            (Side::Request, "maxWaitMs", Datum::Int(500)),
-            (Side::Request, "minBytes", Datum::Int(min_bytes)),
-            (Side::Response, "responses[0].partitions[0].records", Datum::Records(Some(batch))),
-        ];
-        for (direction, side) in [(Forward, Side::Request), (Backward, Side::Response)] {
-            let plan = catalog.api_plan(ApiKey::FETCH, side, 11).unwrap();
-            let mut body = encode::minimal(plan);
-            for (_, path, datum) in fields.iter().filter(|(of, ..)| *of == side) {
-                *body.at_mut(plan, path).unwrap() = datum.clone();
+        for (offset, watermark, stable) in [(0, 1, 1), (1, watermark, stable), (2, 3, 3)] {
+            let batch = RecordBatch { base_offset: offset, ..RecordBatch::default() }.encode();
+            let fields = [
+                (Side::Request, "maxWaitMs", Datum::Int(500)),
+                (Side::Request, "minBytes", Datum::Int(min_bytes)),
+                (Side::Request, "isolationLevel", Datum::Int(isolation)),
+                (Side::Response, "responses[0].partitions[0].highWatermark", Datum::Int(watermark)),
+                (Side::Response, "responses[0].partitions[0].lastStableOffset", Datum::Int(stable)),
+                (Side::Response, "responses[0].partitions[0].records", Datum::Records(Some(batch))),
+            ];
+            for (direction, side) in [(Forward, Side::Request), (Backward, Side::Response)] {
+                let plan = catalog.api_plan(ApiKey::FETCH, side, 11).unwrap();
+                let mut body = encode::minimal(plan);
+                for (_, path, datum) in fields.iter().filter(|(of, ..)| *of == side) {
+                    *body.at_mut(plan, path).unwrap() = datum.clone();
+                }
+                let frame = encode::frame(&catalog, ApiKey::FETCH, side, 11, &Header::default(), &body).unwrap();
+                connection.send(direction, &frame);
             }
-            let frame = encode::frame(&catalog, ApiKey::FETCH, side, 11, &Header::default(), &body).unwrap();
-            connection.send(direction, &frame);
         }
         let waited = connection.close(Close::Finished).1.waited;
-        assert_eq!(waited.first().copied().unwrap_or(-1), expected, "{timestamp} {min_bytes}");
+        assert_eq!(waited.get(2).copied(), expected, "{isolation} {min_bytes} {watermark} {stable}");
     }
 }
 
