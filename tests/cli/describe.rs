@@ -132,16 +132,16 @@ fn only_the_lookups_of_brokers_are_shown() {
 fn the_first_finding_is_the_provoked_cause() {
     for (name, expected) in [
         ("blocked-loop", "24 s after its timestamp"),
-        ("commit-each", "225 commits of 1 record"),
+        ("commit-each", "225 commits of 1 offset each"),
         ("disk-full", "KAFKA_STORAGE_ERROR 5 times"),
         ("ghost-member", "without leaving the group"),
         ("idle-reaper", "idle connections after 15 s"),
-        ("kafkajs-5s", "waits up to 5 s"),
+        ("kafkajs-5s", "returns empty after up to 5 s"),
         ("listener-swap", "no listener of that name"),
         ("log-shorter", "lost 345 records"),
         ("no-wscale", "window scaling is off"),
         ("old-protocol", "format 0"),
-        ("small-fetch", "32.0 KiB, and takes a round trip of 80 ms"),
+        ("small-fetch", "32.0 KiB, and each takes a round trip of 80 ms"),
     ] {
         let found: Value =
             serde_json::from_str(&run(&["check", "--format", "json"], &format!("causes/{name}"))).unwrap();

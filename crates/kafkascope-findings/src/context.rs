@@ -137,6 +137,7 @@ impl Context<'_> {
             return None;
         }
         let case = cases.add(Subject::of(client.instance), &lane.requests).extent(percent).with("percent", percent);
+        case.may_begin_as_late_as(lane.requests.last());
         Some((limit, case.with("period", Duration(period)).with("limit", role.explain_limit(client))))
     }
 

@@ -14,6 +14,7 @@ mod pages;
 mod produce;
 mod risks;
 mod scenario;
+mod timing;
 mod window;
 
 pub(crate) use self::members::*;

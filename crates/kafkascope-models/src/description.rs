@@ -97,8 +97,8 @@ impl<'m> Description<'m> {
         let partitions = accounts::all(survey, &mut clients);
         let resets = settings::offset_resets(models);
         for client in clients.values_mut() {
+            time::divide(client, &partitions);
             client.settings = settings::of(client, resets.get(&client.instance).copied().flatten());
-            time::divide(client);
         }
         peers::compare(&mut clients, &models.names);
         let bytes = clients.values().filter(|client| !client.is_broker).map(|client| client.activity.bytes()).sum();

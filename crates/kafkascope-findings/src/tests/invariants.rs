@@ -105,6 +105,28 @@ fn mirrored_packets_change_nothing() {
     compare(Said::eq, |pcap, _| vec![pcap.with(|_| 2)]);
 }
 
+/// Five minutes ahead or behind. The timestamps of records stay as they are.
+#[test]
+fn another_clock_changes_nothing() {
+    let delays = |file: &[u8]| {
+        analyze_files(vec![file.to_vec()], &Decoders::default(), None, |analysis| {
+            let all = analysis.models().cluster.servers.rows().map(|(_, server)| &server.delays.other);
+            all.map(|delays| [50, 95, 100].map(|percent| delays.percentile(percent))).collect::<Vec<_>>()
+        })
+    };
+    for shift in [300, -300] {
+        compare(Said::eq, |pcap, _| {
+            let mut file = pcap.header.to_vec();
+            for packet in &pcap.packets {
+                file.extend(word(packet).wrapping_add_signed(shift).to_le_bytes());
+                file.extend(&packet[4..]);
+            }
+            assert_eq!(delays(&file), delays(&pcap.with(|_| 1)));
+            vec![file]
+        });
+    }
+}
+
 #[test]
 fn rotation_changes_nothing() {
     compare(Said::eq, |pcap, random| {

@@ -94,27 +94,27 @@ fn by_value(family: &[(&Profile<'_>, &Role<'_>)], names: &Symbols) -> Vec<(Insta
 }
 
 fn by_time(family: &[(&Profile<'_>, &Role<'_>)]) -> Vec<(Instance, Difference)> {
-    let mut properties = Ordered::<&'static str, Vec<(i64, Instance)>>::default();
-    for (client, Role { pace, .. }) in family {
+    let mut properties = Ordered::<&'static str, Vec<(i64, Instance, bool)>>::default();
+    for (client, Role { pace, time, .. }) in family {
         let samples = [
-            ("median latency", &pace.data.latencies),
-            ("median age of records", &pace.ages.batches),
-            ("median time of a commit", &pace.commits.latencies),
+            ("median latency", &pace.data.latencies, true),
+            // Otherwise, the ages are those of its input.
+            ("median age of records", &pace.ages.batches, time.has_queue_times || time.is_behind),
+            ("median time of a commit", &pace.commits.latencies, true),
         ];
-        for (what, sample) in samples.into_iter().filter(|(_, sample)| sample.count >= 5) {
-            properties.entry(what).or_default().extend(sample.median().map(|time| (time, client.instance)));
+        for (what, sample, can_stand_out) in samples.into_iter().filter(|(_, sample, _)| sample.count >= 5) {
+            properties.entry(what).or_default().extend(sample.median().map(|it| (it, client.instance, can_stand_out)));
         }
     }
     let mut found = Vec::new();
     for (what, mut times) in properties.into_iter().filter(|(_, times)| times.len() >= MIN_PEERS) {
-        times.cold_sort_by_key(|(time, _)| *time);
-        let Some((usual, _)) = times.get(times.len() / 2) else { continue };
-        let peers = times.partition_point(|(time, _)| *time < MIN_TIME.max(usual.saturating_mul(FACTOR)));
+        times.cold_sort_by_key(|(time, ..)| *time);
+        let Some((usual, ..)) = times.get(times.len() / 2) else { continue };
+        let peers = times.partition_point(|(time, ..)| *time < MIN_TIME.max(usual.saturating_mul(FACTOR)));
         found.extend(
-            times
-                .iter()
-                .skip(peers)
-                .map(|(own, instance)| (*instance, Difference { what, own: brief(*own), usual: brief(*usual), peers })),
+            times.iter().skip(peers).filter(|(.., can_stand_out)| *can_stand_out).map(|(own, instance, _)| {
+                (*instance, Difference { what, own: brief(*own), usual: brief(*usual), peers })
+            }),
         );
     }
     found

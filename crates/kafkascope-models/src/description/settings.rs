@@ -7,7 +7,7 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
 use super::Profile;
-use crate::model::{Library, Models, Sample, SettingValue, Stated};
+use crate::model::{Library, Models, SettingValue, Stated};
 use crate::observation::Instance;
 
 #[derive(Debug)]
@@ -25,6 +25,23 @@ impl Setting {
     pub fn is_estimate(&self) -> bool {
         self.message.is_none()
     }
+
+    /// It is only a measured time, which the application may have chosen by other means.
+    pub fn is_pace(&self) -> bool {
+        self.is_estimate() && matches!(self.value, SettingValue::Number(_))
+    }
+}
+
+impl Profile<'_> {
+    /// The median time between commits, if it is steady.
+    pub fn commit_interval(&self) -> Option<i64> {
+        self.activity.settings.commits.steady(3, 20)
+    }
+
+    /// The same for heartbeats in the classic protocol. In the others, the broker chooses it.
+    pub fn heartbeat_interval(&self) -> Option<i64> {
+        self.activity.settings.heartbeats.steady(3, 20)
+    }
 }
 
 pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>) -> Vec<Setting> {
@@ -36,21 +53,23 @@ pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>) -> Ve
         let others = others.iter().map(|it| it.value.clone()).collect();
         Some(Setting { name: first.name, value: first.value.clone(), others, message: Some(first.message) })
     });
-    let timer = |times: &Sample, min_count| {
-        Some(times.steady(min_count, 20)?.saturating_add(Time::MILLISECOND / 2) / Time::MILLISECOND)
-    };
-    // KafkaJS has no linger time, and commits after every batch. Other commits in quick succession are the
-    // application's.
+    let milliseconds = |time: i64| SettingValue::Number(time.saturating_add(Time::MILLISECOND / 2) / Time::MILLISECOND);
+    // KafkaJS has no linger time, and commits after every batch.
     let has_timers = client.library != Some(Library::KafkaJs);
-    let ages =
-        client.producer.as_ref().map(|producer| &producer.pace.ages).filter(|ages| has_timers && ages.are_waits());
-    let commits =
-        timer(&client.activity.settings.commits, 3).filter(|it| has_timers && *it >= 500 && client.consumer.is_some());
+    let producer =
+        client.producer.as_ref().filter(|it| has_timers && it.time.has_queue_times && !it.pace.ages.are_queued());
+    // Applications that assign partitions themselves usually also choose their offsets, and when to commit them.
+    let member =
+        client.consumer.as_ref().filter(|_| client.activity.settings.values("group.protocol").next().is_some());
+    // Commits in quick succession are the application's, and a consumer that is behind commits when it gets to poll.
+    let commits = client
+        .commit_interval()
+        .filter(|interval| has_timers && *interval >= Time::SECOND / 2 && member.is_some_and(|it| !it.time.is_behind));
     let estimates = [
-        ("linger.ms", ages.and_then(|ages| timer(&ages.requests, 5)).map(SettingValue::Number)),
-        ("heartbeat.interval.ms", timer(&client.activity.settings.heartbeats, 3).map(SettingValue::Number)),
-        ("auto.commit.interval.ms", commits.map(SettingValue::Number)),
-        ("auto.offset.reset", offset_reset.map(SettingValue::Word)),
+        ("linger.ms", producer.and_then(|it| it.pace.ages.requests.steady(5, 20)).map(milliseconds)),
+        ("heartbeat.interval.ms", client.heartbeat_interval().map(milliseconds)),
+        ("auto.commit.interval.ms", commits.map(milliseconds)),
+        ("auto.offset.reset", member.and(offset_reset).map(SettingValue::Word)),
     ];
     let estimates = estimates
         .into_iter()

@@ -5,18 +5,24 @@ use std::cmp::Reverse;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount, brief};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::stream::{Direction, Obstacle, Transport};
 
-use super::{Profile, Role, percent};
-use crate::model::{Lane, Pace, Sample, State, Totals};
+use super::{Account, Ordered, Profile, Role, percent};
+use crate::model::{Lane, Pace, Sample, SettingValue, State, Totals};
+use crate::observation::Place;
 
 #[derive(Debug, Default)]
 pub struct TimeUse {
     totals: Totals,
     /// Between the client and its brokers. Without it, [`State::Broker`] includes the network.
     pub round_trip: Option<i64>,
-    /// With the time that it takes.
+    /// With the time that it takes. There is only one if something shows that the client is held back.
     pub limit: Option<(Limit, i64)>,
+    /// A producer whose timestamps show how long records wait in it. Otherwise, [`State::Queue`] counts as idle.
+    pub has_queue_times: bool,
+    /// A consumer with more records left than its own rhythm explains.
+    pub is_behind: bool,
 }
 
 /// What keeps a client from going faster.
@@ -29,8 +35,10 @@ pub enum Limit {
     Responses,
     /// It waits for each record, and each waits for the batch timer.
     Linger,
-    /// The same, or the pace of the application: kafka-go stamps records only after its timer of one second.
+    /// The same, or the pace of the application: kafka-go stamps records only after its timer.
     Cadence,
+    /// It leaves records at one broker until its long poll to another one ends.
+    OtherPoll,
     Transfer(Obstacle),
     Other(State),
 }
@@ -39,6 +47,12 @@ pub enum Limit {
 const MIN_EXCHANGES: u64 = 5;
 /// The percentage of the time from which on something is a limit.
 const MIN_SHARE: u64 = 33;
+/// A producer that has requests under way for this percentage of its time has little to spare.
+const MIN_BUSY: u64 = 60;
+/// The default `BatchTimeout` of kafka-go, which starts when the application hands over a record.
+const BATCH_TIMEOUT: i64 = Time::SECOND;
+/// A timer never fires early, and at its best only a time slice of the scheduler late.
+const TIMER_SLACK: i64 = 10 * Time::MILLISECOND;
 
 impl TimeUse {
     pub fn get(&self, state: State) -> i64 {
@@ -56,7 +70,7 @@ impl TimeUse {
     /// The time of which a limit has taken a part. It leaves out how the client starts and stops.
     pub fn period_of(&self, limit: Limit, taken: i64, pace: &Pace) -> i64 {
         match limit {
-            Limit::Other(_) => self.total(),
+            Limit::Other(_) | Limit::OtherPoll => self.total(),
             Limit::Commits => pace.commits.requests.duration().max(taken),
             _ => pace.data.requests.duration().max(taken),
         }
@@ -87,13 +101,18 @@ impl TimeUse {
     }
 }
 
-pub(super) fn divide(client: &mut Profile<'_>) {
+pub(super) fn divide(client: &mut Profile<'_>, partitions: &Ordered<Place, Account<'_>>) {
     let [producing, consuming] = [(&client.producer, true), (&client.consumer, false)].map(|(role, is_producer)| {
         let role = role.as_ref()?;
         let used = client.connections.iter().filter(|it| role.brokers.is_empty() || role.brokers.contains(&it.broker));
         let transports: Vec<&Transport> =
             used.filter_map(|it| it.transport.as_deref()).filter(|it| !it.is_generated).collect();
-        let time = measure(client, role, &transports);
+        let mut time = measure(client, role, &transports);
+        time.is_behind = !is_producer && is_behind(client, role, partitions);
+        time.has_queue_times = is_producer && (role.pace.ages.are_fresh() || lingers(role.pace));
+        if !time.has_queue_times {
+            time.shift(&[State::Queue], State::Idle, i64::MAX);
+        }
         let limit = limits(client, role, &time, is_producer, &transports)
             .filter(|(limit, taken)| {
                 *taken >= Time::SECOND && percent(*taken, time.period_of(*limit, *taken, role.pace)) >= MIN_SHARE
@@ -112,7 +131,7 @@ fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport]) -> 
     let to_broker = transports.iter().filter_map(|it| it.round_trips()[0]).min();
     let to_client = transports.iter().filter_map(|it| it.round_trips()[1]).min();
     let round_trip = to_broker.zip(to_client).map(|(one, other)| one.saturating_add(other));
-    let mut time = TimeUse { totals: pace.clock.totals(start, end), round_trip, limit: None };
+    let mut time = TimeUse { totals: pace.clock.totals(start, end), round_trip, ..TimeUse::default() };
     let each = |lane: &Lane, time: Option<i64>| time.unwrap_or(0).saturating_mul(lane.requests.count.cast_signed());
     let under_way = i128::from(each(&pace.data, to_broker).min(pace.data.service));
     let part = i128::from(time.get(State::Broker)) * under_way / i128::from(pace.data.service.max(1));
@@ -123,6 +142,40 @@ fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport]) -> 
     time.shift(&waits, State::Commit, to_client.unwrap_or(0).saturating_mul(pace.commits.gaps.count.cast_signed()));
     time.shift(&waits, State::RoundTrip, to_client.unwrap_or(0).saturating_mul(turns.cast_signed()));
     time
+}
+
+/// Whether a consumer ends with more work than it does in a second and two of its own cycles: one that polls or commits
+/// rarely always has some left.
+fn is_behind(client: &Profile<'_>, role: &Role<'_>, partitions: &Ordered<Place, Account<'_>>) -> bool {
+    let accounts = role.places.iter().filter_map(|place| partitions.get(place));
+    let (mut unfetched, mut uncommitted) = (0_u64, 0_u64);
+    for reader in accounts.flat_map(|account| account.readers_of(client.instance)) {
+        unfetched = unfetched.saturating_add(reader.backlog.unwrap_or(0));
+        if let Some((share, committed)) = reader.shares.get(&client.instance).zip(reader.committed) {
+            uncommitted = uncommitted.saturating_add(share.records.count(committed.offset..i64::MAX));
+        }
+    }
+    let exceeds = |left: u64, done: u64, cycle: Option<i64>| {
+        let allowance = cycle.unwrap_or(0).saturating_mul(2).saturating_add(Time::SECOND);
+        i128::from(left) * i128::from(client.duration()) > i128::from(done) * i128::from(allowance)
+    };
+    let (pace, commits) = (role.pace, &client.activity.settings.commits);
+    exceeds(unfetched, pace.data.records, pace.pauses.max)
+        || pace.steps.count > 1
+            && uncommitted > pace.steps.max.unwrap_or(0).unsigned_abs()
+            && exceeds(uncommitted, client.advance, commits.max)
+}
+
+/// The steady time from a response to the next request, if a producer sends one record at a time.
+fn cadence(data: &Lane) -> Option<i64> {
+    data.gaps.steady(MIN_EXCHANGES, 20).filter(|_| data.has_singles() && data.is_sequential())
+}
+
+/// Whether each record is created when the previous one is acknowledged, and then waits. A wrong clock wouldn't fit that.
+fn lingers(pace: &Pace) -> bool {
+    // Timestamps are cut to milliseconds.
+    let fits = |(gap, age): (i64, i64)| age >= 4 * Time::MILLISECOND && age.abs_diff(gap) <= gap.unsigned_abs() / 5;
+    pace.ages.may_be_own() && cadence(&pace.data).zip(pace.ages.requests.median()).is_some_and(fits)
 }
 
 /// The candidates, each with the time that it takes.
@@ -137,36 +190,48 @@ fn limits(
     let (count, waiting) = (data.requests.count, time.get(State::RoundTrip).saturating_add(time.get(State::Broker)));
     let is_most = |part: u64| part * 2 > count && part >= MIN_EXCHANGES;
     let busy = waiting.saturating_add(time.get(State::Transfer));
+    let is_busy = |taken: i64| is_producer && percent(taken, data.requests.duration()) >= MIN_BUSY;
+    let has_backlog = time.is_behind || is_producer && pace.ages.are_queued();
     let carrying = match pace.cut {
+        _ if !has_backlog && !is_busy(busy) => None,
         _ if time.get(State::Transfer) > waiting => obstacle(data, is_producer, transports).map(Limit::Transfer),
         [partition, _] if is_most(partition) => Some(Limit::FetchSize("max.partition.fetch.bytes")),
         [_, response] if is_most(response) => Some(Limit::FetchSize("fetch.max.bytes")),
-        // A client with time to spare isn't held back by its responses.
         _ if !is_producer || count < MIN_EXCHANGES => None,
         // A few stalls are no habit.
         _ if data.latencies.median().is_some_and(|it| it < time.get(State::Broker) / count.cast_signed() / 4) => None,
-        _ if data.is_sequential() && percent(busy, data.requests.duration()) >= 60 => Some(Limit::Responses),
-        _ if !is_most(pace.ages.predating) => None,
+        // Otherwise, slow responses only make the batches larger.
+        _ if data.is_sequential() && is_busy(busy) && (has_backlog || data.has_singles()) => Some(Limit::Responses),
+        _ if !has_backlog => None,
         _ => [State::RoundTrip, State::Broker].into_iter().max_by_key(|state| time.get(*state)).map(Limit::Other),
     };
-    let is_one_by_one = is_producer && data.singles * 10 >= count * 9 && data.is_sequential();
-    let timer = data.gaps.steady(MIN_EXCHANGES, 20).filter(|_| is_one_by_one).and_then(|gap| {
-        let age = pace.ages.requests.median().unwrap_or(0);
-        let is_second = (Time::SECOND..Time::SECOND * 103 / 100 + time.round_trip.unwrap_or(0)).contains(&gap);
-        if age >= gap - gap / 5 && age >= 4 * Time::MILLISECOND {
-            Some((Limit::Linger, time.get(State::Queue)))
-        } else {
-            (is_second && client.library.is_none() && age < gap / 10).then(|| (Limit::Cadence, time.get(State::Idle)))
+    let timer = match cadence(data).filter(|_| is_producer) {
+        Some(_) if lingers(pace) => Some((Limit::Linger, time.get(State::Queue))),
+        Some(_) if may_wait_for_batch(client, data, time) => {
+            Some((Limit::Cadence, time.get(State::Idle).min(data.requests.duration())))
         }
-    });
-    let commits = (pace.commits.requests.count >= MIN_EXCHANGES).then(|| (Limit::Commits, time.get(State::Commit)));
-    // Any client begins with lookups and a rebalance.
-    let others = [State::Throttled, State::Unanswered, State::Rebalance, State::Lookup, State::Backoff, State::Paused];
-    let others = others
-        .map(|state| (Limit::Other(state), time.get(state)))
-        .into_iter()
-        .filter(|(_, time)| *time >= 5 * Time::SECOND);
+        _ => None,
+    };
+    let commits = pace.commits.requests.count;
+    let has_single_transactions = data.records <= commits && is_busy(busy.saturating_add(time.get(State::Commit)));
+    let commits = (commits >= MIN_EXCHANGES && (has_backlog || has_single_transactions))
+        .then(|| (Limit::Commits, time.get(State::Commit)));
+    // The first ones stop work that the client has begun. Any client has the others, and one that keeps up can afford them.
+    let stops = [State::Throttled, State::Unanswered, State::Backoff].into_iter();
+    let others = stops.chain([State::Rebalance, State::Lookup, State::Paused].into_iter().filter(move |_| has_backlog));
+    let others = others.map(|state| (Limit::Other(state), time.get(state)));
+    let poll =
+        (pace.paused_for_poll > time.get(State::Paused) / 2).then(|| (Limit::OtherPoll, time.get(State::Paused)));
+    let others = others.chain(poll).filter(|(_, time)| *time >= 5 * Time::SECOND);
     others.chain(carrying.map(|limit| (limit, busy))).chain(timer).chain(commits)
+}
+
+/// Whether the pauses of a producer fit the batch timer of kafka-go, which neither names itself nor is idempotent.
+fn may_wait_for_batch(client: &Profile<'_>, data: &Lane, time: &TimeUse) -> bool {
+    let shortest = BATCH_TIMEOUT..(BATCH_TIMEOUT + TIMER_SLACK).saturating_add(time.round_trip.unwrap_or(0));
+    client.library.is_none()
+        && client.activity.settings.values("enable.idempotence").all(|it| *it == SettingValue::Flag(false))
+        && data.gaps.percentile(10).is_some_and(|gap| shortest.contains(&gap))
 }
 
 /// On the connection with the most bytes.
@@ -179,12 +244,19 @@ fn obstacle(data: &Lane, is_producer: bool, transports: &[&Transport]) -> Option
 }
 
 impl Role<'_> {
-    /// The average number of records in a transaction, or of offsets in a commit.
-    pub fn per_commit(&self, client: &Profile<'_>) -> u64 {
-        let is_producer = client.producer.as_ref().is_some_and(|it| std::ptr::eq(it.pace, self.pace));
-        let (records, commits) =
-            (if is_producer { client.sent.total() } else { client.advance }, self.pace.commits.requests.count);
-        records.saturating_add(commits / 2) / commits.max(1)
+    /// `225 commits of 1 offset each`. The size leaves out the first commit of each partition.
+    pub fn counted_commits(&self, noun: &str) -> String {
+        let (count, steps) = (amount(self.pace.commits.requests.count, noun), &self.pace.steps);
+        let offsets = |step: i64| amount(step.unsigned_abs(), "offset");
+        match (steps.min, steps.median(), steps.max) {
+            (Some(min), _, Some(max @ 1..)) if min == max && steps.count > 1 => {
+                format!("{count} of {} each", offsets(max))
+            }
+            (_, Some(median @ 1..), _) if steps.count >= MIN_EXCHANGES => {
+                format!("{count} of {} (median)", offsets(median))
+            }
+            _ => count,
+        }
     }
 
     /// The limit with its figures, as a clause.
@@ -196,35 +268,46 @@ impl Role<'_> {
         let each = if self.time.get(State::RoundTrip) > self.time.get(State::Broker) {
             format!("a round trip of {}", brief(round_trip))
         } else {
-            median(&data.latencies)
+            format!("{} (median)", median(&data.latencies))
         };
         Some(match limit {
             Limit::Commits => {
-                let (commits, records) = (pace.commits.requests.count, amount(self.per_commit(client), "record"));
-                format!("{} of {records} take {} each", amount(commits, "commit"), brief(taken / commits.cast_signed()))
+                let noun = if client.activity.calls(ApiKey::END_TXN).is_some() && pace.steps.count == 0 {
+                    "transaction"
+                } else {
+                    "commit"
+                };
+                format!("{} take {} in all", self.counted_commits(noun), brief(taken))
             }
             Limit::FetchSize(setting) => {
                 let limit = size(client.number(setting).unwrap_or(0).unsigned_abs());
-                format!("each fetch is cut at the limit of {limit}, and takes {each}")
+                format!("most fetches are cut at the limit of {limit}, and each takes {each}")
             }
             Limit::Responses => {
                 let records = amount(data.records.saturating_add(count / 2) / count, "record");
-                format!("each request has {records}, takes {each}, and is only sent after the previous response")
+                format!(
+                    "it waits for a response before it sends again; a request has {records} on average, and takes {each}"
+                )
             }
             Limit::Linger => format!(
-                "it sends one record at a time, and each waits {} for a batch that never fills",
+                "it sends one record at a time, and each waits {} (median) for a batch that doesn't fill",
                 median(&pace.ages.requests)
             ),
             Limit::Cadence => {
-                format!("it sends one record at a time, always {} after the previous response", median(&data.gaps))
+                format!("it sends one record at a time, {} (median) after the previous response", median(&data.gaps))
             }
             Limit::Transfer(obstacle) => {
                 format!(
-                    "a transfer of {} takes {}, and {obstacle}",
+                    "on average, a transfer of {} takes {}, and {obstacle}",
                     size(data.bytes / count),
                     brief(data.transfer / count.cast_signed())
                 )
             }
+            Limit::OtherPoll => format!(
+                "it leaves records at a broker for {} (median), until a fetch from another one returns empty after up to {}",
+                median(&pace.pauses),
+                brief(pace.longest_poll)
+            ),
             Limit::Other(State::Paused) => {
                 format!(
                     "it waits up to {} before it fetches records that are available (median {})",

@@ -14,6 +14,7 @@ use foldhash::HashSet;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
+use self::ages::FetchedTimestamps;
 pub use self::ages::{Ages, Implausible, Timestamp};
 pub use self::clock::{Clock, State, Totals};
 pub use self::errors::{ErrorBurst, ErrorCount, Errors};
@@ -38,6 +39,7 @@ pub struct Clients {
     pub errors: Errors,
     pub faults: Faults,
     pub fetching: Fetching,
+    fetched: FetchedTimestamps,
 }
 
 /// What an instance has done.
@@ -131,6 +133,9 @@ impl Clients {
 
     pub(super) fn message(&mut self, message: &Observation<'_>) {
         self.faults.message(message);
+        if !message.is_request() && !message.is_replication {
+            self.fetched.add(message);
+        }
         if message.has_unknown_client {
             return;
         }
@@ -176,7 +181,7 @@ impl Clients {
         if batches.len() < request.carried.len() {
             pace.retry(request.time);
         }
-        if let Some(age) = pace.ages.send(request, batches.into_iter()) {
+        if let Some(age) = pace.ages.send(request, batches.into_iter(), (*start, &self.fetched)) {
             pace.clock.add(*start, State::Queue, request.time.after(age.saturating_neg())..request.time);
         }
     }
@@ -186,6 +191,7 @@ impl Clients {
             && let Some(activity) = self.instances.find(&event.participant.instance())
         {
             activity.last_assignment = Some(event.message.time);
+            activity.consuming.iter_mut().for_each(|pace| pace.forget_offsets());
         }
     }
 

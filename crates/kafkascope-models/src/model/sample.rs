@@ -12,12 +12,14 @@ pub struct Sample {
     values: Vec<i64>,
     pub count: u64,
     /// Of all values.
+    pub min: Option<i64>,
     pub max: Option<i64>,
 }
 
 impl Sample {
     pub(crate) fn add(&mut self, value: i64) {
         (self.count, self.max) = (self.count + 1, self.max.max(Some(value)));
+        self.min = Some(self.min.map_or(value, |min| min.min(value)));
         if self.count <= SIZE {
             self.values.push(value);
         } else if let Some(slot) =

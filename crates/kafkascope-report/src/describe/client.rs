@@ -11,7 +11,7 @@ use kafkascope_models::observation::Place;
 use kafkascope_query::codes;
 
 use super::ledger::{Read, Sent};
-use super::pace::{ages, commits, time};
+use super::pace::{ages, commits, heartbeats, time};
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number, settings, size};
 
 pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
@@ -23,6 +23,7 @@ pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     if let Some(consumer) = &client.consumer {
         reads(facts, client, consumer, &mut section);
     }
+    heartbeats(client, &mut section);
     let has_role = client.roles().next().is_some();
     if !has_role && !client.activity.wanted.is_empty() {
         let text =

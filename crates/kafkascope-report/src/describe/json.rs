@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use foldhash::HashSet;
 use kafkascope_analysis::pipeline::Summary;
 use kafkascope_models::description::{Account, Again, Profile, Reader, Role, Setting, StoryEvent};
-use kafkascope_models::model::{Fate, Subject};
+use kafkascope_models::model::{Fate, Sample, Subject};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_query::codes;
 use serde_json::{Map, Value, json};
@@ -49,13 +49,14 @@ pub(super) fn milliseconds(nanoseconds: impl Into<Option<i64>>) -> Value {
 
 fn client(facts: &Facts<'_>, client: &Profile<'_>) -> Value {
     let producer = client.producer.as_ref().map(|producer| {
+        let queue = Some(&producer.pace.ages.batches).filter(|_| producer.time.has_queue_times);
         let own = json!({
             "records": client.sent.total(),
             "acknowledged": client.sent.get(Fate::Acknowledged),
             "failed": client.sent.get(Fate::Refused),
             "unconfirmed": client.sent.unconfirmed(),
-            "queue_ms_p50": milliseconds(producer.pace.ages.batches.median()),
-            "queue_ms_max": milliseconds(producer.pace.ages.batches.max),
+            "queue_ms_p50": milliseconds(queue.and_then(Sample::median)),
+            "queue_ms_max": milliseconds(queue.and_then(|it| it.max)),
             "transactions": producer.pace.commits.requests.count,
         });
         role(client, producer, own)

@@ -1,7 +1,7 @@
 //! The lines about the time of a producer or consumer.
 
 use kafkascope_base::time::Time;
-use kafkascope_base::units::{amount, brief};
+use kafkascope_base::units::brief;
 use kafkascope_models::description::{Profile, Role};
 use kafkascope_models::model::Timestamp;
 
@@ -24,34 +24,55 @@ pub(super) fn time(client: &Profile<'_>, role: &Role<'_>, section: &mut Section)
 }
 
 pub(super) fn ages(role: &Role<'_>, verb: &str, section: &mut Section) {
-    let ages = &role.pace.ages;
-    let usual = ages.batches.median().zip(ages.batches.max);
-    let odd = ages.implausible.as_ref().map(|odd| {
-        let unit = if let Timestamp::Unit(unit) = odd.kind { format!(" (in {unit}?)") } else { String::new() };
-        format!("implausible timestamps in {} of its batches, such as {}{unit}", number(odd.batches.count), odd.date())
+    let (ages, is_queue) = (&role.pace.ages, role.time.has_queue_times);
+    let usual = ages.batches.median().zip(ages.batches.max).map(|(median, max)| {
+        let figures = format!("p50 {}, max {}", brief(median), brief(max));
+        if is_queue {
+            format!("record queue time {figures}")
+        } else {
+            format!("{figures} when {verb}, by the records' timestamps")
+        }
     });
-    let is_queued = ages.predating * 2 > ages.batches.count;
-    let is_late =
-        usual.is_some_and(|(median, _)| median >= if verb == "sent" { Time::SECOND / 4 } else { Time::SECOND });
-    let weight = Weight::Unusual.only_if(odd.is_some() || is_late || ages.legacy != [0; 2]);
+    // The linger time shows in the batch that is due. Younger ones are sent along with it.
+    let due = ages.requests.median().filter(|it| {
+        is_queue && Some(*it) > ages.batches.median() && Some(brief(*it)) != ages.batches.median().map(brief)
+    });
+    let odd = ages.implausible.as_ref().map(|odd| {
+        let what = match odd.kind {
+            Timestamp::Unit(unit) => format!("that look like {unit}"),
+            Timestamp::Future => "ahead of the capture's clock".to_owned(),
+            Timestamp::Expired => "older than 7 days".to_owned(),
+        };
+        format!("timestamps {what} in {} of its batches, such as {}", number(odd.batches.count), odd.date())
+    });
+    let has_wrong_unit = ages.implausible.as_ref().is_some_and(|odd| matches!(odd.kind, Timestamp::Unit(_)));
+    let is_queued = is_queue && ages.are_queued();
+    let is_late = is_queue && ages.batches.median() >= Some(Time::SECOND / 4);
     let parts = [
-        usual.map(|(median, max)| {
-            format!("{} when {verb} (median, by timestamp), at most {}", brief(median), brief(max))
-        }),
-        is_queued.then(|| "older than the previous batch: queued up, or stamped by the application".to_owned()),
+        usual,
+        due.filter(|_| !is_queued).map(|due| format!("p50 {} for the oldest record of a request", brief(due))),
+        is_queued.then(|| "most batches wait behind earlier ones".to_owned()),
         counted(role.pace.underfilled.count, "of its fetches held by the broker for more bytes"),
         odd,
         (ages.legacy[0] > 0).then(|| "no timestamps and headers in format 0".to_owned()),
         (ages.legacy[1] > 0).then(|| "no headers in format 1".to_owned()),
     ];
-    section.add("age", weight, joined(parts));
+    section.add("age", Weight::Unusual.only_if(has_wrong_unit || is_late || ages.legacy != [0; 2]), joined(parts));
 }
 
 pub(super) fn commits(client: &Profile<'_>, role: &Role<'_>, noun: &str) -> Option<String> {
-    let (lane, records) = (&role.pace.commits, role.per_commit(client));
-    let each = if records > 0 { format!(" of {}", amount(records, "record")) } else { String::new() };
-    let is_stuck = noun == "commit" && lane.requests.count > client.groups.len().max(1) as u64 && client.advance == 0;
-    let text =
-        format!("{}{each}, {} each (median)", amount(lane.requests.count, noun), brief(lane.latencies.median()?));
-    Some(joined([Some(text), is_stuck.then(|| "always of the same offsets".to_owned())]))
+    let (latency, steps) = (role.pace.commits.latencies.median()?, &role.pace.steps);
+    let interval = client.commit_interval().filter(|_| noun == "commit");
+    let is_stuck = steps.max == Some(0) && client.advance == 0 && client.retreats == 0;
+    Some(joined([
+        interval.map(|interval| format!("every {}", brief(interval))),
+        Some(role.counted_commits(noun)),
+        Some(format!("median response {}", brief(latency))),
+        is_stuck.then(|| "always of the same offsets".to_owned()),
+    ]))
+}
+
+pub(super) fn heartbeats(client: &Profile<'_>, section: &mut Section) {
+    let text = client.heartbeat_interval().map(|interval| format!("every {}", brief(interval)));
+    section.add("heartbeats", Weight::Detail, text.unwrap_or_default());
 }

@@ -62,15 +62,19 @@ pub(super) fn is_default(facts: &Facts<'_>, client: &Profile<'_>, setting: &Sett
 }
 
 pub(super) fn text(facts: &Facts<'_>, client: &Profile<'_>) -> String {
-    // The group is named with what it reads.
-    let settings = client.settings.iter().filter(|setting| setting.name != "group.id");
+    // The group is named with what it reads, and paces with what they are the pace of.
+    let settings = client.settings.iter().filter(|setting| setting.name != "group.id" && !setting.is_pace());
     let all: Vec<_> = settings.map(|it| (is_default(facts, client, it), assignment(facts, client, it))).collect();
     let parts =
         [(Some(false), ""), (None, "default in some libraries: "), (Some(true), "default: ")].map(|(kind, prefix)| {
             let texts: Vec<&str> = all.iter().filter(|(own, _)| *own == kind).map(|(_, text)| &**text).collect();
             match kind {
                 _ if texts.is_empty() => None,
-                Some(true) if facts.scope.is_all() => Some(format!("{} as by default", texts.len())),
+                Some(true) if facts.scope.is_all() => Some(format!(
+                    "{} at {}",
+                    texts.len(),
+                    if texts.len() == 1 { "its default" } else { "their defaults" }
+                )),
                 _ => Some(format!("{prefix}{}", texts.join(" "))),
             }
         });

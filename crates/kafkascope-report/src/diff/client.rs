@@ -142,8 +142,13 @@ impl Client {
             let others = others.iter().filter(|other| requests(other) * 5 > requests(value));
             let items = [value].into_iter().chain(others).map(|it| (it.text(names), settings::json(it, names)));
             match value {
-                SettingValue::Number(time) if setting.is_estimate() => {
-                    self.facts.add(kind, (*name, *name), Unit::Milliseconds, Value::Timer(vec![*time as f64]));
+                SettingValue::Number(time) if setting.is_pace() => {
+                    let label = match *name {
+                        "linger.ms" => "batches wait",
+                        "heartbeat.interval.ms" => "heartbeats every",
+                        _ => "commits every",
+                    };
+                    self.facts.add(kind, (*name, label), Unit::Milliseconds, Value::Timer(vec![*time as f64]));
                 }
                 _ if NUMBERED.contains(name) => {
                     let items = items.map(|item| (stem(&item.0), item));

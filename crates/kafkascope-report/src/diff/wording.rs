@@ -188,7 +188,7 @@ fn rows(subject: &Subject<'_>, outcome: &Outcome, options: &DiffOptions) -> (Vec
 }
 
 fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
-    let is_setting = matches!(change.kind, Kind::Setting | Kind::Estimate);
+    let is_setting = change.kind == Kind::Setting || change.kind == Kind::Estimate && change.unit == Unit::None;
     let label = if is_setting { settings::name_in(library, &change.name) } else { &change.label };
     let unit = if is_setting { settings::unit_in(library, &change.name) } else { "" };
     let [before, after] = &change.readings;
@@ -203,13 +203,12 @@ fn row(change: &Change, library: Option<Library>, limit: usize) -> Row {
                 }
                 listed(items.iter().map(|(_, (text, _))| settings::value_as(label, text.clone()) + unit), limit)
             }
-            Reading::Number(it) if is_setting => format!("{:.0}{unit}", it.value),
             Reading::Number(it) => figure(it.value, change.unit),
         };
-        if change.kind == Kind::Estimate { format!("≈{text}") } else { text }
+        if is_setting && change.kind == Kind::Estimate { format!("≈{text}") } else { text }
     });
     let remark = match (before, after) {
-        _ if &*change.name == "linger.ms" => "how long batches wait, which their size also limits".to_owned(),
+        _ if &*change.name == "linger.ms" => "median; linger.ms and their size limit it".to_owned(),
         _ if is_setting || change.unit == Unit::Share => String::new(),
         (Reading::Number(before), Reading::Number(after)) if before.value.min(after.value) > 0.0 => {
             let factor = after.value / before.value;

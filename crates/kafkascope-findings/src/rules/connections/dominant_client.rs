@@ -31,5 +31,7 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         let case = cases.add(Subject::of(client.instance), &client.activity.tally()).variant_if(has_records, "records");
         case.with("percent", share).with("bytes", size(bytes)).with("api_bytes", size(calls.bytes));
         case.with("api", cx.api(calls.api)).with("requests", calls.requests);
+        // Most clusters have one application that is far larger than the others.
+        case.is_prominent = !has_records;
     }
 }

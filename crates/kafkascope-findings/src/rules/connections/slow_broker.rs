@@ -2,9 +2,17 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_models::model::{Cluster, Delays, Spread};
+use kafkascope_models::model::{Cluster, Delays, Slow, Spread};
 
 use crate::prelude::*;
+
+/// One pause, such as a collection of garbage or a cold start, is an event. This many are a habit.
+const MIN_STALLS: usize = 3;
+/// With the default threshold, one delay counts from 5 s on, after which commits fail (`offsets.commit.timeout.ms`). The
+/// usual delay counts from 200 ms on, the longest pause that the brokers' default collector aims at.
+const SCALE: i64 = 5;
+/// Brokers with more load are slower than others, but not by an order of magnitude.
+const PEER_FACTOR: i64 = 10;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for cluster in cx.cluster.all() {
@@ -18,37 +26,59 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
     let fastest_produce = fastest_peers(cx, cluster, all().map(|(broker, delays)| (broker, &delays.produce)));
     let fastest_other = fastest_peers(cx, cluster, all().map(|(broker, delays)| (broker, &delays.other)));
     for (broker, delays) in all() {
-        let slow = delays.worst.iter().filter_map(|slow| Some((slow, cx.connections.get(slow.connection)?)));
-        let mut slow: Vec<_> =
-            slow.filter(|(it, on)| it.delay >= min / 5 && !is_due_to_network(it.delay, on)).collect();
-        let Some(&(worst, _)) = slow.first() else { continue };
-        let (own, fastest, often) = match worst.response.key {
-            Some(ApiKey::PRODUCE) => (&delays.produce, fastest_produce.get(&broker).copied(), 3),
-            // Coordinators take a moment for the first requests of each group.
-            _ => (&delays.other, fastest_other.get(&broker).copied(), 10),
+        let usual = min / SCALE;
+        let (mut slow, stalls) = (own_delays(cx, &delays.worst, usual), own_delays(cx, &delays.stalls, usual));
+        let Some(&(worst, connection)) = slow.first() else { continue };
+        let (own, fastest) = match worst.response.key {
+            Some(ApiKey::PRODUCE) => (&delays.produce, fastest_produce.get(&broker).copied()),
+            _ => (&delays.other, fastest_other.get(&broker).copied()),
         };
-        let p95 = percentile(own, 95).filter(|own| *own >= min / 5 && fastest.is_some_and(|it| own / 10 >= it));
-        let median = percentile(own, 50).filter(|median| *median >= min / 5);
-        let very_slow = slow.iter().filter(|(slow, _)| slow.delay >= min).count();
-        if (p95.or(median).is_none() || slow.len() < often) && very_slow < 3 && worst.delay / 5 < min {
+        let network = round_trip(&worst, connection);
+        let percentile =
+            |percent| percentile(own, percent).map(|it| it - network.unwrap_or(0)).filter(|it| *it >= usual);
+        let (p95, median) =
+            (percentile(95).filter(|own| fastest.is_some_and(|it| own / PEER_FACTOR >= it)), percentile(50));
+        let reaching = |delays: &[(Slow, &Connection)]| delays.iter().filter(|(slow, _)| slow.delay >= min).count();
+        let (very_slow, habit) =
+            (reaching(&slow), if p95.or(median).is_some() { stalls.len() } else { reaching(&stalls) });
+        if habit < MIN_STALLS && worst.delay / SCALE < min {
             continue;
         }
+        // The evidence is that of the worst cases, but the problem may be as old as any of them.
+        let start = slow.iter().chain(&stalls).map(|(slow, _)| slow.response.time.after(-slow.delay)).min();
         slow.retain(|(slow, _)| slow.delay >= min.min(worst.delay / 2));
         slow.cold_sort_by_key(|(slow, _)| slow.response.message);
-        let mut tally = Tally { is_selected: delays.worst_selected >= min / 5, ..Tally::default() };
+        let mut tally = Tally { is_selected: delays.worst_selected >= usual, ..Tally::default() };
         for (slow, connection) in &slow {
             tally.add_reference(slow.response, connection.peers());
             tally.extend_to(slow.response.time.after(-slow.delay));
         }
         let case = cases.add(Subject::ALL.broker(broker), &tally).with("threshold", Duration(min));
-        case.filter(format!("delay>={}ms", min / 5 / Time::MILLISECOND));
+        case.filter(format!("delay>={}ms", usual / Time::MILLISECOND)).may_begin_at(start);
+        // A request that is under way when the cause begins is held up as well.
+        case.may_begin_as_late_as(slow.first().map(|(slow, _)| slow.response.time));
         case.variant_if(p95.is_none() && slow.iter().all(|(slow, _)| slow.is_replicated), "replication");
         case.with("worst", Duration(worst.delay)).with("api", cx.apis(&worst.response.key));
         case.with("p95", p95.map(Duration)).with("fastest", fastest.map(Duration)).with("median", median.map(Duration));
         case.with("very_slow", (very_slow > 1).then_some(very_slow as u64));
         case.with("are_more", very_slow >= Delays::MAX_WORST);
-        case.with("is_proxied", slow.iter().any(|(_, connection)| is_generated(connection)));
+        case.with("has_network", network.is_none() || is_generated(connection));
     }
+}
+
+/// The delays that reach `min` without the network's part, the slowest first.
+fn own_delays<'c>(cx: &'c Context<'_>, delays: &[Slow], min: i64) -> Vec<(Slow, &'c Connection)> {
+    let own = delays.iter().filter_map(|slow| {
+        let connection = cx.connections.get(slow.connection)?;
+        let delay = slow.delay - round_trip(slow, connection).unwrap_or(0);
+        (delay >= min && !is_due_to_network(delay, connection)).then_some((Slow { delay, ..*slow }, connection))
+    });
+    own.collect()
+}
+
+/// The round trip that a delay still includes, if it is known. Without a handshake, acknowledgments show it.
+fn round_trip(slow: &Slow, connection: &Connection) -> Option<i64> {
+    if slow.includes_round_trip { connection.transport.as_ref()?.round_trips()[0] } else { Some(0) }
 }
 
 /// For each broker, the lowest 95th percentile among its peers. Servers without a cluster id may be of several clusters,

@@ -1,50 +1,77 @@
 //! `unanswered-requests`: requests get no response.
 
-use kafkascope_models::model::Requests;
+use std::net::SocketAddr;
+
+use kafkascope_models::model::{Progress, Requests};
 use kafkascope_protocol::protocol::Side;
 
 use crate::prelude::*;
 
-/// One request is enough if it has waited this long.
+/// One request is enough if it has waited this long. No library gives up sooner by default.
 const LONG_WAIT: i64 = 5 * Time::SECOND;
-/// Clients that close a connection earlier are stopping, and don't wait for responses.
+/// Clients that close a connection earlier have abandoned their requests.
 const MIN_WAIT: i64 = Time::SECOND / 2;
 const REASONS: [&str; 4] = [
-    "the client gave up waiting",
+    "the client closed the connection",
     "the broker closed the connection",
     "the broker only answered later ones",
     "it was still waiting when the capture ended",
 ];
 
+#[derive(Default)]
+struct Missing {
+    requests: Requests,
+    by_reason: [u64; REASONS.len()],
+    longest: i64,
+    /// For each broker: how often it has closed a connection that was opened after it last did so, and when that was.
+    closings: HashMap<SocketAddr, (u64, Option<Time>)>,
+}
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let mut clients = Ordered::<_, (Requests, [u64; REASONS.len()], i64)>::default();
+    let mut clients = Ordered::<_, Missing>::default();
     let mut connections: Vec<_> = cx.survey.troubles().filter(|(known, _)| known.other_server.is_none()).collect();
     connections.cold_sort_by_key(|(known, _)| known.closed.map(|(time, _)| time).ok_or(()));
     for (connection, trouble) in connections {
-        let (requests, [by_client, by_broker, skipped, open], longest) =
+        let Missing { requests, by_reason: [by_client, by_broker, skipped, open], longest, closings } =
             clients.entry(connection.instance()).or_default();
         requests.append(&trouble.skipped);
         *skipped += trouble.skipped.tally.count;
+        let Some(first) = trouble.overdue.tally.first() else { continue };
         let min = trouble.cut_off.map_or(MIN_WAIT, |(_, max_wait)| max_wait.saturating_add(LONG_WAIT));
         let (count, end, min) = match (connection.closed, trouble.cut_off) {
-            (Some((end, Some(Side::Request))), _) => (by_client, end, min),
+            (Some((end, Some(Side::Request))), _) => {
+                // A client drops its lookups when another broker has answered, and all requests when it stops.
+                let is_work = trouble.overdue.apis.iter().any(|api| Progress::of(Some(*api)) == Progress::Working);
+                let last = cx.clients.instances.get(&connection.instance()).and_then(|it| it.times);
+                let goes_on = last.is_some_and(|(_, last)| last > end);
+                (by_client, end, if is_work && goes_on { min } else { min.max(LONG_WAIT) })
+            }
             // Requests that cross the broker's FIN were never processed.
-            (Some((end, Some(Side::Response))), _) => (by_broker, end, 0),
+            (Some((end, Some(Side::Response))), _) if end >= first => {
+                let (count, last) = closings.entry(connection.broker).or_default();
+                *count += u64::from(last.replace(end) < Some(connection.opened()));
+                (by_broker, end, 0)
+            }
             (None, Some((end, _))) => (open, cx.coverage.packets(connection).until(end).end(), min),
             _ => continue,
         };
-        if let Some(waited) = trouble.overdue.tally.first().map(|first| end.since(first)).filter(|it| *it >= min) {
+        if end.since(first) >= min {
             requests.append(&trouble.overdue);
-            (*count, *longest) = (*count + trouble.overdue.tally.count, waited.max(*longest));
+            (*count, *longest) = (*count + trouble.overdue.tally.count, end.since(first).max(*longest));
         }
     }
-    for (instance, (Requests { tally, apis }, counts @ [_, by_broker, ..], longest)) in clients {
-        if tally.count >= cx.threshold("count").max(1) || longest >= LONG_WAIT {
-            let reasons: Vec<_> = REASONS.into_iter().zip(counts).filter(|it| it.1 > 0).map(|it| it.0).collect();
+    let min = cx.threshold("count").max(1);
+    for (instance, Missing { requests: Requests { tally, apis }, by_reason, longest, closings }) in clients {
+        if tally.count >= min || longest >= LONG_WAIT {
+            let [_, by_broker, ..] = by_reason;
+            let reasons: Vec<_> = REASONS.into_iter().zip(by_reason).filter(|it| it.1 > 0).map(|it| it.0).collect();
             let case = cases.add(Subject::of(instance), &tally).variant_if(by_broker * 2 > tally.count, "closed");
             case.filter_list(["type=request api in {", ", ", "}"], apis.iter().map(|key| cx.api(*key)));
             case.with("reasons", reasons.join(", or "));
             case.with("longest", (longest >= LONG_WAIT).then_some(Duration(longest)));
+            // Any restart of a broker cuts off the requests that are under way, and clients send them again.
+            let is_repeated = tally.count - by_broker >= min || closings.values().any(|(count, _)| *count >= min);
+            case.severity_if(longest < LONG_WAIT && !is_repeated, Severity::Note);
         }
     }
 }
@@ -58,7 +85,7 @@ mod tests {
     #[test]
     fn recognizes_timeouts() {
         let findings = check_file("resent-batches.pcap");
-        let expected = "orders got no response to 4 requests: the client gave up waiting";
+        let expected = "orders got no response to 4 requests: the client closed the connection";
         assert_eq!(summaries(&findings, "unanswered-requests"), [expected]);
     }
 

@@ -15,10 +15,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             Limit::FetchSize(_) => "partition",
             Limit::Transfer(obstacle) => remedy(obstacle.kind, false, false),
             Limit::Other(State::Paused) => "paused",
+            Limit::OtherPoll => "poll",
             _ => "",
         });
         let is_needless = match limit {
-            Limit::Commits => consumer.per_commit(client) <= 1,
+            Limit::Commits => consumer.pace.steps.median() == Some(1),
             Limit::FetchSize(_) => consumer.time.percent(consumer.time.get(State::RoundTrip)) >= 50,
             _ => false,
         };

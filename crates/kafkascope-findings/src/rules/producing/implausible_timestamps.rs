@@ -6,6 +6,7 @@ use crate::prelude::*;
 
 /// The default of `message.timestamp.after.max.ms`.
 const MAX_AHEAD: i64 = 3_600_000;
+const DELETE_RECORDS: ApiKey = ApiKey(21);
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let ahead = cx
@@ -13,6 +14,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         .producers()
         .filter(|(_, it)| it.pace.ages.implausible.as_ref().is_some_and(|odd| odd.kind == Timestamp::Future));
     let is_capture_late = ahead.map(|(client, _)| client.instance.id).collect::<HashSet<_>>().len() >= 3;
+    // Applications delete what they have processed, whatever its age.
+    let is_purged = cx.description.clients.values().any(|client| client.activity.calls(DELETE_RECORDS).is_some());
     let mut blamed = HashSet::default();
     let roles = cx.description.producers().map(|it| (it, true)).chain(cx.description.consumers().map(|it| (it, false)));
     for ((client, role), is_producer) in roles {
@@ -24,7 +27,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let deleted: u64 = places.filter_map(|place| Some(cx.description.partitions.get(place)?.deleted)).sum();
         // Events may have their own times, and the clock of the capture may be the wrong one.
         let now = odd.batches.first().unwrap_or_default().nanoseconds() / Time::MILLISECOND;
-        if odd.kind == Timestamp::Expired && deleted == 0
+        if odd.kind == Timestamp::Expired && (deleted == 0 || is_purged)
             || odd.kind == Timestamp::Future && (is_capture_late || odd.timestamp - now <= MAX_AHEAD)
         {
             continue;

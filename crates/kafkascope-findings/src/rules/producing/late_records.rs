@@ -6,6 +6,8 @@ use crate::prelude::*;
 
 /// A single wait must be this many times as long as the usual one has to be.
 const OUTLIER: i64 = 20;
+/// The default of `fetch.max.wait.ms`. Whoever raises `fetch.min.bytes` asks for this wait.
+const DEFAULT_WAIT: i64 = Time::SECOND / 2;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let min = cx.milliseconds();
@@ -16,13 +18,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some(((oldest, span), longest)) = ages.oldest.as_ref().zip(ages.requests.max) else {
             continue;
         };
-        // A clock that is late makes all records look old.
-        let has_young = ages.batches.percentile(1).is_some_and(|age| age <= longest / 4);
-        if let Some(median) = ages.requests.steady(5, 50).filter(|median| *median >= min && ages.are_waits()) {
+        let is_usual = |median: &i64| *median >= min && producer.time.has_queue_times && !ages.are_queued();
+        if let Some(median) = ages.requests.steady(5, 50).filter(is_usual) {
             let case =
                 cases.add(subject, &producer.pace.data.requests).filter("api=Produce type=request").extent(median);
-            case.with("median", Duration(median)).with("requests", ages.requests.count);
-        } else if longest >= min.saturating_mul(OUTLIER) && (has_young || ages.are_waits()) {
+            case.with("median", Duration(median))
+                .with("requests", ages.requests.count)
+                .may_begin_as_late_as(oldest.first());
+        } else if longest >= min.saturating_mul(OUTLIER) && ages.is_wait(longest) {
             let case = cases.add(subject, oldest).filter("api=Produce type=request").variant("held").extent(longest);
             case.with("longest", Duration(longest)).with("span", (*span >= min).then_some(Duration(*span)));
         }
@@ -32,6 +35,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let wait = client.number("fetch.max.wait.ms").unwrap_or(0).saturating_mul(Time::MILLISECOND);
         if held.count >= 2 && held.count * 2 > fetches && wait >= min {
             let case = cases.add(Subject::of(client.instance), held).filter("api=Fetch").variant("underfilled");
+            case.is_prominent = wait > DEFAULT_WAIT;
             case.with("wait", Duration(wait))
                 .with("fetches", fetches)
                 .with("bytes", client.number("fetch.min.bytes").unwrap_or(0));

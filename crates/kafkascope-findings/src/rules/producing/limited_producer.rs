@@ -16,7 +16,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             Limit::Commits => "commits",
             Limit::Transfer(obstacle) => remedy(obstacle.kind, true, false),
             Limit::Other(State::RoundTrip | State::Broker) => "queue",
-            Limit::FetchSize(_) | Limit::Other(_) => "",
+            Limit::FetchSize(_) | Limit::OtherPoll | Limit::Other(_) => "",
         });
+        if limit == Limit::Cadence {
+            // The batch timer of kafka-go runs before it stamps a record.
+            let ages = &producer.pace.ages;
+            case.infer("timer", ages.are_fresh() && ages.requests.median() > Some(Time::SECOND / 2));
+        }
     }
 }

@@ -1,5 +1,7 @@
 //! `small-batches`: a producer sends many requests with small batches.
 
+use kafkascope_models::description::Role;
+
 use crate::prelude::*;
 
 /// Shorter bursts don't matter.
@@ -20,9 +22,19 @@ pub(super) fn find_among(cx: &Context<'_>, cases: &mut Cases, are_single: bool) 
             let [tenths, bytes] = [burst.records * 10, burst.bytes].map(|sum| sum / burst.batches.max(1));
             let case = cases.add(Subject::of(peers.instance), &burst.requests).filter("api=Produce type=request");
             case.with("records", format!("{}.{}", tenths / 10, tenths % 10)).with("bytes", bytes);
-            case.with("broker", peers.broker).rank(count);
+            case.with("broker", peers.broker).with("singles", some(burst.singles).filter(|it| *it < count)).rank(count);
+            // Libraries send small batches as long as the brokers keep up, and larger ones when they don't.
+            let producer = cx.description.clients.get(&peers.instance).and_then(|client| client.producer.as_ref());
+            case.severity_if(!producer.is_some_and(is_held_back), Severity::Note);
         }
     }
+}
+
+/// Whether its batches queue up, or it spends most of its time waiting for the response to one record after the other.
+fn is_held_back(producer: &Role<'_>) -> bool {
+    let data = &producer.pace.data;
+    producer.pace.ages.are_queued()
+        || data.has_singles() && data.is_sequential() && data.gaps.median() < data.latencies.median()
 }
 
 #[cfg(test)]
@@ -59,7 +71,7 @@ mod tests {
         let [single, small] = produce(200, 2, 4);
         assert!(single.is_empty());
         // The header has 61 bytes, and each record 109.
-        let content = "4.0 records (497 bytes) per batch";
+        let content = "an average of 4.0 records (497 bytes) per batch";
         assert_eq!(small, [format!("shop sent 200 requests with {content} to 10.0.0.1:9092 in 399 ms")]);
     }
 

@@ -63,10 +63,10 @@ impl State {
             Self::Rebalance => ("rebalance", "in rebalances"),
             Self::Lookup => ("lookup", "in lookups"),
             Self::Backoff => ("backoff", "backing off"),
-            Self::Queue => ("queue", "holding records"),
+            Self::Queue => ("queue", "batching records"),
             Self::Paused => ("paused", "not fetching available records"),
             Self::LongPoll => ("long_poll", "waiting for records"),
-            Self::Idle => ("idle", "asking nothing"),
+            Self::Idle => ("idle", "idle"),
         }
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Codec;
 use kafkascope_protocol::protocol::ApiKey;
@@ -15,7 +16,7 @@ use crate::exchange::{Exchange, Outcome};
 use crate::model::connections::Progress;
 use crate::model::sample::Sample;
 use crate::model::tally::Tally;
-use crate::observation::{Fact, Field, Observation};
+use crate::observation::{Fact, Field, Observation, Place, Symbol};
 
 #[derive(Debug, Default)]
 pub struct Pace {
@@ -33,6 +34,15 @@ pub struct Pace {
     pub underfilled: Tally,
     /// Times for which it left available records at a broker.
     pub pauses: Sample,
+    /// The total of those that ended with a long poll to another broker, and the longest of these polls.
+    pub paused_for_poll: i64,
+    pub longest_poll: i64,
+    /// By how many offsets a commit went beyond the previous one, in all of its partitions together.
+    pub steps: Sample,
+    /// Its last commits by group and partition.
+    offsets: HashMap<(Option<Symbol>, Place), i64>,
+    /// The connection, the end and the latency of its last fetch without records.
+    empty_poll: Option<(u64, Time, i64)>,
     failed: Option<Time>,
     /// For its latest connections, when the last answered request was sent.
     answered: Vec<(u64, Time)>,
@@ -53,7 +63,7 @@ pub struct Lane {
     pub overlapping: u64,
     /// Requests in which no batch is compressed or starts with a record that has a key.
     pub keyless: u64,
-    /// Without the time that the broker was asked to wait.
+    /// Without fetches that may have waited for records: the broker's own part of those isn't known.
     pub latencies: Sample,
     /// From a response to the next request.
     pub gaps: Sample,
@@ -85,6 +95,7 @@ pub(super) fn purpose(api: ApiKey) -> Option<([bool; 2], State)> {
 
 const MAX_CONNECTIONS: usize = 16;
 const MAX_RETRIES: usize = 64;
+const MAX_OFFSETS: usize = 1024;
 /// A client that tries again does so sooner.
 const MAX_BACKOFF: i64 = 30 * Time::SECOND;
 
@@ -138,6 +149,25 @@ impl Pace {
             && matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::END_TXN | ApiKey::SHARE_ACKNOWLEDGE))
         {
             self.commits.add(request, request, request.time..response.time, 0);
+            self.step(request);
+        }
+    }
+
+    /// After an assignment, other members may have moved the offsets.
+    pub(super) fn forget_offsets(&mut self) {
+        self.offsets.clear();
+    }
+
+    fn step(&mut self, commit: &Observation<'_>) {
+        let mut step = commit.has(Field::CommittedOffset).then_some(0_i64);
+        for (row, offset) in commit.rows_with(Field::CommittedOffset) {
+            let key = row.place().map(|place| (row.name(Field::Group), place));
+            let key = key.filter(|key| self.offsets.len() < MAX_OFFSETS || self.offsets.contains_key(key));
+            let previous = key.and_then(|key| self.offsets.insert(key, offset.int()));
+            step = step.zip(previous).map(|(sum, it)| sum.saturating_add(offset.int().saturating_sub(it).max(0)));
+        }
+        if let Some(step) = step {
+            self.steps.add(step);
         }
     }
 
@@ -161,7 +191,9 @@ impl Pace {
                 let end = self.retries.iter().find(|it| **it > request.time).map_or(end, |retry| end.min(*retry));
                 let due = request.time.after(request.top().get(Field::MaxWait).map_or(0, Fact::nanoseconds)).min(end);
                 self.clock.add(start, State::LongPoll, request.time..due);
-                self.clock.add(start, if state == State::Rebalance { state } else { State::Unanswered }, due..end);
+                // Clients drop their lookups when another broker has answered, and rebalances take their time.
+                let is_due = matches!(state, State::Broker | State::Commit);
+                self.clock.add(start, if is_due { State::Unanswered } else { state }, due..end);
                 self.failed = Some(end).filter(|_| request.has_records()).or(self.failed);
             }
             _ => {}
@@ -179,6 +211,7 @@ impl Pace {
         let (timing, is_produce) = (answer.timing, request.key == Some(ApiKey::PRODUCE));
         let carrier = if is_produce { request } else { response };
         if !is_produce && !response.has_records() && !response.is_incomplete && !response.has_failure() {
+            self.empty_poll = Some((request.connection, response.time, answer.latency));
             return self.clock.add(start, State::LongPoll, request.time..response.time);
         }
         let waited = if served.had_backlog { 0 } else { timing.waited };
@@ -198,7 +231,15 @@ impl Pace {
         self.cut.iter_mut().zip(served.is_cut).for_each(|(count, is_cut)| *count += u64::from(is_cut));
         if let Some(since) = served.available {
             self.clock.add(start, State::Paused, since..request.time);
-            self.pauses.add(request.time.since(since));
+            let pause = request.time.since(since);
+            self.pauses.add(pause);
+            if let Some((connection, end, latency)) = self.empty_poll
+                && connection != request.connection
+                && (0..=pause / 10).contains(&request.time.since(end))
+            {
+                self.paused_for_poll = self.paused_for_poll.saturating_add(pause);
+                self.longest_poll = self.longest_poll.max(latency);
+            }
         }
         let bytes: u64 = response.carried.iter().map(|carried| carried.all.bytes).sum();
         if answer.wait.is_some_and(|wait| {
@@ -223,12 +264,19 @@ impl Lane {
             request.has(Field::Text) && !request.has(Field::Key) && request.batches.iter().all(|it| it.magic >= 2),
         );
         self.singles += u64::from(records == 1);
-        self.latencies.add(times.end.since(times.start).saturating_sub(waited));
+        if waited == 0 {
+            self.latencies.add(times.end.since(times.start));
+        }
         match self.answered.replace(times.end).map(|answered| times.start.since(answered)) {
             Some(..0) => self.overlapping += 1,
             Some(gap) => self.gaps.add(gap),
             None => {}
         }
+    }
+
+    /// Whether nearly every request has one record.
+    pub fn has_singles(&self) -> bool {
+        self.singles * 10 >= self.requests.count * 9
     }
 
     /// Whether nearly every request waits for the response to the previous one.

@@ -14,6 +14,8 @@ pub struct Delays {
     pub other: Spread,
     /// The slowest first.
     pub worst: Vec<Slow>,
+    /// The same, but only the slowest of those that overlap: one pause of a broker holds up many requests.
+    pub stalls: Vec<Slow>,
     /// The longest delay of a response that matches the filter.
     pub worst_selected: i64,
     /// Its last response, and the start and end of its last silence.
@@ -21,15 +23,18 @@ pub struct Delays {
     silence: (Time, Time),
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct Slow {
     pub delay: i64,
     pub response: Reference,
     pub connection: u64,
     /// It needed all replicas, and the broker answered others in the meantime.
     pub is_replicated: bool,
+    /// The capture lacks the handshake, so the round trip wasn't subtracted.
+    pub includes_round_trip: bool,
 }
 
+const MAX_STALLS: usize = 8;
 const MIN_SILENCE: i64 = 100 * Time::MILLISECOND;
 const MIN_DELAY: i64 = 10 * Time::MILLISECOND;
 
@@ -49,13 +54,31 @@ impl Delays {
         if response.is_match {
             self.worst_selected = self.worst_selected.max(delay);
         }
-        if delay >= MIN_DELAY && self.worst.get(Self::MAX_WORST - 1).is_none_or(|least| least.delay < delay) {
-            let was_silent = self.silence.1.since(self.silence.0.max(response.time.after(-delay))) >= delay / 2;
-            let is_replicated = !was_silent && request.top().int(Field::Acks) == Some(-1);
-            let slow = Slow { delay, response: response.reference(), connection: response.connection, is_replicated };
-            self.worst.insert(self.worst.partition_point(|known| known.delay >= delay), slow);
-            self.worst.truncate(Self::MAX_WORST);
+        if delay < MIN_DELAY {
+            return;
         }
+        let start = response.time.after(-delay);
+        let was_silent = self.silence.1.since(self.silence.0.max(start)) >= delay / 2;
+        let slow = Slow {
+            delay,
+            response: response.reference(),
+            connection: response.connection,
+            is_replicated: !was_silent && request.top().int(Field::Acks) == Some(-1),
+            includes_round_trip: answered.round_trip().is_none(),
+        };
+        rank(&mut self.worst, slow, Self::MAX_WORST);
+        if self.stalls.iter().all(|known| known.response.time <= start || known.delay < delay) {
+            self.stalls.retain(|known| known.response.time <= start);
+            rank(&mut self.stalls, slow, MAX_STALLS);
+        }
+    }
+}
+
+fn rank(worst: &mut Vec<Slow>, slow: Slow, limit: usize) {
+    let at = worst.partition_point(|known| known.delay >= slow.delay);
+    if at < limit {
+        worst.truncate(limit - 1);
+        worst.insert(at, slow);
     }
 }
 

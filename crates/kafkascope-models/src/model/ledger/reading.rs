@@ -114,14 +114,16 @@ impl Reading {
 
         let served = &mut delivery.served;
         let had_backlog = known_end > Some(range.start);
-        // The watermark proves that records were there. Otherwise their age only counts if the broker didn't wait.
+        // The watermark proves that records were there. Otherwise they came after the previous response, and their
+        // timestamp only says when if it fits that, and if the fetch hardly waited.
         let available = if had_backlog && !is_reassigned && position == Some(range.start) {
             previous
         } else {
-            let created = age.filter(|_| response.answers.is_some_and(|it| it.timing.waited == 0));
-            created
-                .zip(delivery.previous)
-                .map(|(age, previous)| response.time.after(age.saturating_neg()).max(previous))
+            let waited = response.answers.map_or(0, |it| it.timing.waited);
+            age.map(|age| response.time.after(age.saturating_neg())).filter(|created| {
+                delivery.previous.is_some_and(|it| *created >= it)
+                    && waited <= delivery.request.time.since(*created) / 10
+            })
         };
         served.available =
             served.available.into_iter().chain(available).min().filter(|it| *it <= delivery.request.time);
