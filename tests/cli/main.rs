@@ -41,6 +41,7 @@ mod live_pid;
 mod live_ssh;
 mod manual;
 mod midstream;
+mod network;
 mod order;
 #[cfg(unix)]
 mod packages;

@@ -25,6 +25,8 @@ pub(crate) struct Case {
     pub severity: Severity,
     /// As a note, it is shown in full if nothing is worse. The page has the default.
     pub is_prominent: bool,
+    /// It is a quiet note unless a warning or an error follows from it.
+    pub needs_harm: bool,
     /// Bounds of the problem's start that its tally doesn't show.
     earliest: Option<Time>,
     latest: Option<Time>,
@@ -64,6 +66,7 @@ impl Cases {
             tally: tally.clone(),
             severity: self.info.severity,
             is_prominent: self.info.is_prominent,
+            needs_harm: false,
             earliest: None,
             latest: None,
             ruled_out: None,

@@ -49,8 +49,9 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         rule: "",
         thresholds: &|rule, name| thresholds.get(rule, name),
     };
-    let cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
+    let mut cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
     let links = causes::link(&cases, &|case| cx.cluster_of(case));
+    demote_harmless(&mut cases, &links);
     let connections = cx.kafka_connections(true);
     let reported = select(cx, &cases, &links, &connections);
     let cause_of = |position: usize| links.get(position).copied().flatten().map(|cause| cause.position);
@@ -105,6 +106,15 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
     let mut cases: Vec<Case> = kept.into_values().collect();
     cases.cold_sort_by_key(|case| Reverse((case.severity, case.count)));
     cases
+}
+
+fn demote_harmless(cases: &mut [Case], links: &[Option<Cause>]) {
+    let harmful = cases.iter().zip(links).filter(|(case, _)| case.severity > Severity::Note);
+    let harmful: HashSet<usize> = harmful.filter_map(|(_, cause)| Some((*cause)?.position)).collect();
+    for (_, case) in cases.iter_mut().enumerate().filter(|(position, it)| it.needs_harm && !harmful.contains(position))
+    {
+        case.severity(Severity::Note).is_prominent = false;
+    }
 }
 
 /// The positions of the cases that the filter selects and of their causes, without those that are replaced.

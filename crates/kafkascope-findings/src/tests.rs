@@ -12,6 +12,7 @@ mod leaders;
 mod members;
 mod pages;
 mod produce;
+mod restarts;
 mod risks;
 mod scenario;
 mod timing;

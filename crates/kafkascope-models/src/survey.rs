@@ -2,6 +2,7 @@
 
 mod attempts;
 mod lookups;
+mod restarts;
 mod sight;
 
 use std::net::IpAddr;
@@ -15,6 +16,8 @@ use kafkascope_traffic::stream::{Direction, Stage, Start, Transport};
 
 pub use self::attempts::Attempts;
 pub use self::lookups::Lookup;
+use self::restarts::Restarts;
+pub use self::restarts::{Outage, RESTART};
 pub use self::sight::{Blind, Sight};
 use crate::model::{Brokers, Connection, IcmpError, Library, Models, Path, Progress, RefusedLogin, Trouble};
 use crate::observation::{Client, Reference, Symbol};
@@ -29,6 +32,8 @@ pub struct Survey<'m> {
     pub paths: IndexMap<Path, Vec<&'m Connection>, RandomState>,
     pub sight: Sight,
     pub attempts: Vec<Attempts>,
+    pub outages: Vec<Outage>,
+    restarts: Restarts,
     pub lookups: Vec<Lookup<'m>>,
     /// The furthest that each client, and any client of each host, has got.
     progress: HashMap<(IpAddr, Option<Client>), Progress>,
@@ -45,6 +50,8 @@ impl<'m> Survey<'m> {
             // Connections whose messages are all outside of the range would look as if they had none.
             all: models.kafka_connections(models.coverage.has_range()),
             attempts: Vec::new(),
+            outages: Vec::new(),
+            restarts: Restarts::default(),
             lookups: Vec::new(),
             paths: IndexMap::default(),
             sight: Sight::default(),
@@ -63,8 +70,10 @@ impl<'m> Survey<'m> {
                 survey.libraries.entry(key).or_insert(Some(library)).take_if(|known| *known != library);
             }
         }
+        survey.attempts = attempts::all(&survey);
+        survey.outages = restarts::outages(&survey.attempts, &models.cluster);
+        survey.restarts = Restarts::new(&survey);
         survey.lookups = lookups::all(&survey);
-        survey.attempts = attempts::all(&survey.paths, &models.coverage);
         survey.sight = Sight::new(models, &survey.all);
         survey
     }
@@ -102,6 +111,12 @@ impl<'m> Survey<'m> {
         let answered =
             server.answered.iter().find(|(api, _)| Some(*api) == request.key).map(|(_, version)| i64::from(*version));
         server.max_version(request.key?).max(answered).filter(|latest| *latest < version.into())
+    }
+
+    /// Whether Kafka 4 has removed the version of that request, and the broker has answered no such version.
+    pub fn has_removed_version(&self, connection: &Connection) -> bool {
+        connection.trouble.as_ref().is_some_and(|trouble| trouble.is_lost_removed)
+            && !self.models.cluster.servers.get(&connection.broker).is_some_and(|it| it.has_removed_versions)
     }
 
     pub fn troubles(&self) -> impl Iterator<Item = (&'m Connection, &'m Trouble)> {

@@ -31,24 +31,43 @@ pub struct Follower {
     pub total: i64,
     pub waiting: i64,
     pub busy: i64,
-    /// The partitions that its fetches have named, and its distance from their high watermarks.
+    /// The partitions that its fetches have named, those of them whose lag is known at the end, and the sum of that.
     pub partitions: u64,
+    pub measured: u64,
     pub lag: Option<u64>,
     /// The longest time without a request, and the response before it.
     pub silence: Option<(i64, Reference)>,
+    /// That was when one of the two brokers shut down.
+    is_shut_down: bool,
     /// The responses without records for the partition that has needed some for the longest time.
     pub starved: Tally,
     /// See [`Fetcher::slow`](crate::model::Fetcher::slow).
     pub slow: Tally,
     pub slowest: (i64, u64),
+    /// The longest wait of a write for its replicas in that time, from a second on.
+    pub write_delay: Option<i64>,
 }
 
+/// Half of the default of `replica.fetch.max.bytes`. Smaller responses are slow for other reasons.
+const MIN_BACKLOG: u64 = 1 << 19;
+
 impl Follower {
-    /// A healthy follower asks twice a second.
+    /// A follower asks twice a second, and pauses for a second after an error (`replica.fetch.backoff.ms`).
     pub const NOTABLE: i64 = 5 * Time::SECOND;
 
     pub fn stands_out(&self) -> bool {
-        self.slow.count > 0 || self.silence.map_or(0, |(time, _)| time).max(self.starved.duration()) >= Self::NOTABLE
+        self.is_saturated() && self.write_delay.is_some()
+            || self.stall().map_or(0, |(time, _)| time).max(self.starved.duration()) >= Self::NOTABLE
+    }
+
+    /// Its longest silence, unless a controlled shutdown explains it.
+    pub fn stall(&self) -> Option<(i64, Reference)> {
+        self.silence.filter(|_| !self.is_shut_down)
+    }
+
+    /// Whether a backlog has made several of its fetches take seconds.
+    pub fn is_saturated(&self) -> bool {
+        self.slow.count > 1 && self.slowest.1 >= MIN_BACKLOG
     }
 
     pub fn bytes_per_second(&self) -> u64 {
@@ -72,11 +91,14 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
             waiting: 0,
             busy: 0,
             partitions: 0,
+            measured: 0,
             lag: None,
             silence: None,
+            is_shut_down: false,
             starved: none(),
             slow: none(),
             slowest: (0, 0),
+            write_delay: None,
         });
         it.responses.append(&fetcher.responses);
         it.slow.append(&fetcher.slow);
@@ -94,11 +116,14 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
     for (_, followed) in models.cluster.followers.partitions.rows() {
         let Some((at, last)) = positions.get(&followed.connection) else { continue };
         let Some((_, it)) = all.get_index_mut(*at) else { continue };
-        it.partitions += 1;
         // The last word of a follower that has gone says nothing about the end of the capture.
-        let end = models.connections.get(followed.connection).map(|it| models.coverage.messages(it).end());
+        let open = models.connections.get(followed.connection).filter(|it| it.closed.is_none());
+        let end = open.map(|it| models.coverage.messages(it).end());
         let is_current = end.zip(*last).is_some_and(|(end, last)| end.since(last) < 3 * Follower::NOTABLE);
-        it.lag = it.lag.into_iter().chain(followed.lag().filter(|_| is_current)).reduce(u64::saturating_add);
+        let lag = followed.lag().filter(|_| is_current);
+        it.partitions += 1;
+        it.measured += u64::from(lag.is_some());
+        it.lag = it.lag.into_iter().chain(lag).reduce(u64::saturating_add);
         if let Some(mut starved) = followed.starved.as_ref().map(|starved| starved.0.clone()) {
             // Responses leave out a partition whose watermark stands still.
             last.filter(|_| followed.offset.is_some()).into_iter().for_each(|last| starved.extend_to(last));
@@ -106,6 +131,21 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
                 it.starved = starved;
             }
         }
+    }
+    for it in all.values_mut() {
+        let own = models.cluster.at(it.leader).and_then(|cluster| cluster.node(it.id));
+        let is_shut_down =
+            |time| own.into_iter().chain(models.cluster.node(it.leader)).any(|node| node.was_shut_down(time, time));
+        it.is_shut_down = it.silence.is_some_and(|(_, last)| is_shut_down(last.time));
+        if it.starved.last().is_some_and(is_shut_down) {
+            it.starved = Tally::default();
+        }
+        let delays = models.cluster.servers.get(&it.leader).into_iter().flat_map(|server| &server.delays.worst);
+        let writes = delays.filter(|slow| slow.is_replicated && slow.delay >= Time::SECOND).filter(|slow| {
+            let (answered, sent) = (slow.response.time, slow.response.time.after(-slow.delay));
+            it.slow.times.is_some_and(|(first, last)| answered >= first && sent <= last)
+        });
+        it.write_delay = writes.map(|slow| slow.delay).max();
     }
     all.sort_keys();
     all.into_values().collect()

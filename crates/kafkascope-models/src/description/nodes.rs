@@ -78,7 +78,7 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
     known.chain(strangers).map(|node| Node { cluster: cluster.key, ..node }).collect()
 }
 
-/// For each node, the time since which all attempts to connect to it have failed, and it hasn't answered.
+/// For each node, the time since which all attempts to connect to it have failed, and it hasn't answered or come back.
 pub fn unreachable(survey: &Survey<'_>, nodes: &[Node<'_>]) -> Vec<Option<Time>> {
     let (clusters, mut failures) = (&survey.models.cluster, HashMap::<_, Vec<(String, Time)>>::default());
     for attempts in survey.attempts.iter().filter(|it| it.back.is_none() && !it.is_blocked) {
@@ -90,7 +90,10 @@ pub fn unreachable(survey: &Survey<'_>, nodes: &[Node<'_>]) -> Vec<Option<Time>>
         let key = node.id.map(|id| Ok((node.cluster, id))).or(node.servers.first().copied().map(Err))?;
         // Another port of its host, or its port on another host, may be anything.
         let own = failures.get(&key)?.iter().filter(|(address, _)| node.addresses.contains(address));
-        own.map(|(_, time)| *time).filter(|time| node.answering.is_none_or(|(_, last)| last < *time)).min()
+        let known = clusters.get(node.cluster).zip(node.id).and_then(|(cluster, id)| cluster.node(id));
+        let back = known.and_then(|it| it.downtimes.iter().filter_map(|it| it.back).max());
+        let alive = node.answering.map(|(_, last)| last).max(back);
+        own.map(|(_, time)| *time).filter(|time| alive < Some(*time)).min()
     };
     nodes.iter().map(since).collect()
 }

@@ -236,7 +236,7 @@ impl Story<'_> {
             let is_selected =
                 hosts.contains(&lookup.host) && self.models.coverage.selected.overlaps((run.first.time, run.last.time));
             let event = self.add(run.first, EventType::Dns, Subject::ALL.host(lookup.host), text);
-            (event.is_notable, event.is_selected) = (run.answer.is_err(), event.is_selected || is_selected);
+            (event.is_notable, event.is_selected) = (lookup.is_harmful, event.is_selected || is_selected);
         }
     }
 

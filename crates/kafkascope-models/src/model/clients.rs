@@ -64,7 +64,7 @@ pub struct Activity {
     /// Successful Metadata requests, without the first one of each connection.
     pub refreshes: Bursts,
     pub throttling: Option<Box<Throttling>>,
-    /// Logins that expire, and their shortest lifetime in nanoseconds.
+    /// Logins that expire, and their longest lifetime in nanoseconds.
     pub sessions: Option<Box<(Tally, i64)>>,
     /// Requests that Kafka 4 rejects, and their oldest version by API.
     pub removed_versions: Option<Box<(Tally, BTreeMap<ApiKey, i16>)>>,
@@ -296,9 +296,9 @@ impl Activity {
             self.throttling.get_or_insert_default().add(response, throttle);
         }
         if let Some(lifetime) = response.top().get(Field::SessionLifetime).filter(|lifetime| lifetime.int() > 0) {
-            let (logins, shortest) = &mut **self.sessions.get_or_insert_with(|| Box::new((Tally::default(), i64::MAX)));
+            let (logins, longest) = &mut **self.sessions.get_or_insert_default();
             logins.add(response, Some(lifetime));
-            *shortest = lifetime.nanoseconds().min(*shortest);
+            *longest = lifetime.nanoseconds().max(*longest);
         }
     }
 }

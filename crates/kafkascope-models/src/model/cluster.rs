@@ -28,8 +28,9 @@ pub use self::departure::Departure;
 pub use self::duty::Duty;
 pub use self::followers::{Divergence, Fetcher, Followed, Followers};
 pub use self::leaders::{Leaders, Leadership, Reassignment};
-pub use self::node::{Absence, Advertised, ClusterNode};
+pub use self::node::{Absence, Advertised, ClusterNode, Downtime};
 pub use self::quorum::{Quorum, VoterAddress};
+pub use self::roster::PROPAGATION;
 use self::roster::Roster;
 pub use self::server::Server;
 pub use self::views::{Identities, View, Views};
@@ -65,6 +66,9 @@ pub struct Cluster {
     roster: Roster,
     pub quorum: Quorum,
     pub views: Views,
+    /// The last time that a message had the state of its brokers, and the last one that had the metadata log.
+    pub reported: Option<Time>,
+    pub followed: Option<Time>,
     /// Of the last record of the metadata log that was applied.
     metadata_offset: Option<i64>,
 }
@@ -208,9 +212,16 @@ impl Clusters {
         if !matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) {
             return;
         }
+        // A consumer with a rack may be fetching from a follower.
+        if !response.has(Field::Error) && !response.is_of_metadata_log && request.is_some_and(|it| !it.has(Field::Rack))
+        {
+            server.serving.add(response.time, |last| response.time.since(last) < Time::SECOND);
+        }
         let errors = response.rows_with(Field::Error);
         for (row, error) in errors.filter(|(_, it)| matches!(it.int(), NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH)) {
-            server.declining.add(response.time, |last| response.time.since(last) < Duty::SHUTDOWN);
+            if !response.is_of_metadata_log {
+                server.declining.add(response.time, |last| response.time.since(last) < MAX_PAUSE);
+            }
             // Brokers and controllers fetch, too, and find new leaders in other ways.
             if let Some(place) = row.place().filter(|_| request.is_some() && !response.is_replication) {
                 let bursts = self.misdirected.row((Peers::of(response), place, error.int())).1;

@@ -52,7 +52,7 @@ pub struct Connection {
     pub first: Option<Reference>,
     pub last: Time,
     /// The time of its last message before any that is still unanswered.
-    answered: Option<Time>,
+    pub(crate) answered: Option<Time>,
     /// One of them matches the filter.
     pub is_selected: bool,
     /// The first request of those with which clients start, and the first one for records or to stay in a group.

@@ -29,6 +29,14 @@ pub struct Run {
     pub first: Mark,
     pub last: Mark,
     pub count: u64,
+    /// Without a response: the longest time until the host asked again, in nanoseconds.
+    pub waited: i64,
+}
+
+impl Run {
+    pub fn times(&self) -> (Time, Time) {
+        (self.first.time, self.last.time)
+    }
 }
 
 /// The first one of a connection.
@@ -58,9 +66,9 @@ impl Network {
             NoticeKind::Lookup { host, name, is_ipv6, answer } => {
                 let lookups = self.lookups.row((host, name, is_ipv6)).1;
                 match (answer, lookups.asked.take().filter(|asked| time.since(asked.time) <= MAX_TIMEOUT)) {
-                    (Some(answer), _) => lookups.add(answer, packet),
+                    (Some(answer), _) => lookups.add(answer, packet, 0),
                     (None, Some(asked)) if time.since(asked.time) >= TIMEOUT => {
-                        lookups.add(Err("no response"), asked);
+                        lookups.add(Err("no response"), asked, time.since(asked.time));
                         lookups.asked = Some(packet);
                     }
                     (None, asked) => lookups.asked = asked.or(Some(packet)),
@@ -71,7 +79,7 @@ impl Network {
 }
 
 impl Lookups {
-    fn add(&mut self, answer: Answer, packet: Mark) {
+    fn add(&mut self, answer: Answer, packet: Mark, waited: i64) {
         // Servers rotate the addresses of a name, and may return only some.
         let is_same = |known: &Answer| match (known, &answer) {
             (Ok(known), Ok(new)) => {
@@ -80,11 +88,13 @@ impl Lookups {
             _ => *known == answer,
         };
         match self.runs.last_mut() {
-            Some(run) if is_same(&run.answer) => (run.last, run.count) = (packet, run.count + 1),
+            Some(run) if is_same(&run.answer) => {
+                (run.last, run.count, run.waited) = (packet, run.count + 1, waited.max(run.waited));
+            }
             _ => {
                 self.runs.truncate(MAX_RUNS - 1);
                 self.runs.reserve_exact(1);
-                self.runs.push(Run { answer, first: packet, last: packet, count: 1 });
+                self.runs.push(Run { answer, first: packet, last: packet, count: 1, waited });
             }
         }
     }

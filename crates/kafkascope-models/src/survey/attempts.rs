@@ -3,12 +3,11 @@
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
-use foldhash::fast::RandomState;
-use indexmap::IndexMap;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::stream::{Direction, Stall, Start};
 
-use crate::model::{Connection, Coverage, Path, Tally};
+use super::Survey;
+use crate::model::{Path, Tally};
 
 /// Failed attempts of one host between two successful connections to a broker.
 #[derive(Debug)]
@@ -20,6 +19,10 @@ pub struct Attempts {
     pub is_refused: bool,
     /// When the broker was lost, if it had been reachable.
     pub lost: Option<Time>,
+    /// Its last response before that, unless it had been idle.
+    pub last_response: Option<Time>,
+    /// It didn't close its connections, but stopped acknowledging data.
+    pub fell_silent: bool,
     /// When it was reachable next.
     pub back: Option<Time>,
     /// The broker has answered on other connections in the meantime, so it is the path that fails.
@@ -30,12 +33,16 @@ pub struct Attempts {
 const SYN_TIMEOUT: i64 = 2 * Time::SECOND;
 /// A connection that ended longer before the first attempt has nothing to do with it.
 const MAX_SILENCE: i64 = 120 * Time::SECOND;
+/// The default of `request.timeout.ms`: no request waits longer for a broker that hangs.
+const MAX_HANG: i64 = 30 * Time::SECOND;
 
-/// When connections to a broker were established, and when it ended them or fell silent. Both are sorted.
+/// When connections to a broker were established, had their last responses, and were ended by it. All are sorted.
 #[derive(Debug, Default)]
 struct History {
     reached: Vec<Time>,
-    ends: Vec<Time>,
+    responses: Vec<Time>,
+    /// With whether it fell silent.
+    ends: Vec<(Time, bool)>,
     /// The starts of its connections, and until when any of those so far has worked.
     alive: Vec<(Time, Time)>,
 }
@@ -47,20 +54,24 @@ impl History {
     }
 }
 
-pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, coverage: &Coverage) -> Vec<Attempts> {
+pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
+    let (paths, coverage) = (&survey.paths, &survey.models.coverage);
     let mut histories = HashMap::<SocketAddr, History>::default();
     for connection in paths.values().flatten().filter(|known| !known.has_failed()) {
         let history = histories.entry(connection.broker).or_default();
         history.reached.push(connection.opened());
+        history.responses.extend(connection.answered);
         if let Some(it) = &connection.transport {
             let silent = it.client.sent.last_stall.filter(Stall::is_proven).map(|stall| stall.start.time);
-            let end = it.closed_by(Direction::Backward).into_iter().chain(silent).min();
-            history.ends.extend(end);
+            let closed = it.closed_by(Direction::Backward);
+            let end = closed.into_iter().chain(silent).min();
+            history.ends.extend(end.map(|end| (end, closed.is_none_or(|closed| closed.since(end) >= SYN_TIMEOUT))));
             history.alive.push((it.opened.time, end.unwrap_or(it.last)));
         }
     }
     for history in histories.values_mut() {
         history.reached.sort_unstable();
+        history.responses.sort_unstable();
         history.ends.sort_unstable();
         history.alive.sort_unstable();
         let mut latest = None;
@@ -72,14 +83,15 @@ pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, coverag
     let (mut all, unknown) = (Vec::<Attempts>::new(), History::default());
     for (path, connections) in paths {
         let history = histories.get(&path.1).unwrap_or(&unknown);
-        let History { reached, ends, .. } = history;
+        let History { reached, responses, ends, .. } = history;
         let own: Vec<Time> =
             connections.iter().filter(|known| !known.has_failed()).map(|known| known.opened()).collect();
         let mut current = None;
         for connection in connections {
             let Some(it) = connection.transport.as_ref().filter(|it| it.has_failed()) else { continue };
             let (opened, is_refused) = (it.opened.time, it.start == Start::Refused);
-            if !is_refused && coverage.packets(connection).duration() < SYN_TIMEOUT {
+            let is_rejected = is_refused || survey.icmp_error(connection).is_some();
+            if !is_rejected && coverage.packets(connection).duration() < SYN_TIMEOUT {
                 continue;
             }
             let before = reached.partition_point(|time| *time <= opened);
@@ -87,8 +99,14 @@ pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, coverag
             let series = (is_refused, if is_refused { before } else { own.partition_point(|time| *time <= opened) });
             if current.replace(series) != Some(series) {
                 let lost = before.checked_sub(1).and_then(|last| reached.get(last)).map(|last| {
-                    let end = ends.get(..ends.partition_point(|end| *end <= opened)).and_then(<[Time]>::last);
-                    end.copied().filter(|end| end >= last && opened.since(*end) <= MAX_SILENCE).unwrap_or(opened)
+                    let end = ends.get(..ends.partition_point(|(end, _)| *end <= opened)).and_then(<[_]>::last);
+                    let end = end.filter(|(end, _)| end >= last && opened.since(*end) <= MAX_SILENCE);
+                    end.copied().unwrap_or((opened, false))
+                });
+                let (lost, fell_silent) = (lost.map(|(time, _)| time), lost.is_some_and(|(_, is_silent)| is_silent));
+                let last_response = lost.and_then(|lost| {
+                    let last = responses.get(..responses.partition_point(|time| *time <= lost))?.last()?;
+                    (lost.since(*last) <= MAX_HANG).then_some(*last)
                 });
                 let back = reached.get(before).copied();
                 all.push(Attempts {
@@ -97,6 +115,8 @@ pub(super) fn all(paths: &IndexMap<Path, Vec<&Connection>, RandomState>, coverag
                     syns: 0,
                     is_refused,
                     lost,
+                    last_response,
+                    fell_silent,
                     back,
                     is_blocked: false,
                 });

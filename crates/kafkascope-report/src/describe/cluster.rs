@@ -16,6 +16,9 @@ use super::{Facts, Section, Weight, counted, events, joined, listed, number, siz
 /// Lines for nodes and for followers, without and with a scope.
 const MAX_LINES: [usize; 2] = [5, 200];
 
+/// An election takes a second or two (`controller.quorum.election.timeout.ms`), so this is time for several rounds.
+const ELECTION: i64 = 10 * Time::SECOND;
+
 /// Each with the time since which it can't be reached.
 fn chosen_nodes<'a>(facts: &Facts<'a>, cluster: &'a Cluster) -> Vec<(Node<'a>, Option<Time>)> {
     let mut all = nodes(facts.survey.models, cluster, facts.catalog);
@@ -81,8 +84,13 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
     }
     for (node, lost) in nodes.iter().take(limit) {
         let label = if node.is_controller && !node.is_broker { "controller" } else { "broker" };
-        let lost = lost.map(|time| format!("attempts to connect fail from {} on", events::since(facts.start, time)));
-        section.add(label, Weight::Unusual.only_if(state(node).is_some()), joined([Some(node_text(node)), lost]));
+        let lost =
+            lost.map(|time| format!("last attempts to connect failed, from {} on", events::since(facts.start, time)));
+        section.add(
+            label,
+            Weight::Unusual.only_if(is_missing(facts, cluster, node)),
+            joined([Some(node_text(node)), lost]),
+        );
     }
     if !others.is_empty() {
         let addresses = listed(others.iter().map(|(it, _)| it.addresses.concat()), limit);
@@ -114,6 +122,20 @@ fn state(node: &Node<'_>) -> Option<&'static str> {
     }
 }
 
+/// Whether a node is out of the cluster, and a restart doesn't explain it.
+fn is_missing(facts: &Facts<'_>, cluster: &Cluster, node: &Node<'_>) -> bool {
+    let Some((id, known)) = node.id.filter(|_| state(node).is_some()).and_then(|id| Some((id, cluster.node(id)?)))
+    else {
+        return false;
+    };
+    let absence = known.absence.as_ref();
+    let seen = absence.and_then(|it| it.responses.times).or(known.state.map(|(_, since)| since).zip(cluster.reported));
+    // One without replicas may have been removed on purpose.
+    let is_needed = absence.is_some() || node.replicas > 0;
+    absence.is_some_and(|it| it.is_offline)
+        || is_needed && seen.is_some_and(|it| facts.survey.is_overdue(cluster, id, it))
+}
+
 fn node_text(node: &Node<'_>) -> String {
     let addresses = node.addresses.iter().map(|address| {
         let listener = node.listeners.iter().find(|it| format!("{}:{}", it.host, it.port) == *address);
@@ -133,20 +155,21 @@ fn node_text(node: &Node<'_>) -> String {
 fn quorum(cluster: &Cluster, section: &mut Section) {
     let quorum = &cluster.quorum;
     let voters = listed(quorum.voters.iter().map(i64::to_string), 9);
+    let verb = if quorum.campaign.count > 0 { "led" } else { "leads" };
     let parts = [
         quorum.is_zookeeper.then(|| "ZooKeeper".to_owned()),
-        quorum.leader.map(|(id, epoch)| format!("controller {id} leads in epoch {epoch}")),
+        quorum.leader.map(|(id, epoch)| format!("controller {id} {verb} in epoch {epoch}")),
         (quorum.has_all_voters || quorum.voters.len() > 1)
             .then(|| format!("voters {}{voters}", if quorum.has_all_voters { "" } else { "include " })),
         (quorum.campaign.count > 0).then(|| {
             format!(
-                "no leader after {} in {}",
+                "no leader named after {} in {}",
                 amount(quorum.campaign.count, "Vote request"),
                 duration(quorum.campaign.duration())
             )
         }),
     ];
-    section.add("quorum", Weight::Unusual.only_if(quorum.campaign.count > 0), joined(parts));
+    section.add("quorum", Weight::Unusual.only_if(quorum.campaign.duration() >= ELECTION), joined(parts));
 }
 
 fn is_moving(leadership: &Leadership) -> bool {
@@ -167,10 +190,27 @@ fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
     let displaced =
         all().filter(|(_, it)| it.leader().zip(it.replicas.first()).is_some_and(|(id, first)| id != i64::from(*first)));
     let single = all().filter(|(_, it)| it.replicas.len() == 1).count() as u64;
-    let weight = Weight::Limit.only_if(!odd.is_empty());
+    // The metadata log would have had any change.
+    let seen = |(since, last): (Time, Time)| (since, cluster.followed.map_or(last, |followed| followed.max(last)));
+    let is_overdue = |it: &Leadership| {
+        let mut missing = it.replicas.iter().filter(|id| !it.in_sync.contains(id)).map(|id| i64::from(*id));
+        if it.is_offline() {
+            // With one replica, a partition is offline while its broker restarts.
+            let times = seen((it.since.time, it.in_sync_times.1.max(it.since.time)));
+            it.replicas.len() > 1 || !facts.survey.is_restarting(cluster, times)
+        } else if it.is_under_replicated() {
+            missing.any(|id| facts.survey.is_overdue(cluster, id, seen(it.in_sync_times)))
+        } else {
+            // A reassignment can't finish without its destination.
+            let is_active = |id| cluster.node(id).is_some_and(|it| matches!(it.state, Some((NodeState::Active, _))));
+            let mut adding = it.reassignment.iter().flat_map(|it| &it.adding);
+            is_moving(it) && cluster.has_all_brokers() && !adding.all(|id| is_active((*id).into()))
+        }
+    };
+    let weight = Weight::Limit.only_if(all().any(|(_, it)| is_overdue(it)));
     let parts = [
         counted(all().count() as u64, "known"),
-        Some(odd),
+        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("when last seen {odd}")),
         counted(displaced.count() as u64, "not on their preferred leader"),
         counted(single, "with one replica"),
     ];
@@ -181,19 +221,22 @@ fn follower_text(it: &Follower) -> String {
     let shares = [
         (it.waiting, "waiting for records"),
         (it.busy, "being served"),
-        (it.total.saturating_sub(it.waiting).saturating_sub(it.busy), "asking nothing"),
+        (it.total.saturating_sub(it.waiting).saturating_sub(it.busy), "with no fetch in flight"),
     ];
     let shares = shares
         .map(|(time, what)| counted(percent(time.saturating_add(it.total / 200), it.total), &format!("% {what}")));
     joined([
         Some(format!("{} of {}: {}/s", it.id, it.leader, size(it.bytes_per_second()))),
-        it.lag.map(|lag| format!("lag {} in {}", number(lag), amount(it.partitions, "partition"))),
+        it.lag.map(|lag| format!("lag {} in {}", number(lag), amount(it.measured, "partition"))),
         Some(joined(shares)),
-        it.silence
+        it.write_delay.filter(|_| it.is_saturated()).map(|delay| {
+            format!("fetches of a backlog took up to {}, and writes up to {}", duration(it.slowest.0), duration(delay))
+        }),
+        it.stall()
             .filter(|(time, _)| *time >= Follower::NOTABLE)
-            .map(|(time, last)| format!("silent for {} after #{}", duration(time), last.message)),
+            .map(|(time, last)| format!("stopped fetching for {} after #{}", duration(time), last.message)),
         (it.starved.duration() >= Follower::NOTABLE)
-            .then(|| format!("got none of the records that it needs for {}", duration(it.starved.duration()))),
+            .then(|| format!("got no records of a partition that it lags in for {}", duration(it.starved.duration()))),
     ])
 }
 

@@ -120,7 +120,9 @@ pub struct Sent {
     pub zero_windows: u64,
     /// Start and duration of the longest time without a window.
     pub longest_zero_window: Option<(Mark, i64)>,
-    /// The sum of all such times.
+    /// The longest part of any such time in which this side sent no data either.
+    pub zero_window_silence: i64,
+    /// The sum of all times without a window.
     pub zero_window_time: i64,
     /// Its first FIN or RST.
     pub closed: Option<Mark>,

@@ -3,11 +3,14 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let nodes = cx.cluster.all().flat_map(|cluster| cluster.nodes().map(move |(id, node)| (&cluster.views, id, node)));
-    for (views, id, node) in nodes {
-        let Some(absence) = &node.absence else { continue };
-        let is_planned = absence.responses.times.is_some_and(|(first, last)| node.was_shut_down(first, last));
-        if absence.responses.duration() < cx.seconds() || is_planned && !absence.is_offline {
+    for (cluster, (id, node)) in cx.cluster.all().flat_map(|cluster| cluster.nodes().map(move |it| (cluster, it))) {
+        let Some((absence, times)) = node.absence.as_ref().and_then(|it| Some((it, it.responses.times?))) else {
+            continue;
+        };
+        let (views, is_overdue) = (&cluster.views, cx.survey.is_overdue(cluster, id, times));
+        let is_restarting = !is_overdue && node.downtimes.last().is_some_and(|it| it.back.is_none());
+        let has_listener = absence.error != LISTENER_NOT_FOUND;
+        if absence.responses.duration() < cx.seconds() || is_restarting && has_listener && !absence.is_offline {
             continue;
         }
         let case =
@@ -15,9 +18,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.filter("api=Metadata type=response").with("id", id).with("is_offline", absence.is_offline);
         case.with("partition", Subject::ALL.place(absence.place).name(&cx.names));
         case.with("listed", numbers(views.servers.get(&absence.server).into_iter().flat_map(|view| &view.brokers)));
-        if absence.error == LISTENER_NOT_FOUND {
+        if !has_listener {
             case.variant("listener").rank(0);
         }
-        case.severity_if(!absence.is_offline, Severity::Note);
+        case.severity_if(!absence.is_offline, Severity::Note).is_prominent = is_overdue || !has_listener;
     }
 }

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::prelude::*;
 
+/// A broker that can't go on stops at once. With more time in between, the two may be unrelated.
 const MAX_DELAY: i64 = 5 * Time::SECOND;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let outages: BTreeSet<_> =
-        cx.survey.attempts.iter().filter(|it| !it.is_blocked).filter_map(|it| Some((it.path.1, it.lost?))).collect();
+    let outages = cx.survey.outages.iter().filter(|it| !it.departure.is_controlled);
+    let outages: BTreeSet<_> = outages.map(|it| (it.broker, it.lost)).collect();
     let mut errors = Ordered::<_, Tally>::default();
     for ((_, code), count) in cx.clients.errors.counts.rows().filter(|((_, code), _)| is_telling(*code)) {
         errors.entry((count.responses.common(|peers| Some(peers.broker)), *code)).or_default().append(&count.responses);
@@ -17,7 +18,6 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some((broker, (first, last))) = broker.zip(tally.times) else { continue };
         if let Some((_, lost)) = outages.range((broker, first)..=(broker, first.after(MAX_DELAY))).next()
             && last <= *lost
-            && !cx.cluster.is_shutting_down(broker, *lost)
         {
             let case = cases.add(Subject::ALL.broker(broker), tally).filter(format!("error={}", cx.error(*code)));
             case.variant(cx.error(*code)).with("error", cx.error(*code)).with("delay", Duration(lost.since(first)));

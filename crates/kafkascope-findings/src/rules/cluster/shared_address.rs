@@ -3,9 +3,15 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    // Partitions also move while brokers come and go.
+    let has_moved = |errors: &Tally| {
+        let cluster = errors.common(|it| cx.cluster_at(it.broker)).and_then(|key| cx.cluster.get(key));
+        cluster.is_some_and(|it| it.nodes().any(|(_, node)| !node.downtimes.is_empty()))
+            && cx.survey.restart_explains(errors)
+    };
     let mut refusals = HashMap::<_, u64>::default();
     for ((subject, code), errors) in cx.clients.errors.counts.rows() {
-        if matches!(*code, NOT_LEADER_OR_FOLLOWER | NOT_COORDINATOR) {
+        if matches!(*code, NOT_LEADER_OR_FOLLOWER | NOT_COORDINATOR) && !has_moved(&errors.responses) {
             let cluster = subject.cluster(&cx.names).or_else(|| errors.responses.common(|it| cx.cluster_at(it.broker)));
             *refusals.entry(cluster).or_default() += errors.responses.count;
         }

@@ -54,7 +54,12 @@ fn different_lists(cluster: &Cluster, cases: &mut Cases) {
     for (address, view) in views {
         let Some((own, other)) = view.responses.times.zip(known.responses.times) else { continue };
         let overlap = own.1.min(other.1).since(own.0.max(other.0));
-        if view.brokers != known.brokers && overlap >= MIN_OVERLAP {
+        // While a broker restarts, nobody may ask the server that still seems to list it.
+        let is_during = |one: &Tally, (first, last): (Time, Time)| {
+            one.citations.iter().map(|it| it.time).chain(one.last()).any(|time| (first..=last).contains(&time))
+        };
+        let are_concurrent = is_during(&view.responses, other) && is_during(&known.responses, own);
+        if view.brokers != known.brokers && overlap >= MIN_OVERLAP && are_concurrent {
             let case = cases.add(Subject::ALL, &view.responses).filter(FILTER).variant("views").rank(overlap);
             case.with("first", *first).with("one", numbers(&known.brokers)).with("overlap", Duration(overlap));
             case.with("second", *address).with("other", numbers(&view.brokers)).tally.append(&known.responses);

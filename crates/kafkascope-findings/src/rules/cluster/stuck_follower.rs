@@ -13,7 +13,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let subject = Subject::of(it.peers.instance).broker(it.leader);
             let case = if it.starved.count > 0 && it.starved.duration() >= cx.seconds() {
                 cases.add(subject, &it.starved).with("lag", it.lag)
-            } else if let Some((silence, last)) = it.silence.filter(|(silence, _)| *silence >= cx.seconds()) {
+            } else if let Some((silence, last)) = it.stall().filter(|(silence, _)| *silence >= cx.seconds()) {
                 let mut tally = Tally::default();
                 tally.add_reference(last, it.peers);
                 tally.extend_to(last.time.after(silence));
@@ -23,10 +23,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             };
             case.filter("api=Fetch").with("id", it.id).with("other", healthy.map(|it| it.id));
             case.with("bytes", healthy.map(|it| units::text(units::bytes, it.bytes)));
-            // That is what a throttled reassignment and a shutdown look like.
-            let node = cx.cluster.at(it.leader).and_then(|cluster| cluster.node(it.id));
-            let is_stopping = node.zip(case.tally.first()).is_some_and(|(node, time)| node.was_shut_down(time, time));
-            case.severity_if(moves.contains_key(&(cx.cluster_at(it.leader), it.id)) || is_stopping, Severity::Note);
+            // That is what a throttled reassignment looks like.
+            case.severity_if(moves.contains_key(&(cx.cluster_at(it.leader), it.id)), Severity::Note);
         }
     }
 }

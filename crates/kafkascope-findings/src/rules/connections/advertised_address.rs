@@ -1,7 +1,10 @@
 //! `advertised-address`: brokers name addresses that a client can't use.
 
+use std::net::SocketAddr;
+
 use kafkascope_models::model::{Peers, address_of};
 
+use super::no_progress::{is_polling, wants_work};
 use crate::prelude::*;
 
 /// Tools that only list the cluster are done sooner.
@@ -13,22 +16,38 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         those(Connection::has_failed).map(|it| (it.client.ip(), it.broker.port().into())).collect();
     let started: HashSet<_> = those(Connection::has_start).map(Connection::instance).collect();
     let proxied: HashSet<_> = those(is_generated).map(Connection::peers).collect();
+    let path = |it: &Connection| (it.client.ip(), it.broker);
+    let answered: HashSet<_> = those(|it| it.progress > Progress::None).map(path).collect();
+    // Clients only work with brokers at their advertised addresses.
+    let used: HashSet<_> = those(|it| it.first_use.is_some()).map(path).collect();
+    // A connection without lookups isn't one to a bootstrap address.
+    let followed: HashSet<_> = those(|it| it.progress == Progress::Greeted && it.closed_by_broker().is_none())
+        .map(|it| (it.instance(), i64::from(it.broker.port())))
+        .collect();
     let address = |name| address_of(cx.bytes(name));
     let is_local = |name| {
         cx.bytes(name) == b"localhost" || address(name).is_some_and(|it| it.is_loopback() || it.is_unspecified())
     };
     for (&peers @ Peers { instance, broker }, directions) in cx.clients.directions.rows() {
         let (ip, own_port, addresses) = (broker.ip().to_canonical(), i64::from(broker.port()), &directions.addresses);
-        let is_own = |name| address(name) == Some(ip) || is_local(name) && ip.is_loopback();
+        let is_reached = |&(name, port): &(_, i64)| match address(name).zip(u16::try_from(port).ok()) {
+            _ if is_local(name) => (ip.is_loopback() || instance.host == broker.ip()) && port == own_port,
+            Some(it) => it == (ip, broker.port()) || answered.contains(&(instance.host, SocketAddr::from(it))),
+            None => followed.contains(&(instance, port)),
+        };
         let Some(watched) = cx.survey.sight.client(instance) else { continue };
         let is_stuck = started.contains(&instance)
             && cx.survey.progress(instance.host, Some(instance.client())) < Progress::Working
-            && !addresses.iter().any(|(name, port)| is_own(*name) && *port == own_port);
+            && !used.contains(&(instance.host, broker))
+            && !addresses.iter().any(is_reached);
         let Some(&(name, port)) = addresses.first().filter(|_| is_stuck) else { continue };
-        let tally = directions.responses.longest();
+        let (tally, wants_work) = (directions.responses.longest(), wants_work(cx, instance));
         let is_local = addresses.iter().all(|(name, _)| is_local(*name)) && !ip.is_loopback();
         let is_repeated = tally.count >= 3 && tally.duration() >= MIN_TRYING;
         let has_waited = tally.last().is_some_and(|last| watched.end().since(last) >= MIN_TRYING);
+        // With several brokers, it may have stopped asking because it works with one that wasn't captured.
+        let is_settled =
+            addresses.len() > 1 && tally.last().is_some_and(|last| watched.end().since(last) > tally.duration());
         // A name with the same port may well be that of the address.
         let differs = address(name).is_some() || port != own_port || ip.is_loopback();
         let severity = match (is_local, directions.has_work) {
@@ -36,13 +55,16 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             (true, _) => Severity::Note,
             // `unreachable-broker` has the proof. A proxy resolves the names itself, and says when that fails.
             _ if proxied.contains(&peers) || failed.contains(&(instance.host, port)) => continue,
+            _ if is_settled || cx.survey.restart_explains(tally) || is_polling(tally) && !wants_work => continue,
             (_, true) if is_repeated => Severity::Warning,
-            // Otherwise it may be working with another broker, which wasn't captured.
             (_, true) if has_waited && addresses.len() == 1 && differs => Severity::Note,
             _ => continue,
         };
         let case = cases.add(Subject::of(instance), tally).also(Subject::ALL.broker(broker)).severity(severity);
-        case.filter("api in {Metadata, FindCoordinator} type=response");
+        case.filter("api in {Metadata, FindCoordinator} type=response").is_prominent = is_local || wants_work;
         case.with("name", name).with("port", port).with("is_local", is_local);
+        case.infer("unreachable", is_local || !is_repeated && !wants_work).with("is_repeated", is_repeated);
+        // It was sent there from its first connection on.
+        case.may_begin_at(cx.clients.instances.get(&instance).and_then(|it| it.times).map(|(first, _)| first));
     }
 }

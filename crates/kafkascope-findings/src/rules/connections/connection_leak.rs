@@ -7,27 +7,52 @@ use crate::prelude::*;
 /// An application that starts opens its connections sooner, and goes on using many of them.
 const MOMENT: i64 = 5 * Time::SECOND;
 
+#[derive(Default)]
+struct Host {
+    opened: u64,
+    /// The connections that were left open, when each of them ended, and the seconds in which they were opened.
+    left: Tally,
+    ends: Vec<Time>,
+    seconds: HashSet<i64>,
+}
+
+impl Host {
+    /// Those that were still open with the last one. A broker that restarts closes the earlier ones.
+    fn open(&self) -> u64 {
+        self.ends.iter().filter(|end| Some(**end) >= self.left.last()).count() as u64
+    }
+
+    /// Whether it went on for most of the time in which they were open.
+    fn is_growing(&self) -> bool {
+        let end = self.ends.iter().max().zip(self.left.last());
+        end.is_some_and(|(end, last)| end.since(last) <= self.left.duration())
+    }
+}
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let mut hosts = Ordered::<_, (Tally, u64, HashSet<i64>)>::default();
+    let mut hosts = Ordered::<_, Host>::default();
     for (connection, watched) in cx.survey.connections().filter_map(|it| Some((it, cx.coverage.lifetime(it)?))) {
-        let (left, opened, seconds) = hosts.entry(connection.client.ip()).or_default();
+        let host = hosts.entry(connection.client.ip()).or_default();
         let end = connection
             .first_close()
             .map_or(Some(watched.end()), |(mark, by)| (by == Side::Response).then_some(mark.time));
-        *opened += 1;
-        if let Some(first) = connection.first
+        host.opened += 1;
+        if let Some((first, end)) = connection.first.zip(end)
             && connection.last.since(first.time) < MOMENT
-            && end.is_some_and(|end| end.since(connection.last) >= Time::SECOND)
+            && end.since(connection.last) >= Time::SECOND
         {
-            left.add_reference(first, connection.peers());
-            seconds.insert(first.time.nanoseconds() / Time::SECOND);
+            host.left.add_reference(first, connection.peers());
+            host.ends.push(end);
+            host.seconds.insert(first.time.nanoseconds() / Time::SECOND);
         }
     }
-    let is_leaking = |(left, opened, seconds): &(Tally, u64, HashSet<i64>)| {
-        left.count >= cx.threshold("count") && left.count * 3 >= *opened * 2 && seconds.len() >= 10
-    };
-    let others = hosts.values().filter(|it| !is_leaking(it)).map(|(left, ..)| left.count).max();
-    for (host, (left, opened, _)) in hosts.iter().filter(|(_, it)| is_leaking(it)) {
-        cases.add(Subject::ALL.host(*host), left).with("opened", *opened).with("others", others);
+    let is_leaking =
+        |it: &Host| it.open() >= cx.threshold("count") && it.left.count * 3 >= it.opened * 2 && it.seconds.len() >= 10;
+    let others = hosts.values().filter(|it| !is_leaking(it)).map(|it| it.left.count).max();
+    for (address, host) in hosts.iter().filter(|(_, it)| is_leaking(it)) {
+        let case =
+            cases.add(Subject::ALL.host(*address), &host.left).with("opened", host.opened).with("others", others);
+        let has_settled = !host.is_growing() || cx.survey.restart_explains(&host.left);
+        case.infer("leak", has_settled).severity_if(has_settled, Severity::Note);
     }
 }

@@ -6,6 +6,8 @@ use crate::prelude::*;
 
 /// Brokers close connections for other reasons, too.
 const MIN_IDLE: i64 = 3 * Time::SECOND;
+/// About the default of the broker's `connections.max.idle.ms`.
+const DEFAULT_IDLE: i64 = 599 * Time::SECOND;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     // A broker that refuses a connection, or closes one that isn't idle, is stopping.
@@ -29,17 +31,22 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (peers, request) in cx.survey.connections().filter_map(|known| Some((known.peers(), known.first_use?))) {
         let Some(ends) = idle_ends.get_mut(&peers) else { continue };
         if let Some((closed, idle)) = ends.extract_if(..=request.time, |_, _| true).last()
+            && !cx.survey.is_in_restart(peers.broker, (closed, closed))
             && stops.range((peers.broker, closed.after(-MIN_IDLE))..=(peers.broker, request.time)).next().is_none()
         {
-            let (tally, shortest) = reconnects.entry(peers).or_insert((Tally::default(), idle));
+            let (tally, shortest, _) = reconnects.entry(peers).or_insert((Tally::default(), idle, closed));
             tally.add_reference(request, peers);
             *shortest = idle.min(*shortest);
         }
     }
-    for (peers, (tally, idle)) in reconnects {
+    for (peers, (tally, idle, first_closed)) in reconnects {
         let failed = failed.get(&peers).copied().and_then(some);
         let case = cases.add(Subject::of(peers.instance).broker(peers.broker), &tally).with("idle", Duration(idle));
-        case.with("failed", failed).severity_if(failed.is_some(), Severity::Warning);
+        // One close may be a restart of which the capture shows nothing else.
+        let is_timeout = tally.count > 1 || idle >= DEFAULT_IDLE;
+        case.with("failed", failed)
+            .severity_if(failed.is_some() && is_timeout, Severity::Warning)
+            .may_begin_at(first_closed);
     }
 }
 
@@ -50,7 +57,7 @@ mod tests {
     #[test]
     fn reports_connections_that_are_needed_again() {
         let findings = check_file("idle-disconnect.pcap");
-        let expected = "meter had to connect to 127.0.0.1:9092 again 2 times in 12 s, because the broker closed idle \
+        let expected = "meter had to connect to 127.0.0.1:9092 again 2 times in 12 s: the broker closed idle \
                         connections after 4.2 s";
         assert_eq!(summaries(&findings, "idle-disconnect"), [expected]);
         assert_eq!(findings[0].evidence[0].message, 21);

@@ -1,12 +1,19 @@
 //! `metadata-storm`: a client asks for metadata all the time.
 
+use super::connection_storm::has_passed;
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (instance, activity) in cx.clients.instances.rows() {
         let burst = activity.refreshes.longest();
-        if cx.is_storm(burst) {
-            cases.add(Subject::of(*instance), burst).filter("api=Metadata");
+        if cx.is_storm(burst) && !cx.survey.restart_explains(burst) {
+            let has = |api| activity.calls(api).is_some();
+            let is_monitor = has(ApiKey::LIST_OFFSETS) && !has(ApiKey::PRODUCE) && !has(ApiKey::FETCH);
+            let case =
+                cases.add(Subject::of(*instance), burst).filter("api=Metadata").variant_if(is_monitor, "polling");
+            let is_most = activity.calls(ApiKey::METADATA).is_some_and(|calls| calls.requests < 2 * burst.count);
+            let end = activity.times.map(|(_, last)| last);
+            case.severity_if(is_most && has_passed(burst, end), Severity::Note);
         }
     }
 }

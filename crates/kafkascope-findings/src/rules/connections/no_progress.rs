@@ -1,22 +1,48 @@
-//! `no-progress`: a client never gets to its work, for no known reason.
+//! `no-progress`: a client gets no further than connecting or looking up brokers, for no known reason.
 
 use kafkascope_traffic::stream::Direction;
 
 use crate::prelude::*;
 
+/// A client that starts, or whose topic is being created, is done with its lookups sooner.
 const MIN_DURATION: i64 = 5 * Time::SECOND;
+
+/// Whether a client has sent a request that only prepares others. Monitors and admin clients may need just Metadata.
+pub(super) fn wants_work(cx: &Context<'_>, instance: Instance) -> bool {
+    let has = |api| cx.clients.instances.get(&instance).is_some_and(|activity| activity.calls(api).is_some());
+    has(ApiKey::FIND_COORDINATOR) || has(ApiKey::INIT_PRODUCER_ID)
+}
+
+/// Whether the first messages come at a steady pace, and less often than retries: `retry.backoff.max.ms` is a second.
+pub(super) fn is_polling(tally: &Tally) -> bool {
+    // The first request may only be the bootstrap.
+    let pauses =
+        || tally.citations.iter().zip(tally.citations.iter().skip(1)).map(|(it, next)| next.time.since(it.time));
+    let steady = || pauses().skip_while(|pause| *pause < Time::SECOND / 2);
+    steady().min().zip(steady().max()).is_some_and(|(min, max)| min > 3 * Time::SECOND / 2 && max - min < min / 4)
+}
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let min = cx.threshold("count").max(1);
+    let is_long = |tally: &&Tally| tally.count >= min && tally.duration() >= MIN_DURATION;
+    let mut troubled: HashSet<_> = cx.survey.attempts.iter().map(|it| it.path.0).collect();
+    troubled.extend(cx.survey.lookups.iter().filter(|it| it.is_harmful).map(|it| it.host));
+    // With one broker, the capture would have their work.
+    let single = cx.clients.directions.rows().filter(|(_, it)| it.addresses.len() == 1);
+    let single: HashMap<_, _> = single.map(|(peers, it)| (peers.instance, it.responses.longest())).collect();
     for (instance, activity) in cx.clients.instances.rows() {
-        let (lookups, progress) =
-            (activity.lookups.longest(), cx.survey.progress(instance.host, Some(instance.client())));
-        if lookups.count >= min
-            && lookups.duration() >= MIN_DURATION
-            && progress == Progress::Informed
-            && cx.survey.sight.client(*instance).is_some()
+        let answers = single.get(instance).copied().filter(|_| wants_work(cx, *instance));
+        let Some(lookups) = [activity.lookups.longest()].into_iter().chain(answers).find(is_long) else { continue };
+        if cx.survey.progress(instance.host, Some(instance.client())) != Progress::Informed
+            || cx.survey.sight.client(*instance).is_none()
+            || cx.survey.restart_explains(lookups)
         {
-            cases.add(Subject::of(*instance), lookups);
+            continue;
+        }
+        let is_refused = activity.calls.iter().any(|calls| calls.failures * 2 > calls.requests);
+        let is_stuck = answers.is_some() || is_refused || troubled.contains(&instance.host) && !is_polling(lookups);
+        if is_stuck || !is_polling(lookups) {
+            cases.add(Subject::of(*instance), lookups).severity_if(!is_stuck, Severity::Note);
         }
     }
     for (path, connections) in &cx.survey.paths {
@@ -29,7 +55,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         let is_all = closed.count == connections.len() as u64 && cx.survey.progress(path.0, None) <= Progress::Greeted;
         let has_asked = transports(connections).any(|(_, it)| it.client.sent.segments > 0);
-        if closed.count >= min.max(connections.len() as u64 / 2) || is_all && has_asked {
+        // A proxy accepts connections while its broker restarts.
+        let is_many = closed.count >= min.max(connections.len() as u64 / 2);
+        if (is_many || is_all && has_asked) && !cx.survey.restart_explains(&closed) {
             cases.add(Subject::path(*path), &closed).variant("closed");
         }
     }

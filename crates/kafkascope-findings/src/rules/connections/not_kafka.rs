@@ -1,6 +1,7 @@
 //! `not-kafka`: client and server expect different protocols.
 
 use kafkascope_traffic::conversation::TLS;
+use kafkascope_traffic::stream::Stage;
 
 use crate::prelude::*;
 
@@ -8,12 +9,18 @@ use crate::prelude::*;
 const KAFKA_PORT: u16 = 9092;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    // A listener with TLS also turns clients away while it stops, or has too many connections.
+    let answers_tls = |it: &&Connection| it.tls().is_some_and(|tls| tls.stage > Stage::ClientHello);
+    let encrypted: HashSet<_> = cx.connections.all().iter().filter(answers_tls).map(|it| it.broker).collect();
+    let plain = cx.survey.connections().filter(|it| it.tls().is_none() && it.progress > Progress::None);
+    let plain: HashSet<_> = plain.filter(|it| !is_generated(it)).map(|it| it.broker).collect();
     let mut mismatches = Ordered::<_, Tally>::default();
     for connection in cx.connections.all() {
         let path @ (_, server) = (connection.client.ip(), connection.broker);
         let is_broker =
             || server.port() == KAFKA_PORT || cx.survey.brokers.has(server) || cx.survey.paths.contains_key(&path);
         let sent = connection.other_protocol.filter(|_| connection.is_turned_away && is_broker());
+        let sent = sent.filter(|protocol| *protocol != TLS || !encrypted.contains(&server));
         let Some(protocol) = connection.other_server.or(sent) else { continue };
         let tally = mismatches.entry((path, protocol, connection.other_server.is_some())).or_default();
         tally.add_packets(connection.peers(), []);
@@ -24,6 +31,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((path, protocol, is_of_server), tally) in mismatches {
         let case = cases.add(Subject::path(path), &tally).variant_if(is_of_server, "server");
         case.with("protocol", protocol).with("is_tls", protocol == TLS);
+        case.with("is_plain", plain.contains(&path.1));
+        case.infer("plain", is_of_server || protocol != TLS || plain.contains(&path.1));
         case.severity_if(!is_of_server && protocol != TLS, Severity::Warning);
     }
 }

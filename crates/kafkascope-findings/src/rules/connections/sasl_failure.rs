@@ -3,12 +3,17 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let mut failures = Ordered::<_, Tally>::default();
+    let admitted = cx.survey.connections().filter(|known| known.progress > Progress::Greeted);
+    let logins: HashMap<_, _> =
+        admitted.filter_map(|it| Some(((it.instance(), it.mechanism, it.user), it.login?.time))).collect();
+    let mut failures = Ordered::<_, (Tally, bool)>::default();
     for (connection, login) in cx.survey.refused_logins().filter(|(_, login)| !login.is_needless) {
         let key = (connection.instance(), connection.mechanism, login.code, login.has_repeated_nonce);
-        failures.entry(key).or_default().append(&login.responses);
+        let (tally, has_recovered) = failures.entry(key).or_default();
+        tally.append(&login.responses);
+        *has_recovered = logins.get(&(key.0, key.1, connection.user)).copied() > tally.last();
     }
-    for ((instance, mechanism, code, has_repeated_nonce), tally) in failures {
+    for ((instance, mechanism, code, has_repeated_nonce), (tally, has_recovered)) in failures {
         let variant = match code {
             UNSUPPORTED_SASL_MECHANISM => "mechanism",
             ILLEGAL_SASL_STATE => "order",
@@ -19,6 +24,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let case =
             cases.add(Subject::of(instance), &tally).filter(format!("error={}", cx.error(code))).variant(variant);
         case.with("mechanism", mechanism).with("error", cx.error(code)).with("has_repeated_nonce", has_repeated_nonce);
+        let severity = if tally.duration() < Time::SECOND { Severity::Note } else { Severity::Warning };
+        case.with("has_recovered", has_recovered).severity_if(has_recovered, severity);
     }
 }
 

@@ -2,10 +2,11 @@
 
 use kafkascope_models::survey::Survey;
 
+use super::rejected_version::Closes;
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    let (mut needless, mut missing) = (Ordered::<_, Tally>::default(), Ordered::<_, Tally>::default());
+    let (mut needless, mut missing) = (Ordered::<_, Tally>::default(), Ordered::<_, Closes>::default());
     for (connection, login) in cx.survey.refused_logins().filter(|(_, login)| login.is_needless) {
         needless.entry(connection.peers()).or_default().append(&login.responses);
     }
@@ -16,17 +17,20 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let anonymous = || cx.survey.connections().filter(|known| known.has_start() && known.mechanism.is_none());
     // These listeners answer without a login.
     let open: HashSet<_> = anonymous().filter(|it| it.progress > Progress::Greeted).map(|it| it.broker).collect();
+    let admitted = cx.survey.connections().filter(|it| it.login.is_some() && it.progress > Progress::Greeted);
+    let guarded: HashSet<_> = admitted.map(|it| it.broker).collect();
     for connection in anonymous().filter(|known| !open.contains(&known.broker) && cx.coverage.lifetime(known).is_some())
     {
         if let Some((request, _)) = Survey::fatal_request(connection)
             && Progress::of(request.key) > Progress::Greeted
             && cx.survey.lower_version(connection).is_none()
+            && !cx.survey.has_removed_version(connection)
         {
-            missing.entry(connection.peers()).or_default().add_reference(request, connection.peers());
+            missing.entry(connection.peers()).or_default().add(connection, request);
         }
     }
-    // A single one may have met a shutdown.
-    for (peers, tally) in missing.iter().filter(|(_, tally)| tally.count > 1) {
-        cases.add(Subject::of(peers.instance).broker(peers.broker), tally);
+    for (peers, closes) in missing.iter().filter(|(_, closes)| closes.is_repeated) {
+        let case = cases.add(Subject::of(peers.instance).broker(peers.broker), &closes.requests);
+        case.with("has_logins", guarded.contains(&peers.broker)).infer("required", false).may_begin_at(closes.opened);
     }
 }

@@ -1,7 +1,9 @@
 //! `unreachable-broker`: clients can't connect to a broker.
 
-use kafkascope_models::model::address_of;
-use kafkascope_models::survey::Attempts;
+use std::net::IpAddr;
+
+use kafkascope_models::model::{Duty, address_of};
+use kafkascope_models::survey::{Attempts, RESTART};
 
 use crate::prelude::*;
 
@@ -9,8 +11,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     // The address of a name isn't known, but its port is.
     let (mut listed, mut reported) = (HashMap::default(), HashSet::default());
     for ((host, port), responses) in cx.cluster.advertised.rows() {
-        let (name, _) = listed.entry((address_of(cx.bytes(*host)), *port)).or_insert((Some(*host), responses));
+        let (name, _, count) =
+            listed.entry((address_of(cx.bytes(*host)), *port)).or_insert((Some(*host), responses, 0));
         name.take_if(|name| name != host);
+        *count += 1;
+    }
+    // Clients only work with brokers at their advertised addresses.
+    let mut used = HashMap::<_, HashSet<IpAddr>>::default();
+    for known in cx.survey.all_legs().filter(|known| known.first_use.is_some()) {
+        used.entry((known.client.ip(), known.broker.port())).or_default().insert(known.broker.ip());
     }
     let reached = cx.survey.all_legs().filter(|known| !known.has_failed());
     let reached: HashSet<_> = reached.map(|known| (known.client.is_ipv6(), known.broker.port())).collect();
@@ -19,13 +28,31 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let ports: HashMap<_, _> = working.map(|known| (known.broker.ip(), known.broker.port())).collect();
     let errors: HashMap<_, _> =
         cx.survey.all_legs().filter_map(|it| Some(((it.client.ip(), it.broker), cx.survey.icmp_error(it)?))).collect();
+    let lookups = cx.survey.lookups.iter().filter(|it| it.is_advertised);
+    let resolved: HashSet<_> =
+        lookups.flat_map(|it| it.run.answer.iter().flatten().map(|address| (it.host, *address))).collect();
+    let orderly = cx.survey.outages.iter().filter(|it| it.departure.is_controlled);
+    let orderly: HashSet<_> = orderly.map(|it| (it.broker, it.back)).collect();
     for attempts in &cx.survey.attempts {
         let Attempts { path: (host, broker), lost, back, syns, is_blocked, is_refused, .. } = *attempts;
         let by_address = listed.get(&(Some(broker.ip()), broker.port().into()));
-        let listing = by_address.or_else(|| listed.get(&(None, broker.port().into())));
+        let found = used.get(&(host, broker.port())).map_or(0, HashSet::len);
+        let by_port = listed
+            .get(&(None, broker.port().into()))
+            .filter(|(.., names)| found < *names || resolved.contains(&(host, broker.ip())));
+        let listing = by_address.or(by_port);
         let (are_many, progress) = (syns >= cx.threshold("count"), cx.survey.progress(host, None));
+        let is_expected = || match cx.cluster.node(broker).zip(attempts.connections.times) {
+            _ if lost.is_some() => orderly.contains(&(broker, back)),
+            _ if back.is_some() => true,
+            Some((node, (first, last))) => node.was_away((first.after(-RESTART), last.after(Duty::SHUTDOWN))),
+            None => progress == Progress::Working,
+        };
         let (variant, applies) = match (lost.or(back), listing) {
             _ if is_blocked => ("blocked", are_many),
+            _ if cx.survey.restart_explains(&attempts.connections) && is_expected() => {
+                continue;
+            }
             (Some(_), _) => ("stopped", are_many && attempts.connections.duration() >= cx.seconds()),
             // Clients try all addresses of a name.
             _ if by_address.is_none() && reached.contains(&(!host.is_ipv6(), broker.port())) => continue,
@@ -36,10 +63,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections);
             case.with("syns", (syns > attempts.connections.count).then_some(syns));
             case.also(Subject::ALL.broker(broker)).filter("api=Metadata type=response").variant(variant);
-            if let Some((_, responses)) = listing {
+            if let Some((_, responses, _)) = listing {
                 case.tally.cite_also(responses);
             }
-            case.with("name", listing.filter(|_| by_address.is_none()).and_then(|(name, _)| *name));
+            case.with("name", listing.and_then(|(name, ..)| *name));
+            // Only its port says that it is a broker.
+            let is_known = by_address.is_some() || lost.or(back).is_some();
+            case.with("is_known", is_known).infer("named", is_known || by_port.is_none()).infer("usual", is_known);
             case.with("is_refused", is_refused).with("is_blocked", is_blocked);
             let (error, port) = (
                 errors.get(&attempts.path),

@@ -1,22 +1,33 @@
 //! `dns-failure`: lookups of an advertised or bootstrap name fail.
 
 use kafkascope_models::model::Peers;
+use kafkascope_models::survey::Lookup;
 
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let mut failures = Ordered::<_, Vec<&Lookup<'_>>>::default();
     for lookup in &cx.survey.lookups {
-        let (run, instance, mut tally) = (lookup.run, Instance { id: None, host: lookup.host }, Tally::default());
-        let Err(reason) = run.answer else { continue };
+        if let Err(reason) = lookup.run.answer {
+            failures.entry((lookup.host, lookup.name, reason)).or_default().push(lookup);
+        }
+    }
+    for ((host, name, reason), all) in failures {
+        let Some(last) = all.iter().max_by_key(|it| it.run.last.time) else { continue };
         // The broker has no address.
-        tally.add_packets(Peers { instance, broker: (lookup.host, 0).into() }, [run.first, run.last]);
-        let case = cases
-            .add(Subject::ALL.host(lookup.host), &tally)
-            .count(run.count)
-            .variant_if(!lookup.is_advertised, "bootstrap");
-        case.with("name", lookup.name).with("reason", reason).with("is_advertised", lookup.is_advertised);
-        case.with("has_recovered", lookup.has_recovered).severity_if(lookup.has_recovered, Severity::Warning);
-        let has_others = !lookup.is_advertised && cx.survey.progress(lookup.host, None) == Progress::Working;
-        case.severity_if(has_others || lookup.has_recovered && tally.duration() < Time::SECOND, Severity::Note);
+        let (peers, mut tally) =
+            (Peers { instance: Instance { id: None, host }, broker: (host, 0).into() }, Tally::default());
+        all.iter().for_each(|it| tally.add_packets(peers, [it.run.first, it.run.last]));
+        let (count, waited) = (all.iter().map(|it| it.run.count).sum(), all.iter().map(|it| it.run.waited).max());
+        let case = cases.add(Subject::ALL.host(host), &tally).count(count).variant_if(!last.is_advertised, "bootstrap");
+        case.with("name", name).with("reason", reason).with("is_advertised", last.is_advertised);
+        case.with("waited", waited.filter(|it| *it > 0).map(Duration)).with("has_recovered", last.recovered.is_some());
+        case.variant_if(waited > Some(0), "unanswered").severity_if(last.recovered.is_some(), Severity::Warning);
+        case.is_prominent = all.iter().any(|it| it.is_harmful);
+        if last.is_guessed {
+            case.infer("guessed", !case.is_prominent);
+            case.severity(if count > 1 { Severity::Warning } else { Severity::Note });
+        }
+        case.severity_if(!case.is_prominent, Severity::Note);
     }
 }

@@ -1,6 +1,6 @@
 //! `dropped-idle-connection`: something on the path has forgotten a connection.
 
-use kafkascope_traffic::stream::Stall;
+use kafkascope_traffic::stream::{Stall, Transport};
 
 use crate::prelude::*;
 
@@ -16,7 +16,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let Some(stall) = last.find(is_dropped) else { continue };
             // If the next attempt fails too, the broker is gone.
             let next = connections.get(connections.partition_point(|known| known.opened() <= stall.start.time));
-            if next.is_none_or(|next| !next.has_failed()) {
+            // A broker that has restarted meanwhile no longer knows it either.
+            let idle = (stall.start.time.after(stall.idle.saturating_neg()), stall.start.time);
+            let has_restarted = cx.cluster.node(path.1).is_some_and(|node| node.was_away(idle));
+            if next.is_none_or(|next| !next.has_failed()) && !has_restarted {
                 let reset = it.server.sent.closed.filter(|_| stall.is_reset);
                 tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat).chain(reset));
                 tally.extend_to(it.last);
@@ -29,6 +32,14 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.with("has_data", worst.size > 0).with("waited", Duration(worst.duration));
             case.with("is_reset", worst.is_reset && worst.repeats == 0);
             case.severity_if(stalls.iter().all(|(stall, _)| stall.size == 0 || stall.is_reset), Severity::Warning);
+            // Without a later sign of life, either machine may just be gone.
+            let is_heard = |it: &Transport| {
+                it.closed.is_none() && it.client.sent.last_stall.or(it.server.sent.last_stall).is_none()
+            };
+            let is_alive = *has_reconnected
+                || worst.is_reset
+                || transports(connections).any(|(_, it)| it.last > worst.start.time && is_heard(it));
+            case.infer("forgotten", !is_alive);
         }
     }
 }

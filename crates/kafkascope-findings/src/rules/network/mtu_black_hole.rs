@@ -1,5 +1,7 @@
 //! `mtu-black-hole`: small packets arrive, but full-size ones never do.
 
+use std::collections::BTreeSet;
+
 use kafkascope_traffic::stream::{Sent, Stall, Transport};
 
 use crate::prelude::*;
@@ -14,7 +16,10 @@ const MIN_IDLE: i64 = 30 * Time::SECOND;
 const OPTIONS: u32 = 12;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for ((path, connections), is_from_client) in cx.survey.paths.iter().flat_map(|path| [(path, true), (path, false)]) {
+    let outages: BTreeSet<_> = cx.survey.outages.iter().map(|it| (it.broker, it.lost)).collect();
+    // Within a machine, there is no link that could be narrower.
+    let paths = cx.survey.paths.iter().filter(|((host, broker), _)| *host != broker.ip() && !host.is_loopback());
+    for ((path, connections), is_from_client) in paths.flat_map(|path| [(path, true), (path, false)]) {
         let sent: fn(&Transport) -> &Sent = if is_from_client { |it| &it.client.sent } else { |it| &it.server.sent };
         let reconnected = connections.iter().filter(|known| known.has_start()).map(|known| known.opened()).max();
         let delivered = transports(connections).map(|(_, it)| sent(it).largest_delivered).max().unwrap_or(0);
@@ -22,7 +27,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         for (connection, it) in transports(connections) {
             // A sender that probes the MTU gets through in the end, as one that has just lost a few packets does.
             let ended = sent(it).longest_stall.filter(|stall| stall.repeats >= 4 && stall.is_heard);
-            let mut stalls = sent(it).last_stall.into_iter().chain(ended);
+            // If the broker then can't be reached at all, the size isn't what matters.
+            let is_outage = |Stall { start, duration, .. }: &Stall| {
+                let (from, to) = (start.time.after(-MIN_STALL), start.time.after(*duration.max(&0)));
+                outages.range((path.1, from)..=(path.1, to)).next().is_some()
+            };
+            let mut stalls = sent(it).last_stall.into_iter().chain(ended).filter(|stall| !is_outage(stall));
             if let Some(stall) = stalls.find(|stall| is_stuck(stall, it, delivered, reconnected)) {
                 tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat));
                 tally.extend_to(it.last);
@@ -33,6 +43,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let case = cases.add(Subject::path(*path), &tally).with("is_from_client", is_from_client);
             case.with("delivered", delivered).with("size", longest.size).with("is_unseen", longest.is_unseen);
             case.with("longest", (longest.duration >= MIN_STALL).then_some(Duration(longest.duration)));
+            case.infer("mtu", false);
         }
     }
 }

@@ -64,6 +64,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                     .extent(duration);
                 case.variant(remedy(obstacle.map_or(ObstacleKind::Unknown, |it| it.kind), is_produce, is_broker));
                 case.with("api", cx.apis(&response.key)).with("longest", Duration(duration));
+                case.may_begin_at(response.time.after(-duration));
             }
         }
     }

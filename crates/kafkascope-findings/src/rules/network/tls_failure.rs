@@ -16,6 +16,10 @@ const CERTIFICATE_REQUIRED: u8 = 116;
 /// Clients that give up earlier are stopping.
 const MIN_WAIT: i64 = 2 * Time::SECOND;
 
+/// The variants of which no alert says the reason.
+const INFERRED: [&str; 6] =
+    ["hidden", "probably-untrusted", "wrong-name", "no-certificate", "bad-certificate", "broker-disagrees"];
+
 /// The variant, and what the certificate says about it.
 type Reason = (&'static str, Option<String>);
 
@@ -26,6 +30,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         for (connection, it) in transports(connections).filter(|(known, _)| known.first.is_none()) {
             let Some(tls) = connection.tls() else { continue };
             let Some(reason) = reason(tls, it, cx.coverage.packets(connection)) else { continue };
+            // A broker that stops or starts breaks off handshakes, and so does a proxy in front of it.
+            if tls.alert.is_none() && cx.survey.is_in_restart(path.1, (tls.hello.time, tls.hello.time)) {
+                continue;
+            }
             let closed = it.client.sent.closed.into_iter().chain(it.server.sent.closed).min();
             let key = (reason, tls.alert.map(|alert| alert.description));
             let (tally, _) = failures.entry(key).or_insert((Tally::default(), tls.alert));
@@ -34,7 +42,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         for (((variant, detail), _), (tally, alert)) in failures {
             let readable = alert.filter(|alert| alert.description.is_some());
-            // Clients that stop and brokers that restart break off handshakes too.
+            // Clients that stop break off handshakes too.
             if readable.is_some() || working == 0 || tally.count > working.max(3) {
                 let sign = match (readable, alert) {
                     (Some(alert), _) => &format!("alert {}", alert.name()),
@@ -44,6 +52,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 let case = cases.add(Subject::path(*path), &tally).variant(variant);
                 case.with("detail", detail).with("sign", sign);
                 case.severity_if(alert.is_none(), if tally.count > 1 { Severity::Warning } else { Severity::Note });
+                // Health checks look like that, and a host that works with the broker has accepted its certificate.
+                let is_probe = alert.is_none() && working > 0 && INFERRED.contains(&variant);
+                if INFERRED.contains(&variant) {
+                    case.infer(variant, is_probe).severity_if(is_probe, Severity::Note);
+                }
+                case.is_prominent = cx.survey.progress(path.0, None) == Progress::None;
             }
         }
     }
@@ -83,7 +97,7 @@ fn by_client(tls: &Handshake, broker: SocketAddr) -> Reason {
             ("wrong-name", Some(format!("{}{more}, not {}", names.join(", "), escaped(&host))))
         }
         (Some(_), _) => ("probably-untrusted", issuer),
-        (None, _) => ("", None),
+        (None, _) => ("hidden", None),
     }
 }
 

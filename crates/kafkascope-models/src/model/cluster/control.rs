@@ -13,7 +13,7 @@ const CONTROLLED_SHUTDOWN: ApiKey = ApiKey(7);
 const BROKER_REGISTRATION: ApiKey = ApiKey(62);
 const CONTROLLER_REGISTRATION: ApiKey = ApiKey(70);
 
-/// A node that starts or catches up reads old records. Clocks differ less than this.
+/// A node that starts or catches up reads old records.
 const MAX_AGE: i64 = 60 * Time::SECOND;
 /// Topics of one request that get an event.
 const MAX_TOPICS: usize = 64;
@@ -49,8 +49,14 @@ impl Clusters {
                         message.reference(),
                         timeline,
                     );
+                } else if let Some(changed) = view.responses.first() {
+                    cluster.roster.confirm((&view.brokers, changed), message.reference(), timeline);
                 }
+                cluster.reported = Some(message.time);
             }
+        }
+        if message.is_of_metadata_log && !message.is_request() {
+            (cluster.reported, cluster.followed) = (Some(message.time), Some(message.time));
         }
         if !message.statements.is_empty() && !is_registration(message) {
             self.apply(message, names, timeline);
@@ -102,12 +108,12 @@ impl Clusters {
     fn apply(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
         let Some(cluster) = self.all.get_mut(&message.cluster) else { return };
         // Each node fetches the same records.
-        let applied = cluster.metadata_offset;
+        let (applied, present) = (cluster.metadata_offset, present(message));
         for (statement, record) in
             message.statements.iter().filter(|(_, it)| it.is_none_or(|(offset, _)| Some(offset) > applied))
         {
             cluster.metadata_offset = cluster.metadata_offset.max(record.map(|(offset, _)| offset));
-            let is_news = record.is_none_or(|(_, time)| message.time.since(time) < MAX_AGE);
+            let is_news = record.is_none_or(|(_, time)| present.is_some_and(|now| now.since(time) < MAX_AGE));
             let reference = message.reference();
             match statement {
                 Statement::Node(node) => cluster.roster.register(node, is_news.then_some(reference), timeline),
@@ -139,6 +145,16 @@ impl Clusters {
             }
         }
     }
+}
+
+/// The time of a response from the metadata log by the controller's clock, which may differ from the capture's: that of its
+/// newest record. Controllers write one twice a second. `None` if the node that fetches hasn't caught up.
+fn present(response: &Observation<'_>) -> Option<Time> {
+    let Some((row, last)) = response.partitions().find_map(|(row, _)| Some((row, row.batches().last()?))) else {
+        return Some(response.time);
+    };
+    let (_, newest) = last.timestamps.filter(|_| row.int(Field::HighWatermark) <= Some(last.end()))?;
+    Some(Time::from_nanoseconds(newest.saturating_mul(Time::MILLISECOND)))
 }
 
 fn is_registration(message: &Observation<'_>) -> bool {

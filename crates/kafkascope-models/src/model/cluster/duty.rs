@@ -15,7 +15,7 @@ pub struct Duty {
 }
 
 impl Duty {
-    /// A shutdown takes at most this long after the partitions have moved.
+    /// From handing over its partitions to closing its sockets, a broker waits for a few heartbeats of two seconds.
     pub const SHUTDOWN: i64 = 15 * Time::SECOND;
 
     pub(super) fn has_forgotten(&self) -> bool {
@@ -60,6 +60,10 @@ impl Periods {
 
     pub fn last(&self) -> Option<Time> {
         self.latest.back().map(|(_, last)| *last)
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = (Time, Time)> {
+        self.latest.iter().copied()
     }
 
     fn within(&self, from: Time, to: Time) -> impl DoubleEndedIterator<Item = &(Time, Time)> {

@@ -144,8 +144,13 @@ impl Followers {
                 (divergence.follower, divergence.offsets) = (id, end.int()..offset);
             }
         }
-        for (row, place) in response.partitions().filter(|(row, _)| row.get(Field::Error).is_none()) {
+        for (row, place) in response.partitions() {
             let followed = self.partitions.row((id, place)).1;
+            if row.get(Field::Error).is_some() {
+                // The partition may have another leader by now.
+                followed.starved.take_if(|_| followed.connection == response.connection);
+                continue;
+            }
             if coverage.between(followed.message, response, Aspect::Messages).is_none() {
                 // It may have got records in the gap, and a fetch session doesn't repeat its offset.
                 *followed = Followed::default();

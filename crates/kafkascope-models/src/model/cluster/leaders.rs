@@ -19,9 +19,12 @@ pub struct Leaders {
     pub deleted: Table<Symbol, Time>,
     /// Counts their changes.
     revision: u64,
-    /// The revision after each list was applied, by its digest and sender. Most lists are repeated again and again.
-    applied: Recent<(u64, SocketAddr), u64, { 1 << 12 }>,
+    /// The revision after each list was applied, and when, by its digest and sender. Most lists are repeated again and again.
+    applied: Recent<(u64, SocketAddr), (u64, Time), { 1 << 12 }>,
 }
+
+/// A repeated list is applied again after this time, to show that its state has lasted.
+const CONFIRMATION: i64 = 5 * Time::SECOND;
 
 #[derive(Debug)]
 pub struct Leadership {
@@ -31,6 +34,8 @@ pub struct Leadership {
     /// Empty if they aren't known.
     pub in_sync: Box<[i32]>,
     pub replicas: Box<[i32]>,
+    /// The first and, within a few seconds, the last message that had these in-sync replicas.
+    pub in_sync_times: (Time, Time),
     /// The latest one.
     pub reassignment: Option<Box<Reassignment>>,
     /// It had no leader at some time, or one that wasn't in sync.
@@ -60,6 +65,7 @@ impl Leadership {
             epoch: None,
             in_sync: Box::default(),
             replicas: Box::default(),
+            in_sync_times: (message.time, message.time),
             reassignment: None,
             was_offline: false,
             is_known: false,
@@ -133,6 +139,9 @@ impl Leadership {
             (self.since, self.server) = (message.reference(), message.broker);
         }
         let has_other_replicas = !led.in_sync.is_empty() && *led.in_sync != *self.in_sync;
+        if !led.in_sync.is_empty() {
+            self.in_sync_times = (if has_other_replicas { message.time } else { self.in_sync_times.0 }, message.time);
+        }
         if has_other_replicas {
             let before = std::mem::replace(&mut self.in_sync, led.in_sync.as_slice().into());
             if !before.is_empty() {
@@ -176,7 +185,10 @@ impl Leaders {
     pub(super) fn message(&mut self, message: &Observation<'_>, names: &mut Symbols, timeline: &mut Timeline) {
         let Some(list) = &message.leaders else { return };
         let mut key = list.digest.map(|digest| (digest, message.broker));
-        if key.and_then(|key| self.applied.get(&key)) == Some(&self.revision) {
+        let applied = key.and_then(|key| self.applied.get(&key));
+        if applied
+            .is_some_and(|(revision, time)| *revision == self.revision && message.time.since(*time) < CONFIRMATION)
+        {
             return;
         }
 
@@ -194,7 +206,7 @@ impl Leaders {
             }
         }
         if let Some(key) = key {
-            self.applied.insert(key, self.revision);
+            self.applied.insert(key, (self.revision, message.time));
         }
     }
 
@@ -236,6 +248,8 @@ impl Leaders {
         }
         if let Some(mut after) = change.in_sync.clone() {
             after.sort_unstable();
+            known.in_sync_times =
+                (if after == known.in_sync { known.in_sync_times.0 } else { message.time }, message.time);
             match std::mem::replace(&mut known.in_sync, after.clone()) {
                 before if before.is_empty() && is_change => {
                     timeline.change(EventType::InSync, subject, format!("in sync {after:?}"), reference);

@@ -25,10 +25,23 @@ pub struct ClusterNode {
     pub duty: Duty,
     /// Set while it has replicas, but isn't listed.
     pub absence: Option<Absence>,
-    /// When it began its latest controlled shutdowns, and when it was active again. The latest is first.
-    pub(super) shutdowns: Vec<(Time, Option<Time>)>,
+    /// The latest ones, in order.
+    pub downtimes: Vec<Downtime>,
     /// As a broker, and as a controller.
     pub(super) incarnations: [Option<[u8; 16]>; 2],
+}
+
+/// A time in which the cluster didn't count on a broker.
+#[derive(Debug, Clone, Copy)]
+pub struct Downtime {
+    /// `None` if the capture only shows its end.
+    pub began: Option<Time>,
+    /// When it was active again.
+    pub back: Option<Time>,
+    /// It began with the announcement of a controlled shutdown.
+    pub is_announced: bool,
+    /// The controller fenced an active broker without one, as it does when heartbeats stop.
+    pub is_expelled: bool,
 }
 
 #[derive(Debug)]
@@ -54,12 +67,46 @@ pub struct Absence {
 }
 
 pub(super) const MAX_LISTENERS: usize = 32;
+const MAX_DOWNTIMES: usize = 64;
 
 impl ClusterNode {
-    /// Whether it was in a controlled shutdown, or not back from one, at some time of a period.
+    /// Whether it had announced a controlled shutdown, and wasn't back from it, at some time of a period.
     pub fn was_shut_down(&self, from: Time, to: Time) -> bool {
         // Clients can see the effects just before the capture has the announcement.
-        self.shutdowns.iter().any(|(began, back)| began.since(to) <= Time::SECOND && back.is_none_or(|it| it >= from))
+        self.downtimes.iter().filter(|it| it.is_announced).any(|it| {
+            it.began.is_some_and(|began| began.since(to) <= Time::SECOND) && it.back.is_none_or(|back| back >= from)
+        })
+    }
+
+    /// Whether it left the cluster or came back in a period.
+    pub fn was_away(&self, (from, to): (Time, Time)) -> bool {
+        self.downtimes.iter().flat_map(|it| [it.began, it.back]).flatten().any(|time| (from..=to).contains(&time))
+    }
+
+    /// The downtime that hasn't ended.
+    pub(super) fn downtime(&mut self) -> Option<&mut Downtime> {
+        self.downtimes.last_mut().filter(|it| it.back.is_none())
+    }
+
+    /// Notes a change of its state in the time of the capture.
+    pub(super) fn change(&mut self, before: Option<NodeState>, state: NodeState, time: Time) {
+        let (is_active, is_announced) = (state == NodeState::Active, state == NodeState::ShuttingDown);
+        if let Some(known) = self.downtime() {
+            known.back = is_active.then_some(time);
+            known.is_announced |= is_announced;
+            known.is_expelled &= !is_announced;
+            known.began = known.began.or(is_announced.then_some(time));
+            return;
+        }
+        if self.downtimes.len() == MAX_DOWNTIMES {
+            self.downtimes.remove(0);
+        }
+        self.downtimes.push(Downtime {
+            began: (!is_active).then_some(time),
+            back: is_active.then_some(time),
+            is_announced,
+            is_expelled: (before, state) == (Some(NodeState::Active), NodeState::Fenced),
+        });
     }
 
     pub(super) fn advertise(&mut self, new: Advertised) {

@@ -77,7 +77,7 @@ impl Quorum {
                 message.reference(),
             );
         }
-        (self.campaign, self.last_vote) = (Tally::default(), None);
+        (self.campaign, self.last_vote, self.longest_pause) = (Tally::default(), None, None);
     }
 
     fn vote(&mut self, request: &Observation<'_>, coverage: &Coverage) {

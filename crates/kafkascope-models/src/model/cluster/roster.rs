@@ -20,10 +20,8 @@ pub(super) struct Roster {
     pub has_list: bool,
 }
 
-const MAX_SHUTDOWNS: usize = 64;
-
 /// Brokers learn of a change one after the other.
-pub(super) const PROPAGATION: i64 = 2 * Time::SECOND;
+pub const PROPAGATION: i64 = 2 * Time::SECOND;
 
 impl Roster {
     /// The only node that can be advertised at this address. Names aren't resolved, but their ports may differ. If an
@@ -123,6 +121,7 @@ impl Roster {
             );
             if !it.is_controller {
                 node.state = Some((NodeState::Fenced, message.time));
+                node.change(None, NodeState::Fenced, message.time);
             }
         }
     }
@@ -136,10 +135,11 @@ impl Roster {
     ) {
         let Some(node) = self.nodes.entry(id) else { return };
         let before = node.state.map(|(state, _)| state);
+        let has_announced = node.downtime().is_some_and(|it| it.is_announced);
         let (kind, text) = match (before, state) {
             _ if before == Some(state) => return,
             // A broker that shuts down goes on asking for it after it was fenced.
-            (Some(NodeState::Fenced | NodeState::Gone), NodeState::ShuttingDown) if !node.shutdowns.is_empty() => {
+            (Some(NodeState::Fenced | NodeState::Gone), NodeState::ShuttingDown) if has_announced => {
                 return;
             }
             (_, NodeState::ShuttingDown) => (EventType::Shutdown, "began a controlled shutdown"),
@@ -151,15 +151,27 @@ impl Roster {
             (_, NodeState::Active) => (EventType::Active, "is active"),
         };
         (node.is_broker, node.state) = (true, Some((state, message.time)));
-        if let Some((_, back @ None)) = node.shutdowns.first_mut().filter(|_| state == NodeState::Active) {
-            *back = Some(message.time);
+        if is_news || state == NodeState::Active && node.downtime().is_some() {
+            node.change(before, state, message.time);
         }
         if is_news {
             timeline.change(kind, Subject::ALL, format!("broker {id} {text}"), message);
-            if state == NodeState::ShuttingDown {
-                node.shutdowns.truncate(MAX_SHUTDOWNS - 1);
-                node.shutdowns.insert(0, (message.time, None));
+        }
+    }
+
+    /// Learns from a list that has been the same since a time, and is sorted. Nobody may have asked that server while a broker
+    /// was away, and its change may have come too soon after another one to be believed.
+    pub(super) fn confirm(&mut self, (listed, changed): (&[i64], Time), message: Reference, timeline: &mut Timeline) {
+        let outdated = self.nodes.rows().filter_map(|(id, node)| {
+            let (state, since) = node.state.filter(|(_, since)| message.time.since(*since) >= PROPAGATION)?;
+            match (state, listed.binary_search(id).is_ok()) {
+                (NodeState::Gone, true) => Some((*id, NodeState::Active)),
+                (NodeState::Active | NodeState::ShuttingDown, false) if since < changed => Some((*id, NodeState::Gone)),
+                _ => None,
             }
+        });
+        for (id, state) in outdated.collect::<Vec<_>>() {
+            self.set_state(id, state, (message, true), timeline);
         }
     }
 

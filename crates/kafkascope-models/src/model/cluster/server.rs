@@ -24,8 +24,11 @@ pub struct Server {
     pub delays: Delays,
     /// It has answered requests that only controllers get.
     pub is_controller: bool,
-    /// When it said that it no longer leads a partition.
-    pub(super) declining: Periods,
+    /// It has answered a version that Kafka 4 doesn't support.
+    pub has_removed_versions: bool,
+    /// When it served partitions as their leader, and when it said that it no longer leads one.
+    pub(super) serving: Periods,
+    pub declining: Periods,
     /// The node that advertises it, as of a revision of the lists of brokers.
     pub(super) advertiser: (u64, Option<i64>),
     /// The nodes for which it has answered as a leader or as the active controller, and how often.
@@ -70,6 +73,7 @@ impl Server {
         // Votes and epochs of the quorum, snapshots, registrations and heartbeats.
         self.is_controller |= response.is_of_metadata_log || matches!(api.0, 52..=54 | 59 | 62 | 63 | 70);
         if let Some(request) = request {
+            self.has_removed_versions |= request.is_removed;
             match self.answered.iter_mut().find(|(known, _)| *known == api) {
                 Some((_, version)) => *version = request.version.max(*version),
                 None => self.answered.push((api, request.version)),

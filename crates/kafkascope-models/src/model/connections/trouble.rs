@@ -16,6 +16,8 @@ pub struct Trouble {
     /// The first request that certainly got no response.
     pub first_lost: Option<Reference>,
     pub lost_version: i16,
+    /// Kafka 4 doesn't support that version.
+    pub is_lost_removed: bool,
     /// Requests without a response although later ones got one.
     pub skipped: Requests,
     /// Requests that were due when the connection or the capture ended.
@@ -72,6 +74,7 @@ impl Trouble {
         if let (Some(request), Outcome::Unanswered(reason, time)) = (exchange.request(), exchange.outcome) {
             if self.first_lost.is_none() && exchange.outcome.is_lost() {
                 (self.first_lost, self.lost_version) = (Some(request.reference()), request.version);
+                self.is_lost_removed = request.is_removed;
             }
             self.unanswered(request, reason, time);
         }

@@ -56,6 +56,8 @@ pub(super) struct Sender {
     earlier_stall: Option<Stall>,
     /// The first and the last packet that said that it has no window.
     window_closed: Option<(Mark, Time)>,
+    /// Its last new data while it had no window.
+    spoke: Option<Time>,
     /// Its first and its last SYN.
     syns: Option<(Time, Mark)>,
 }
@@ -155,6 +157,9 @@ impl Sender {
             self.next = end;
             if size > 0 {
                 self.pause(mark.time);
+                if let Some(since) = self.window_closed {
+                    add_silence(&mut self.sent, since, self.spoke.replace(mark.time), mark.time);
+                }
             }
             self.timed.get_or_insert((end, mark.time));
             self.stall = self.stall.filter(|stall| stall.size > 0).or_else(|| Some(self.at_front(stall)));
@@ -237,6 +242,7 @@ impl Sender {
             self.window_closed.get_or_insert((mark, mark.time)).1 = mark.time;
         } else if let Some(since) = self.window_closed.take() {
             add_zero_window(&mut self.sent, since, mark.time);
+            add_silence(&mut self.sent, since, self.spoke.take(), mark.time);
         }
     }
 
@@ -341,6 +347,7 @@ impl Sender {
         });
         if let Some(since) = self.window_closed {
             add_zero_window(&mut sent, since, last);
+            add_silence(&mut sent, since, self.spoke, last);
         }
         if let Some(earlier) = &self.earlier {
             add_period(&mut sent, earlier);
@@ -357,6 +364,7 @@ fn add_period(sent: &mut Sent, earlier: &Sent) {
     sent.zero_windows += earlier.zero_windows;
     sent.recovery = sent.recovery.saturating_add(earlier.recovery);
     sent.zero_window_time = sent.zero_window_time.saturating_add(earlier.zero_window_time);
+    sent.zero_window_silence = sent.zero_window_silence.max(earlier.zero_window_silence);
     sent.pauses.iter_mut().zip(earlier.pauses).for_each(|(total, more)| *total = total.saturating_add(more));
     let losses = earlier.first_losses.iter().chain(&sent.first_losses);
     sent.first_losses = losses.copied().take(sent.first_losses.capacity()).collect();
@@ -365,10 +373,20 @@ fn add_period(sent: &mut Sent, earlier: &Sent) {
         earlier.longest_zero_window.into_iter().chain(sent.longest_zero_window).max_by_key(|(_, duration)| *duration);
 }
 
-fn add_zero_window(sent: &mut Sent, (since, last): (Mark, Time), until: Time) {
+/// For how long a window is known to have been closed, given the first and the last packet that said so.
+fn closed_for((since, last): (Mark, Time), until: Time) -> i64 {
     // A sender that waits probes the window at doubling intervals. Without that, nobody waited, or the update was missed.
     let probed = last.since(since.time).saturating_mul(2).saturating_add(Time::SECOND / 2);
-    let duration = until.since(since.time).min(probed).max(0);
+    until.since(since.time).min(probed).max(0)
+}
+
+fn add_silence(sent: &mut Sent, closed: (Mark, Time), spoke: Option<Time>, until: Time) {
+    let before = spoke.map_or(0, |time| time.since(closed.0.time).max(0));
+    sent.zero_window_silence = sent.zero_window_silence.max(closed_for(closed, until).saturating_sub(before));
+}
+
+fn add_zero_window(sent: &mut Sent, closed @ (since, _): (Mark, Time), until: Time) {
+    let duration = closed_for(closed, until);
     sent.zero_window_time = sent.zero_window_time.saturating_add(duration);
     if sent.longest_zero_window.is_none_or(|(_, longest)| longest < duration) {
         sent.longest_zero_window = Some((since, duration));

@@ -1,0 +1,56 @@
+//! `kafkascope check` on `tests/data/network`, whose README has the truth.
+
+use serde_json::Value;
+
+use crate::stdout;
+use crate::support::project_path;
+
+fn run(command: &[&str], name: &str) -> String {
+    let path = project_path(&format!("tests/data/network/{name}.pcap.gz"));
+    stdout(&[command, &["-q", path.to_str().unwrap()]].concat())
+}
+
+fn findings(name: &str) -> Vec<Value> {
+    serde_json::from_str(&run(&["check", "--format", "json"], name)).unwrap()
+}
+
+#[test]
+fn lookups_that_leave_no_client_without_an_address_are_no_failures() {
+    for name in ["dns-cached-a", "dns-forwarded-search"] {
+        assert!(findings(name).iter().all(|finding| finding["name"] != "dns-failure"), "{name}");
+        let events = run(&["list", "--events"], name);
+        assert!(!events.contains("NXDOMAIN") && !events.contains("no address"), "{events}");
+    }
+}
+
+#[test]
+fn the_first_finding_is_the_cause_and_is_reported_once() {
+    for (name, rule, severity, basis, says) in [
+        ("dns-msk", "dns-failure", "note", "inferred", "NXDOMAIN for b-1.shop.c2.kafka.region.example"),
+        ("dns-same-label", "dns-failure", "error", "observed", "NXDOMAIN for the advertised name kafka "),
+        ("dns-slow", "dns-failure", "warning", "observed", "waited up to 5 s"),
+        ("icmp-reject", "unreachable-broker", "error", "inferred", "10.7.1.1 answered with ICMP administratively"),
+        ("old-join-group", "no-progress", "warning", "observed", "webhooks asked for leaders or coordinators"),
+        ("removed-version", "rejected-version", "error", "inferred", "burrow at ListOffsets v0"),
+    ] {
+        let found = findings(name);
+        let first = &found[0];
+        assert!(first["name"] == rule && first["severity"] == severity && first["basis"] == basis, "{first:#}");
+        assert!(first["summary"].as_str().unwrap().contains(says), "{first:#}");
+        assert_eq!(found.iter().filter(|finding| finding["name"] == rule).count(), 1, "{name}");
+    }
+}
+
+#[test]
+fn an_address_that_answers_is_not_blamed() {
+    assert!(findings("old-join-group").iter().all(|finding| finding["name"] != "advertised-address"));
+}
+
+#[test]
+fn an_orderly_restart_marks_nothing_in_the_cluster() {
+    for name in ["healthy-restart-java-broker", "healthy-restart-kafkajs-client"] {
+        let text = run(&["describe"], &format!("../incidents/{name}"));
+        let labels = ["! broker", "! controller", "! quorum", "! partitions", "! follower"];
+        assert!(!labels.iter().any(|label| text.contains(label)), "{text}");
+    }
+}
