@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::stream::{Direction, Stall, Start};
 
 use super::Survey;
@@ -23,6 +24,8 @@ pub struct Attempts {
     pub last_response: Option<Time>,
     /// It didn't close its connections, but stopped acknowledging data.
     pub fell_silent: bool,
+    /// It left a Fetch unanswered then.
+    pub held_fetch: bool,
     /// When it was reachable next.
     pub back: Option<Time>,
     /// The broker has answered on other connections in the meantime, so it is the path that fails.
@@ -41,6 +44,8 @@ const MAX_HANG: i64 = 30 * Time::SECOND;
 struct History {
     reached: Vec<Time>,
     responses: Vec<Time>,
+    /// The ends that left a Fetch unanswered.
+    held: Vec<Time>,
     /// With whether it fell silent.
     ends: Vec<(Time, bool)>,
     /// The starts of its connections, and until when any of those so far has worked.
@@ -66,12 +71,15 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
             let closed = it.closed_by(Direction::Backward);
             let end = closed.into_iter().chain(silent).min();
             history.ends.extend(end.map(|end| (end, closed.is_none_or(|closed| closed.since(end) >= SYN_TIMEOUT))));
+            let lost = connection.trouble.as_ref().and_then(|trouble| trouble.first_lost);
+            history.held.extend(end.filter(|_| lost.is_some_and(|request| request.key == Some(ApiKey::FETCH))));
             history.alive.push((it.opened.time, end.unwrap_or(it.last)));
         }
     }
     for history in histories.values_mut() {
         history.reached.sort_unstable();
         history.responses.sort_unstable();
+        history.held.sort_unstable();
         history.ends.sort_unstable();
         history.alive.sort_unstable();
         let mut latest = None;
@@ -83,7 +91,7 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
     let (mut all, unknown) = (Vec::<Attempts>::new(), History::default());
     for (path, connections) in paths {
         let history = histories.get(&path.1).unwrap_or(&unknown);
-        let History { reached, responses, ends, .. } = history;
+        let History { reached, responses, held, ends, .. } = history;
         let own: Vec<Time> =
             connections.iter().filter(|known| !known.has_failed()).map(|known| known.opened()).collect();
         let mut current = None;
@@ -108,6 +116,10 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
                     let last = responses.get(..responses.partition_point(|time| *time <= lost))?.last()?;
                     (lost.since(*last) <= MAX_HANG).then_some(*last)
                 });
+                let held_fetch = lost.is_some_and(|lost| {
+                    let next = held.get(held.partition_point(|time| lost.since(*time) > Time::SECOND));
+                    next.is_some_and(|time| *time <= lost)
+                });
                 let back = reached.get(before).copied();
                 all.push(Attempts {
                     path: *path,
@@ -117,6 +129,7 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
                     lost,
                     last_response,
                     fell_silent,
+                    held_fetch,
                     back,
                     is_blocked: false,
                 });

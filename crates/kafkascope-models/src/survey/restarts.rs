@@ -55,7 +55,9 @@ pub(super) fn outages(attempts: &[Attempts], clusters: &Clusters) -> Vec<Outage>
     }
     let outage = |(first, attempts): (&Attempts, Tally)| {
         let Attempts { path: (_, broker), is_refused, lost, last_response, fell_silent, back, .. } = *first;
-        let departure = clusters.departure(broker, (lost?, attempts.last()?), back);
+        // A broker that hands over its partitions answers the fetches that wait for them.
+        let busy = last_response.filter(|_| first.held_fetch).or(lost)?;
+        let departure = clusters.departure(broker, [busy, lost?, attempts.last()?], back);
         Some(Outage { broker, attempts, is_refused, lost: lost?, last_response, fell_silent, back, departure })
     };
     all.into_values().filter_map(outage).collect()

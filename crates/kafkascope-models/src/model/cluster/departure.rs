@@ -34,8 +34,9 @@ impl Clusters {
         nodes.any(|(_, node)| node.was_shut_down(time, time) && !node.was_shut_down(earlier, earlier))
     }
 
-    /// For a broker that couldn't be reached from `lost` until at least `tried`, and not after `back`.
-    pub fn departure(&self, address: SocketAddr, (lost, tried): (Time, Time), back: Option<Time>) -> Departure {
+    /// For a broker that couldn't be reached from `lost` until at least `tried`, and not after `back`. From `busy` to
+    /// `lost`, it only held fetches.
+    pub fn departure(&self, address: SocketAddr, [busy, lost, tried]: [Time; 3], back: Option<Time>) -> Departure {
         let (unknown, end) = (Duty::default(), back.unwrap_or(Time::from_nanoseconds(i64::MAX)));
         // Its partitions say nothing about a listener that doesn't serve them, such as that of a controller.
         let server = self.servers.get(&address);
@@ -50,7 +51,7 @@ impl Clusters {
         let named = duty.leading.last_in(lost.after(LAG), gone).map(|last| last.min(gone));
 
         let (start, shutdown) = (Time::from_nanoseconds(i64::MIN), lost.after(-Duty::SHUTDOWN));
-        let was_serving = server.is_some_and(|it| it.serving.last_in(lost.after(-Time::SECOND), lost).is_some());
+        let was_serving = server.is_some_and(|it| it.serving.last_in(busy.after(-Time::SECOND), lost).is_some());
         let is_idle = !was_serving && duty.relieved.last_in(start, lost) > duty.leading.last_in(start, lost);
         let has_handed_over = is_idle || duty.relieved.first_in(shutdown, lost.after(UNNOTICED)).is_some();
         let has_declined = server.is_some_and(|it| it.declining.first_in(shutdown, lost).is_some());
