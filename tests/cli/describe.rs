@@ -138,7 +138,7 @@ fn the_first_finding_is_the_provoked_cause() {
         ("idle-reaper", "idle connections after 15 s"),
         ("kafkajs-5s", "returns empty after up to 5 s"),
         ("listener-swap", "no listener of that name"),
-        ("log-shorter", "lost 345 records"),
+        ("log-shorter", "345 offsets"),
         ("no-wscale", "window scaling is off"),
         ("old-protocol", "format 0"),
         ("small-fetch", "32.0 KiB, and each takes a round trip of 80 ms"),

@@ -42,6 +42,7 @@ mod live_ssh;
 mod manual;
 mod midstream;
 mod network;
+mod offsets;
 mod order;
 #[cfg(unix)]
 mod packages;

@@ -10,6 +10,7 @@ mod instances;
 mod invariants;
 mod leaders;
 mod members;
+mod offsets;
 mod pages;
 mod produce;
 mod restarts;

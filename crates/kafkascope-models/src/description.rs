@@ -24,7 +24,7 @@ pub use self::cluster::{Follower, followers, replicated};
 pub use self::failures::{Failure, failures};
 pub use self::nodes::{Node, nodes, unreachable};
 pub use self::peers::Difference;
-pub use self::readers::{Again, Origin, Reader, Share};
+pub use self::readers::{Again, Gap, Origin, Reader, Share};
 pub use self::settings::Setting;
 pub use self::story::{Evidence, StoryEvent, story};
 pub use self::time::{Limit, TimeUse};

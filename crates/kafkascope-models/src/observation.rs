@@ -3,6 +3,7 @@
 //! Worker threads read [`Observation`]s from messages. Nothing else is decoded, unless
 //! keys and values are to be verified.
 
+mod compacted;
 mod enclosed;
 mod event_type;
 mod fields;
@@ -88,6 +89,8 @@ pub struct Observation<'p> {
     pub(crate) leaders: Option<Arc<LeaderList>>,
     /// In wire order. Only with [`Needs::batches`] or [`Needs::findings`].
     pub batches: Vec<Batch>,
+    /// With [`Needs::findings`], the rows and offsets of the records in compacted batches that a consumer gets first.
+    survivors: Vec<(u32, i64)>,
     /// In wire order; only if keys and values are verified.
     values: Vec<BatchValues>,
     /// With [`Needs::findings`], the bytes of a Produce request until the ledger takes them.
@@ -400,6 +403,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.facts)
             + size_of_val(&*self.carried)
             + size_of_val(&*self.batches)
+            + size_of_val(&*self.survivors)
             + self.frame.len()
             + 2 * size_of_val(&*self.statements)
             + self.leaders.as_ref().map_or(0, |list| list.size)

@@ -24,6 +24,8 @@ pub struct Account<'m> {
     /// Positions in `readers`, sorted like `writers`.
     by_client: Vec<(Instance, usize)>,
     log: Option<&'m Log>,
+    /// Share consumers read it.
+    is_shared: bool,
     /// Why a fetch that returned its records may not have been recognized.
     pub blind: Option<Blind>,
     /// For as long as its producers were captured.
@@ -75,6 +77,12 @@ pub(super) fn all<'m>(
     for (place, tenure) in ledger.owners.all() {
         all.entry(united(place)).or_default().1.tenures.push(tenure);
     }
+    for ((instance, place), ()) in ledger.shared.rows() {
+        all.entry(united(*place)).or_default().0.is_shared = true;
+        if let Some(consumer) = clients.get_mut(instance).and_then(|client| client.consumer.as_mut()) {
+            consumer.places.insert(united(*place));
+        }
+    }
     all.sort_by_cached_key(|(topic, number), _| (models.names.bytes(*topic), *topic, *number));
     // Their fetches aren't followed by offset.
     let has_share_consumers = clients.values().any(|client| client.fetched.is_none());
@@ -117,6 +125,8 @@ impl<'m> Account<'m> {
         is_due
             && self.fates.get(Fate::Acknowledged) + self.fates.get(Fate::Unrequested) > 0
             && self.by_client.is_empty()
+            && !self.is_shared
+            && !self.readers.iter().filter_map(|reader| reader.committed).any(|it| !it.passed.is_empty())
     }
 
     /// A copy without an acknowledgment leaves a hole between the acknowledged offsets. So do other producers and
@@ -139,7 +149,7 @@ impl<'m> Account<'m> {
             let proven = if is_proven { mishaps.suspects.min(holes) } else { 0 };
             holes -= proven;
             written.duplicates = mishaps.duplicates + proven;
-            written.possible_duplicates = if is_proven { 0 } else { mishaps.suspects.min(elsewhere) };
+            written.possible_duplicates = if is_proven { 0 } else { mishaps.suspects.min(holes) };
         }
     }
 
@@ -151,7 +161,10 @@ impl<'m> Account<'m> {
             self.lost = self.truncation.map(|truncation| truncation.records);
         }
         let mut deleted = log.acknowledged.within(0..log.start.unwrap_or(0)).peekable();
-        if deleted.peek().is_some() && self.lost.is_some() && sources.sessions.iter().all(|it| !it.has_gap) {
+        if deleted.peek().is_some()
+            && self.lost.is_some()
+            && sources.sessions.iter().all(|it| !it.has_gap && !it.reading.was_sent_away)
+        {
             let mut fetched = Ranges::default();
             for session in &sources.sessions {
                 fetched.absorb(&session.reading.covered);

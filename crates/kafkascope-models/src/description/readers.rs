@@ -5,7 +5,7 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Ordered, Profile};
-use crate::model::{Committed, Models, Ranges, SessionReading, Tally, Tenure};
+use crate::model::{Committed, MAX_OVERTAKING, Models, Partition, Ranges, SessionReading, Tally, Tenure};
 use crate::observation::{Instance, Place, Reference, Symbol};
 
 /// A group, or a client whose group isn't known.
@@ -23,9 +23,31 @@ pub struct Reader<'m> {
     pub backlog: Option<u64>,
     /// If the capture shows where it began: how it got that offset, and the number of earlier ones in the log.
     pub began: Option<(Origin, u64)>,
-    /// The counts are lower bounds.
-    pub has_gap: bool,
+    /// Why the counts are lower bounds.
+    pub gap: Option<Gap>,
+    /// The client that had the partition last.
+    pub holder: Option<Instance>,
     pub(super) is_approximate: bool,
+}
+
+/// Why a reader may have got records that aren't counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Gap {
+    Missing,
+    Elsewhere,
+    Mixed,
+    Unwatched,
+}
+
+impl Gap {
+    pub fn text(self) -> &'static str {
+        match self {
+            Self::Missing => "messages are missing or incomplete",
+            Self::Elsewhere => "other brokers may have served more",
+            Self::Mixed => "several groups share a client id",
+            Self::Unwatched => "commits were captured for longer than fetches",
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,14 +61,15 @@ pub enum Origin {
 #[derive(Debug, Default)]
 pub struct Share {
     pub again: Again,
-    /// The responses with which it went back, and those with which it jumped over `jumped` offsets.
+    /// The responses with which it went back, and those with which it jumped forward.
     pub rewinds: Tally,
     pub jumps: Tally,
+    /// Offsets that it jumped over, and that no other fetch of the partition has.
     pub jumped: u64,
     pub records: Ranges,
 }
 
-/// Deliveries beyond the first one, by cause.
+/// Records that were fetched again, by cause. The wire doesn't show whether the application got them twice.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Again {
     pub seek: u64,
@@ -54,6 +77,8 @@ pub struct Again {
     pub restart: u64,
     /// Another client of the group reads the partition at the same time.
     pub concurrent: u64,
+    /// Those after a rebalance or restart that were more than a prefetch, see [`Reading::held`](crate::model::Reading::held).
+    pub held: u64,
 }
 
 impl Again {
@@ -65,6 +90,17 @@ impl Again {
         self.causes().iter().map(|(_, count)| count).sum()
     }
 
+    /// Whether going back has tripled the traffic.
+    pub fn is_wasteful(&self, distinct: u64) -> bool {
+        self.seek > 0 && self.seek >= distinct.saturating_mul(2)
+    }
+
+    /// Whether it is more than the prefetches that every consumer drops when it pauses, seeks, rebalances or closes.
+    pub fn stands_out(&self, distinct: u64) -> bool {
+        let is_large = |part: u64, times: u64| part > 0 && part.saturating_mul(times) >= distinct;
+        self.is_wasteful(distinct) || is_large(self.held, 100) || is_large(self.concurrent, 2)
+    }
+
     #[must_use]
     pub fn plus(self, other: Self) -> Self {
         Self {
@@ -72,6 +108,7 @@ impl Again {
             rebalance: self.rebalance + other.rebalance,
             restart: self.restart + other.restart,
             concurrent: self.concurrent + other.concurrent,
+            held: self.held + other.held,
         }
     }
 }
@@ -111,6 +148,11 @@ pub(super) fn of<'m>(
         }
     }
     sessions.cold_sort_by_key(|session| session.reading.responses.map_or(u64::MAX, |(first, _)| first.message));
+    let mut by_anyone = Ranges::default();
+    for session in &sessions {
+        by_anyone.absorb(&session.reading.covered);
+    }
+    let holders: HashMap<Symbol, Instance> = tenures.iter().map(|it| (it.group, it.instance)).collect();
     // Clients with fetches that may be those of several groups.
     let mut mixed = HashSet::default();
     for session in sessions {
@@ -129,15 +171,27 @@ pub(super) fn of<'m>(
     let readers = readers.into_iter().map(|(key, sessions)| {
         let (group, committed) = (key.ok(), key.ok().and_then(|group| commits.get(&group).copied()));
         let mut reader = Reader { group, committed, ..Reader::default() };
-        reader.count(models, &sessions, key.is_err_and(|instance| mixed.contains(&instance)));
-        reader.has_gap |= group.is_some() && reader.shares.keys().any(|instance| mixed.contains(instance));
-        reader.has_gap |= reader.may_have_fetched_unwatched(models, &sessions);
-        reader.began = reader.origin(models, place, &sessions);
         let partition = models.ledger.get(place);
+        reader.count(models, &sessions, key.is_err_and(|instance| mixed.contains(&instance)));
+        let has_moved = partition.is_some_and(|it| it.has_moved);
+        let gaps = [
+            (sessions.iter().any(|it| it.has_gap), Gap::Missing),
+            (
+                reader.may_have_fetched_elsewhere(&sessions, partition.and_then(Partition::end), has_moved),
+                Gap::Elsewhere,
+            ),
+            (group.is_some() && reader.shares.keys().any(|instance| mixed.contains(instance)), Gap::Mixed),
+            (reader.may_have_fetched_unwatched(models, &sessions), Gap::Unwatched),
+        ];
+        reader.gap = gaps.into_iter().find_map(|(applies, gap)| applies.then_some(gap));
+        reader.count_jumps(&sessions, &by_anyone);
+        reader.began = reader.origin(models, place, &sessions);
         let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
         reader.lag = committed.and_then(|committed| models.ledger.lag(place, committed)).map(i64::unsigned_abs);
         reader.backlog = latest.and_then(|session| session.reading.backlog());
-        reader.skipped = reader.skipped(&sessions, partition.and_then(crate::model::Partition::end), has_strangers);
+        reader.holder =
+            group.and_then(|group| holders.get(&group).copied()).or(latest.map(|session| session.peers.instance));
+        reader.skipped = reader.skipped(&sessions, partition.and_then(Partition::end), has_strangers);
         for (instance, share) in &reader.shares {
             if let Some(client) = clients.get_mut(instance) {
                 client.fetched = client.fetched.map(|known| known + share.records.len());
@@ -178,19 +232,15 @@ impl Reader<'_> {
         let (mut all, mut previous) = (Ranges::default(), None::<&SessionReading<'_>>);
         for session in sessions {
             let (reading, share) = (session.reading, self.shares.entry(session.peers.instance).or_default());
-            self.has_gap |= session.has_gap;
             share.records.absorb(&reading.records);
             if let Some(moves) = &reading.moves {
                 share.again = share.again.plus(Again {
                     seek: moves.after_seek,
                     rebalance: moves.after_rebalance,
+                    held: moves.held.min(moves.after_rebalance),
                     ..Again::default()
                 });
                 share.rewinds.append(&moves.back);
-                if !session.has_gap {
-                    share.jumps.append(&moves.forward);
-                    share.jumped = share.jumped.saturating_add(moves.jumped);
-                }
             }
             let overlap = all.absorb(&reading.records);
             let Some((earlier, (first, _))) =
@@ -203,17 +253,59 @@ impl Reader<'_> {
                 self.group.and_then(|group| models.groups.groups.get(&group)).is_some_and(|it| it.members > 0);
             let has_stopped = earlier.reading.responses.is_some_and(|(_, last)| last.message < first.message);
             let is_other = earlier.peers.instance != session.peers.instance;
+            let has_ended = closed.is_some_and(|(time, by)| time <= first.time && by != Some(Side::Response));
+            let stopped = earlier.reading.responses.map(|(_, last)| last.time.after(-MAX_OVERTAKING));
+            let is_resumed = reading.resumed > stopped;
             *match () {
-                () if closed.is_some_and(|(time, _)| time <= first.time) => &mut share.again.restart,
-                () if has_members && (has_stopped || is_other) => &mut share.again.rebalance,
+                () if has_members && is_other => &mut share.again.rebalance,
+                () if has_ended || has_stopped && is_other => &mut share.again.restart,
+                () if has_members && has_stopped && is_resumed => &mut share.again.rebalance,
                 () if is_other => &mut share.again.concurrent,
+                // It has followed the partition to another broker, or lost its connection.
+                () if has_stopped && (closed.is_some() || earlier.peers != session.peers) => &mut share.again.seek,
                 // Unrelated consumers on one host often have their library's default id.
                 () => continue,
             } += overlap;
+            if let Some(span) = reading.covered.span().filter(|_| has_stopped && is_resumed) {
+                share.again.held += earlier.reading.held(span.start).min(overlap);
+            }
             share.rewinds.add_reference(first, session.peers);
         }
         self.fetched = (!sessions.is_empty()).then_some(all.len());
         self.is_approximate = all.is_approximate;
+    }
+
+    fn count_jumps(&mut self, sessions: &[SessionReading<'_>], by_anyone: &Ranges) {
+        for session in sessions.iter().filter(|_| self.gap.is_none() && !by_anyone.has_forgotten()) {
+            let Some(moves) = &session.reading.moves else { continue };
+            let jumps = moves.jumped.within(0..i64::MAX).map(|range| by_anyone.missing(range));
+            let jumped = jumps.fold(0, u64::saturating_add);
+            if let Some(share) = self.shares.get_mut(&session.peers.instance).filter(|_| jumped > 0) {
+                share.jumps.append(&moves.forward);
+                share.jumped = share.jumped.saturating_add(jumped);
+            }
+        }
+    }
+
+    /// Whether another broker has served the partition, and the captured fetches leave out offsets that it may have returned.
+    fn may_have_fetched_elsewhere(&self, sessions: &[SessionReading<'_>], end: Option<i64>, has_moved: bool) -> bool {
+        if sessions.is_empty() || !has_moved && !sessions.iter().any(|it| it.reading.was_sent_away) {
+            return false;
+        }
+        let mut covered = Ranges::default();
+        for session in sessions {
+            covered.absorb(&session.reading.covered);
+        }
+        let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
+        let asked = || sessions.iter().filter_map(|it| Some(it.reading.start?.0));
+        let (Some(first), Some(latest)) = (asked().min(), latest) else { return true };
+        let span = covered.span().unwrap_or(first..first);
+        let looked_up = self.committed.and_then(|it| it.first).filter(|it| it.1.key == Some(ApiKey::OFFSET_FETCH));
+        let has_left = latest.reading.was_sent_away && end != Some(span.end);
+        has_left
+            || covered.len() < span.end.abs_diff(span.start)
+            || looked_up.map_or(first, |(offset, ..)| offset.min(first)) < span.start
+            || self.committed.map(|it| it.offset).max(asked().max()) > Some(span.end)
     }
 
     /// Whether its commits were captured at times at which its fetches weren't, as in files of different lengths.
@@ -263,7 +355,7 @@ impl Reader<'_> {
 
     /// With `has_strangers`, some fetches of the partition are of unknown groups.
     fn skipped(&self, sessions: &[SessionReading<'_>], end: Option<i64>, has_strangers: bool) -> Option<u64> {
-        let committed = self.committed.filter(|_| !self.has_gap)?;
+        let committed = self.committed.filter(|_| self.gap.is_none())?;
         let (asked, request) = sessions.iter().filter_map(|it| it.reading.start).min_by_key(|(_, it)| it.message)?;
         let mut covered = Ranges::default();
         for session in sessions {

@@ -17,15 +17,17 @@ use std::net::SocketAddr;
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RecordsOverview;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 pub use self::commits::{Commits, Committed, Committer};
 pub use self::cursors::{Cursor, Cursors};
 pub use self::log::{Log, Truncation};
 pub use self::owners::{Owners, Tenure};
-pub use self::positions::{Delivery, FirstStart, OutOfRange, Position, Positions, Repeats};
+pub use self::positions::{Delivery, FirstStart, OutOfRange, Position, Positions, Repeats, short_commits};
 use self::positions::{EARLIEST, LATEST};
+pub(crate) use self::reading::MAX_OVERTAKING;
 pub use self::reading::{Moves, Reading};
 pub use self::sessions::{Block, SessionReading, Sessions, Starved};
 pub use self::trend::{Growth, Trend};
@@ -123,6 +125,10 @@ pub struct Partition {
     pub volume: Volume,
     /// The broker that last accepted or returned its records.
     pub broker: Option<SocketAddr>,
+    /// More than one broker has served it, or one has said that it doesn't.
+    pub has_moved: bool,
+    /// The last ones that served clients and followers, who may use different listeners.
+    servers: [Option<SocketAddr>; 2],
     /// As last reported by a broker.
     pub high_watermark: Option<i64>,
     pub last_stable_offset: Option<i64>,
@@ -151,14 +157,27 @@ impl Partition {
         self.high_watermark.max(self.acknowledged)
     }
 
-    /// The number of records from an offset on. `None` if the end isn't known, or is older than the offset.
+    /// The number of offsets from one on. `None` if the end isn't known, or is older than the offset.
     pub fn lag(&self, offset: i64) -> Option<i64> {
         self.end()?.checked_sub(offset).filter(|lag| *lag >= 0)
+    }
+
+    fn serve(&mut self, response: &Observation<'_>) {
+        (self.broker, self.reported) = (Some(response.broker), response.time);
+        let [clients, followers] = &mut self.servers;
+        let server = if response.is_replication { followers } else { clients };
+        self.has_moved |= server.replace(response.broker).is_some_and(|known| known != response.broker);
+    }
+
+    /// Up to where every consumer can read.
+    fn readable_end(&self) -> Option<i64> {
+        self.last_stable_offset.or(self.high_watermark)
     }
 
     /// Adds what was seen of the partition under another name.
     fn absorb(&mut self, later: &Self) {
         self.is_used |= later.is_used;
+        self.has_moved |= later.has_moved;
         self.reported = self.reported.max(later.reported);
         self.volume.absorb(&later.volume);
         self.broker = later.broker.or(self.broker);
@@ -192,13 +211,17 @@ pub struct Ledger {
     pub cursors: Cursors,
     pub sessions: Sessions,
     pub positions: Positions,
-    /// The records after the committed offset, by connection. Consumers that prefetch have fetched more.
+    /// The offsets after the committed one, by connection. Consumers that prefetch have fetched more.
     pub commit_lags: Table<(u64, Instance, Place), Trend>,
     pub owners: Owners,
     pub commits: Commits,
     pub writes: Writes,
+    /// The partitions that share consumers have asked for.
+    pub shared: Table<(Instance, Place), ()>,
     /// Connections whose readers have left.
     closed: Recent<u64, ()>,
+    /// When the broker on a connection last stopped being a coordinator, or closed it.
+    resigned: Recent<u64, Time>,
     /// When batches were sent, by checksum. Consumers may get them before the producer learns their offsets, if it does.
     sent: Recent<(Place, u32), Time>,
     /// A buffer for the offsets in a Produce response.
@@ -221,30 +244,37 @@ impl Ledger {
 
     /// The offsets after a committed one, if they are known.
     pub fn lag(&self, place: Place, committed: &Committed) -> Option<i64> {
-        self.get(place).filter(|_| !committed.is_outdated)?.lag(committed.offset)
+        self.get(place)?.lag(committed.offset).filter(|lag| *lag == 0 || !committed.is_outdated)
     }
 
-    /// Finds the commits whose files end before those of their partitions.
+    /// Finds the commits that may have gone on unseen: their files end before those of their partitions, or the group has
+    /// moved to another coordinator.
     pub(super) fn expire_commits(&mut self, coverage: &Coverage) {
         /// The default of `auto.commit.interval.ms`. Any lag is about that old, and files never end at the same instant.
         const TOLERANCE: i64 = 5 * Time::SECOND;
         for ((_, place), committed) in self.commits.all.rows_mut() {
             let end = committed.last.and_then(|(_, ends)| coverage.early_end(ends));
+            let resigned = self.resigned.get(&committed.connection).copied();
+            let resigned = resigned.filter(|time| committed.last.is_some_and(|(last, _)| last <= *time));
+            let end = end.into_iter().chain(resigned).min();
             committed.is_outdated =
                 end.zip(self.partitions.get(place)).is_some_and(|(end, it)| it.reported.since(end) > TOLERANCE);
         }
     }
 
-    /// The consumer with the largest fetch lag, and that lag. Consumers that have left are included only if
-    /// `may_have_left` is set.
+    /// The consumer with the largest fetch lag, and that lag. Consumers that have stopped reading the partition are included
+    /// only if `may_have_left` is set, with the lag that they had then.
     pub fn slowest_reader(
         &self,
         partition: &Partition,
         cursors: &[&Cursor],
         may_have_left: bool,
     ) -> Option<(Cursor, i64)> {
-        let cursors = cursors.iter().filter(|it| may_have_left || self.closed.get(&it.connection).is_none());
-        cursors.filter_map(|it| Some((**it, partition.lag(it.position)?))).max_by_key(|(_, lag)| *lag)
+        let lag = |it: &Cursor| {
+            let has_left = self.closed.get(&it.connection).is_some() || it.has_finished(partition);
+            if has_left { it.left.filter(|_| may_have_left) } else { partition.lag(it.position) }
+        };
+        cursors.iter().filter_map(|it| Some((**it, lag(it)?))).max_by_key(|(_, lag)| *lag)
     }
 
     pub fn group_lags(&self) -> HashMap<Symbol, Lag> {
@@ -284,6 +314,7 @@ impl Ledger {
                 self.sessions.has_overflowed()
                     || self.cursors.has_overflowed()
                     || self.positions.all.has_overflowed()
+                    || self.shared.has_overflowed()
                     || self.commit_lags.has_overflowed(),
                 "consumers of partitions",
             ),
@@ -312,7 +343,10 @@ impl Ledger {
     }
 
     pub(super) fn connection(&mut self, event: &ConnectionEvent) {
-        if let (Some(connection), ConnectionEventKind::Closed { .. }) = (event.connection, event.kind) {
+        if let (Some(connection), ConnectionEventKind::Closed { by, .. }) = (event.connection, event.kind) {
+            if by == Some(Side::Response) {
+                self.resigned.insert(connection.0, event.time);
+            }
             self.closed.insert(connection.0, ());
         }
     }
@@ -337,7 +371,8 @@ impl Ledger {
                 for (row, place) in request.partitions() {
                     self.count(request, row, place, role);
                     if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
-                        self.cursors.advance(request, row, place, offset);
+                        let end = self.get(place).and_then(Partition::readable_end);
+                        self.cursors.advance(request, row, place, offset, end);
                     }
                 }
             }
@@ -346,6 +381,9 @@ impl Ledger {
     }
 
     pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, needs: Needs) {
+        if response.error_among(&[NOT_COORDINATOR]).is_some() {
+            self.resigned.insert(response.connection, response.time);
+        }
         match (response.key, request) {
             (Some(ApiKey::PRODUCE), Some(request)) => self.acknowledge(request, response, needs),
             (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch(response, Role::of_fetch(response), needs),
@@ -393,10 +431,21 @@ impl Ledger {
         if let Some(response) = response.filter(|it| it.key == Some(ApiKey::FETCH) && !it.is_replication) {
             self.positions.fetched(response, &self.cursors);
         }
+        if message.key == Some(ApiKey::SHARE_FETCH) {
+            for (_, place) in request.into_iter().chain(response).flat_map(Observation::partitions) {
+                self.shared.row((message.instance(), place));
+            }
+        }
         match (message.key, request.zip(response)) {
             (Some(ApiKey::PRODUCE), _) => self.writes.exchange(exchange),
             (Some(ApiKey::FETCH), Some((request, response))) => {
-                return self.sessions.response(request, response, &self.cursors, client, coverage);
+                return self.sessions.response(
+                    request,
+                    response,
+                    (&self.cursors, &mut self.positions),
+                    client,
+                    coverage,
+                );
             }
             (_, Some((request, response))) => self.client_response(request, response),
             _ => {}
@@ -413,11 +462,9 @@ impl Ledger {
                 for (row, offset) in request.rows_with(Field::CommittedOffset) {
                     let Some(place) = row.place() else { continue };
                     let partition = self.get(place).filter(|it| it.last_stable_offset != Some(offset.int()));
-                    if let Some(lag) = partition.and_then(|partition| partition.lag(offset.int())) {
-                        self.commit_lags
-                            .row((request.connection, request.instance(), place))
-                            .1
-                            .add(request, offset, lag);
+                    if let Some(end) = partition.and_then(Partition::end).filter(|end| *end >= offset.int()) {
+                        let trend = self.commit_lags.row((request.connection, request.instance(), place)).1;
+                        trend.add(request, offset, offset.int(), end);
                     }
                 }
             }
@@ -454,7 +501,7 @@ impl Ledger {
         for (row, place) in request.partitions() {
             let (Some((_, base)), Some(carried)) = (base(place), row.carried()) else { continue };
             let Some(partition) = self.partitions.entry(place) else { continue };
-            (partition.broker, partition.reported) = (Some(response.broker), response.time);
+            partition.serve(response);
             partition.acknowledged =
                 partition.acknowledged.max(Some(base.saturating_add_unsigned(carried.all.records)));
             for batch in followed(row, needs) {
@@ -484,11 +531,13 @@ impl Ledger {
     fn fetch(&mut self, response: &Observation<'_>, role: Role, needs: Needs) {
         for (row, place) in response.partitions() {
             self.count(response, row, place, role);
-            let Some(partition) = self.partitions.entry(place).filter(|_| row.get(Field::Error).is_none()) else {
+            let Some(partition) = self.partitions.entry(place) else { continue };
+            if let Some(error) = row.int(Field::Error) {
+                partition.has_moved |= matches!(error, NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH);
                 continue;
-            };
+            }
             let offset = |field| row.int(field).filter(|offset| *offset >= 0);
-            (partition.broker, partition.reported) = (Some(response.broker), response.time);
+            partition.serve(response);
             partition.high_watermark = offset(Field::HighWatermark).or(partition.high_watermark);
             partition.last_stable_offset = offset(Field::LastStableOffset).or(partition.last_stable_offset);
             if let Some(start @ 1..) = offset(Field::LogStartOffset) {
@@ -500,7 +549,7 @@ impl Ledger {
             if let Some((_, last)) = row.carried().and_then(|carried| carried.all.offsets)
                 && response.key == Some(ApiKey::FETCH)
             {
-                self.cursors.advance(response, row, place, last.saturating_add(1));
+                self.cursors.advance(response, row, place, last.saturating_add(1), partition.readable_end());
             }
             for batch in followed(row, needs).iter().filter(|batch| batch.selected > 0 && row.is_selected()) {
                 let produced = self.produced(place, batch);

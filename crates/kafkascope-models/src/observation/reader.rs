@@ -19,7 +19,7 @@ use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::symbols::{Tag, UNNAMED};
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
-use super::{EventType, METADATA_LOG, key_hash, statements, values};
+use super::{EventType, METADATA_LOG, compacted, key_hash, statements, values};
 use crate::bounded::Names;
 
 /// Bytes of a batch that are examined for text.
@@ -134,6 +134,7 @@ impl<'p> ObservationReader<'p> {
             facts,
             carried,
             batches,
+            survivors: Vec::new(),
             values: Vec::new(),
             frame: Box::default(),
             is_of_metadata_log: false,
@@ -389,6 +390,14 @@ impl<'p> Collector<'_, '_, 'p> {
                 // A legacy message has the offset of its last record.
                 Side::Response => info.base_offset.saturating_sub(i64::from(count) - 1),
             };
+            if header.is_some_and(|(_, it)| it.records_count <= it.last_offset_delta)
+                && self.needs.findings
+                && !self.observation.is_request()
+                && !self.observation.is_replication
+                && bytes.as_ptr() == records.as_ptr()
+            {
+                compacted::read(info, bytes, self.current, &mut self.observation.survivors);
+            }
             produced += i64::from(count);
             let control = header.filter(|_| info.is_control());
             // Compaction may put another time in the place of the first timestamp (KIP-534).

@@ -6,13 +6,18 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
 use kafkascope_models::description::{Profile, Role, percent};
-use kafkascope_models::model::{Lane, Subject};
-use kafkascope_models::observation::Place;
+use kafkascope_models::model::{Lane, Subject, short_commits};
+use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_query::codes;
 
 use super::ledger::{Read, Sent};
 use super::pace::{ages, commits, heartbeats, time};
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number, settings, size};
+
+/// Two of the default intervals of commits, and some time to join a group.
+const COMMIT_PERIOD: i64 = 12 * Time::SECOND;
+/// The default of `max.poll.records`.
+const MIN_LAG: u64 = 500;
 
 pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     let subject = Subject::of(client.instance);
@@ -57,7 +62,7 @@ fn title(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let replicas = facts.replicas.get(&client.instance.client()).filter(|count| **count > 1);
     joined([
         Some(format!("{id} at {}{about}", client.instance.host)),
-        replicas.map(|count| format!("1 of {count} replicas")),
+        replicas.map(|count| format!("1 of {count} instances")),
     ])
 }
 
@@ -69,13 +74,9 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
         sent.add(written);
     }
     if producer.places.is_empty() {
-        let text =
-            Some(wanted(facts, client)).filter(|it| !it.is_empty()).map(|it| format!("although it looked up {it}"));
-        section.add(
-            "writes",
-            Weight::Unusual.only_if(text.is_some()),
-            joined([Some("no records in this capture".to_owned()), text]),
-        );
+        let text = Some(wanted(facts, client)).filter(|it| !it.is_empty()).map(|it| format!("looked up {it}"));
+        let weight = Weight::Work.only_if(text.is_some());
+        section.add("writes", weight, joined([Some("no records in this capture".to_owned()), text]));
     } else {
         let volume = format!(
             "{}: {} in {}",
@@ -86,14 +87,7 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
         let data = &producer.pace.data;
         let keys = (data.compressed == 0 && data.keyless == data.requests.count && data.keyless > 0)
             .then(|| "batches start without a key".to_owned());
-        let is_narrow = producer.places.len() == 1
-            && data.requests.count >= 20
-            && producer.places.iter().any(|(topic, _)| facts.sizes.get(topic) > Some(&1));
-        section.add(
-            "writes",
-            if is_narrow { Weight::Unusual } else { Weight::Work },
-            joined([Some(volume), batching(data, "request"), keys]),
-        );
+        section.add("writes", Weight::Work, joined([Some(volume), batching(data, "request"), keys]));
         let error = sent.error.map(|code| format!("last error {}", codes::name(facts.catalog, code)));
         section.add("records", sent.weight(), joined([Some(sent.text()), error]));
     }
@@ -103,7 +97,7 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
 }
 
 fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
-    let mut read = Read::default();
+    let (mut read, mut by_group) = (Read::default(), Ordered::<_, Read>::default());
     for reader in consumer
         .places
         .iter()
@@ -111,6 +105,7 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
         .flat_map(|it| it.readers_of(client.instance))
     {
         read.add(reader, Some(client.instance));
+        by_group.entry(reader.group).or_default().add(reader, Some(client.instance));
     }
     // Commits may name the topics that fetches only have the ids of.
     let has_ids = consumer.places.iter().any(|(topic, _)| facts.names.generation(*topic).is_none());
@@ -132,10 +127,20 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     ]);
     let records = client.fetched.unwrap_or(consumer.pace.data.records);
     let volume = format!("{what}: {} in {}", amount(records, "record"), duration(client.duration()));
-    // Each group has a lag of its own.
-    read.lag.take_if(|_| client.groups.len() > 1);
-    let is_lagging = read.backlog > records || read.lag > Some(records.max(100));
-    let parts = [Some(volume), batching(&consumer.pace.data, "fetch"), Some(read.lag_text())];
+    // Commits trail the fetches by seconds, so a shorter capture can't tell. A consumer that has ended leaves a lag.
+    let is_running = client.connections.iter().any(|connection| connection.closed.is_none());
+    let is_lagging = is_running
+        && client.duration() >= COMMIT_PERIOD
+        && by_group.values().any(|it| it.backlog.max(it.lag.unwrap_or(0)) > records.max(MIN_LAG));
+    let lag = if client.groups.len() > 1 {
+        let lags = by_group.iter().map(|(group, read)| (group, read.lag_text())).filter(|(_, text)| !text.is_empty());
+        let named = |group: Option<Symbol>| group.map(|it| format!(" for group {}", facts.names.text(it)));
+        let lags: Vec<_> = lags.map(|(group, text)| text + &named(*group).unwrap_or_default()).collect();
+        listed(lags.into_iter(), 3)
+    } else {
+        read.lag_text()
+    };
+    let parts = [Some(volume), batching(&consumer.pace.data, "fetch"), Some(lag)];
     section.add("reads", if is_lagging { Weight::Unusual } else { Weight::Work }, joined(parts));
     let (weight, text) = read.beginning();
     section.add("began", weight, text);
@@ -144,30 +149,27 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     }
     time(client, consumer, section);
     ages(consumer, "fetched", section);
-    // Commits go to the coordinator, and the default interval is 5 s.
-    let is_due = records > 0 && client.setting("group.protocol").is_some() && client.duration() >= 12 * Time::SECOND;
-    match commits(client, consumer, "commit") {
-        Some(text) => {
-            let positions = || {
-                consumer
-                    .places
-                    .iter()
-                    .filter_map(|place| facts.description.models.ledger.positions.all.get(&(client.instance, *place)))
-            };
-            let short: u64 = positions().filter_map(|it| Some(it.short_commits.as_ref()?.count)).sum();
-            let is_short = short > 1 && !positions().any(|it| it.has_committed_all);
-            let back = counted(client.retreats, "to a lower offset")
-                .or(is_short.then(|| "always at least one short of what it has fetched".to_owned()));
-            section.add(
-                "commits",
-                Weight::Unusual.only_if(back.is_some() || is_due && client.advance == 0),
-                joined([Some(text), back]),
-            );
-        }
-        None if is_due && !read.has_commits && facts.survey.sight.client(client.instance).is_some() => {
-            section.add("commits", Weight::Unusual, "none, although it got records".to_owned());
-        }
-        None => {}
+    // Share consumers acknowledge records in their fetches.
+    if client.fetched.is_some() {
+        committing(facts, client, consumer, &read, section);
+    }
+}
+
+fn committing(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, read: &Read, section: &mut Section) {
+    // Commits go to the coordinator.
+    let is_due =
+        client.fetched > Some(0) && client.setting("group.protocol").is_some() && client.duration() >= COMMIT_PERIOD;
+    if let Some(text) = commits(client, consumer, "commit") {
+        let all = &facts.description.models.ledger.positions.all;
+        let positions = consumer.places.iter().filter_map(|place| all.get(&(client.instance, *place)));
+        let is_short = facts.survey.sight.client(client.instance).is_some() && short_commits(positions).is_some();
+        let back = counted(client.retreats, "to a lower offset")
+            .or(is_short.then(|| "none past the last record that it had fetched".to_owned()));
+        let is_stuck = is_due && client.advance == 0 && consumer.pace.commits.requests.count > 1 && read.lag > Some(0);
+        section.add("commits", Weight::Unusual.only_if(back.is_some() || is_stuck), joined([Some(text), back]));
+    } else if is_due && !read.has_commits && facts.survey.sight.client(client.instance).is_some() {
+        // Applications may keep their offsets elsewhere, or need none.
+        section.add("commits", Weight::Detail, "none in this capture".to_owned());
     }
 }
 
@@ -203,8 +205,13 @@ fn places<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl Iterator<Ite
 
 fn batching(lane: &Lane, noun: &str) -> Option<String> {
     let each = (lane.records.saturating_add(lane.requests.count / 2)).checked_div(lane.requests.count)?;
-    let compression = if lane.compressed * 2 > lane.bytes { "compressed" } else { "uncompressed" };
-    Some(format!("{} {compression}, {} per {noun}", size(lane.bytes), number(each)))
+    let compression = match lane.compressed {
+        0 => "uncompressed",
+        bytes if bytes >= lane.bytes => "compressed",
+        bytes if bytes * 2 > lane.bytes => "mostly compressed",
+        _ => "mostly uncompressed",
+    };
+    Some(format!("{} {compression}, {} per {noun} on average", size(lane.bytes), number(each)))
 }
 
 fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {

@@ -65,7 +65,8 @@ fn client(facts: &Facts<'_>, client: &Profile<'_>) -> Value {
         let own = json!({
             "records": client.fetched,
             "fetched_again": client.fetched.map(|_| client.again.total()),
-            "commits": consumer.pace.commits.requests.count,
+            // Share consumers acknowledge records in their fetches.
+            "commits": client.fetched.map(|_| consumer.pace.commits.requests.count),
             "end_to_end_ms_p50": milliseconds(consumer.pace.ages.batches.median()),
             "end_to_end_ms_max": milliseconds(consumer.pace.ages.batches.max),
         });
@@ -152,7 +153,7 @@ fn reader(facts: &Facts<'_>, reader: &Reader<'_>) -> Value {
         "skipped": reader.skipped,
         "committed": reader.committed.map(|committed| committed.offset),
         "lag": reader.lag,
-        "has_gap": reader.has_gap,
+        "has_gap": reader.gap.is_some(),
     })
 }
 

@@ -1,7 +1,7 @@
 //! Sums of the ledger in words, and the sections of topics and groups.
 
 use kafkascope_base::units::amount;
-use kafkascope_models::description::{Account, Again, Reader, Written};
+use kafkascope_models::description::{Account, Again, Gap, Reader, Written};
 use kafkascope_models::model::{Fate, Fates, Subject};
 use kafkascope_models::observation::{Instance, Place, Symbol};
 use kafkascope_models::survey::Blind;
@@ -19,6 +19,7 @@ pub(super) struct Sent {
     pub possible_duplicates: u64,
     pub reordered: u64,
     pub error: Option<i64>,
+    undelivered: u64,
 }
 
 impl Sent {
@@ -30,6 +31,7 @@ impl Sent {
 
     pub(super) fn add(&mut self, written: &Written<'_>) {
         self.fates.absorb(&written.stream.fates);
+        self.undelivered += written.stream.undelivered().iter().sum::<u64>();
         self.duplicates += written.duplicates;
         self.possible_duplicates += written.possible_duplicates;
         if let Some(mishaps) = written.mishaps() {
@@ -40,18 +42,14 @@ impl Sent {
     }
 
     pub(super) fn weight(&self) -> Weight {
-        let harmed =
-            self.fates.get(Fate::Refused) + self.fates.get(Fate::Unanswered) + self.duplicates + self.reordered;
-        Weight::Harm
-            .only_if(harmed > 0)
-            .max(Weight::Unusual.only_if(self.resent + self.fates.get(Fate::Unrequested) > 0))
+        Weight::Harm.only_if(self.undelivered + self.duplicates + self.reordered > 0)
     }
 
     pub(super) fn text(&self) -> String {
         joined([
             Some(format!("{} acknowledged", number(self.fates.get(Fate::Acknowledged)))),
             counted(self.fates.get(Fate::Refused), "refused"),
-            counted(self.fates.get(Fate::Unanswered), "never answered"),
+            counted(self.fates.get(Fate::Unanswered), "without a response"),
             counted(self.fates.get(Fate::Unrequested), "unconfirmed (acks=0)"),
             counted(self.fates.get(Fate::Unknown), "with an unknown outcome"),
             counted(self.resent, "sent again"),
@@ -68,11 +66,11 @@ pub(super) struct Read {
     again: Again,
     skipped: Option<u64>,
     jumped: u64,
-    /// Records after the committed offsets, and after those that were fetched.
+    /// Offsets after the committed ones, and after those that were fetched.
     pub lag: Option<u64>,
     pub backlog: u64,
     pub has_commits: bool,
-    has_gap: bool,
+    gap: Option<Gap>,
     /// Why fetches of some partitions may be hidden.
     blind: Option<Blind>,
     /// Numbers of partitions: all, and those that each sum covers.
@@ -97,19 +95,22 @@ impl Read {
             (self.again, self.jumped) = (self.again.plus(share.again), self.jumped.saturating_add(share.jumped));
         }
         self.skipped = plus(self.skipped, reader.skipped);
-        self.lag = plus(self.lag, reader.lag);
-        self.backlog = self.backlog.saturating_add(reader.backlog.unwrap_or(0));
+        // The lag of a partition that a client has handed over is that of its successor.
+        let is_own = client.is_none() || client == reader.holder;
+        let (lag, backlog) = (reader.lag.filter(|_| is_own), reader.backlog.filter(|_| is_own));
+        self.lag = plus(self.lag, lag);
+        self.backlog = self.backlog.saturating_add(backlog.unwrap_or(0));
         self.has_commits |= reader.committed.is_some_and(|committed| !committed.committers.is_empty());
         if let Some((origin, offsets)) = reader.began
             && let Some(earlier) = self.earlier.get_mut(origin as usize)
         {
             *earlier = earlier.saturating_add(offsets);
         }
-        self.has_gap |= reader.has_gap;
+        self.gap = self.gap.into_iter().chain(reader.gap).min();
         self.partitions += 1;
         self.with_fetches += u64::from(reader.fetched.is_some());
-        self.with_backlog += u64::from(reader.backlog.is_some());
-        self.with_lag += u64::from(reader.lag.is_some());
+        self.with_backlog += u64::from(backlog.is_some());
+        self.with_lag += u64::from(lag.is_some());
     }
 
     /// Adds a whole reader, which may have no known fetch.
@@ -134,7 +135,7 @@ impl Read {
     }
 
     pub(super) fn weight(&self) -> Weight {
-        Weight::Harm.only_if(self.again.total() > 0 || self.skipped > Some(0) || self.jumped > 0)
+        Weight::Harm.only_if(self.again.stands_out(self.fetched.unwrap_or(0)) || self.skipped > Some(0))
     }
 
     pub(super) fn text(&self) -> String {
@@ -144,22 +145,22 @@ impl Read {
                 |it| format!("fetches unknown ({})", it.text()),
             );
         };
-        let causes = joined(
-            self.again.causes().map(|(cause, count)| (count > 0).then(|| format!("{cause}: {}", number(count)))),
-        );
+        let Again { seek, rebalance, restart, concurrent, .. } = self.again;
+        let causes = joined([
+            counted(seek, "after going back"),
+            counted(rebalance, "after a rebalance"),
+            counted(restart, "on a new connection"),
+            counted(concurrent, "also by another client"),
+        ]);
+        let (is_exact, extent) = (self.gap.is_none(), self.extent(self.with_fetches));
+        let count = format!("{} fetched{extent}", number(fetched));
         joined([
-            Some(format!(
-                "{}{} fetched{}",
-                if self.has_gap { "at least " } else { "" },
-                number(fetched),
-                self.extent(self.with_fetches)
-            )),
-            counted(self.again.total(), &format!("again ({causes})"))
-                .or((!self.has_gap).then(|| "none twice".to_owned())),
-            counted(self.jumped, "jumped over"),
-            self.skipped.and_then(|it| {
-                counted(it, "committed without a fetch")
-                    .or((!self.has_gap && self.jumped == 0).then(|| "none skipped".to_owned()))
+            Some(if let Some(gap) = self.gap { format!("at least {count} ({})", gap.text()) } else { count }),
+            counted(self.again.total(), &format!("again ({causes})")).or(is_exact.then(|| "none twice".to_owned())),
+            (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
+            self.skipped.and_then(|skipped| match skipped {
+                0 => (is_exact && self.jumped == 0).then(|| "none skipped".to_owned()),
+                _ => Some(format!("{} committed without a fetch", amount(skipped, "offset"))),
             }),
         ])
     }
@@ -168,14 +169,18 @@ impl Read {
         let [committed, reset] = self.earlier;
         let parts = [(committed, "at the group's committed offsets"), (reset, "without committed offsets")];
         let text = joined(parts.map(|(count, how)| {
-            (count > 0).then(|| format!("{how}, after {} in the log", amount(count, "earlier record")))
+            (count > 0).then(|| format!("{how}, after {} in the log", amount(count, "earlier offset")))
         }));
-        (Weight::Unusual.only_if(reset > 0 || self.fetched < Some(10)), text)
+        // It explains why a consumer gets nothing.
+        let weight = if reset > 0 { Weight::Unusual } else { Weight::Work };
+        (weight.only_if(self.fetched == Some(0)), text)
     }
 
     pub(super) fn lag_text(&self) -> String {
         joined([
-            counted(self.backlog, &format!("not yet fetched{}", self.extent(self.with_backlog))),
+            (self.backlog > 0).then(|| {
+                format!("{} left at the last fetch{}", amount(self.backlog, "offset"), self.extent(self.with_backlog))
+            }),
             self.lag.map(|lag| format!("lag {}{}", number(lag), self.extent(self.with_lag))),
         ])
     }
@@ -220,14 +225,13 @@ fn topic(facts: &Facts<'_>, topic: Symbol, accounts: &[(Place, &Account<'_>)]) -
             format!("{} by {writers}: {}", amount(sent.fates.total(), "record"), sent.text()),
         );
     }
-    let losses = [
-        counted(all().filter_map(|account| account.lost).sum(), "truncated after their acknowledgment"),
-        counted(all().map(|account| account.deleted).sum(), "deleted without a fetch in this capture"),
-        all()
-            .any(|it| it.lost.is_none())
-            .then(|| "unknown: offsets repeat, as with a new topic or another cluster".to_owned()),
-    ];
-    section.add("lost", Weight::Harm, joined(losses));
+    let lost = counted(all().filter_map(|account| account.lost).sum(), "truncated after their acknowledgment");
+    let weight = Weight::Harm.only_if(lost.is_some());
+    let unknown = "unknown: offsets repeat, as with a new topic or another cluster";
+    section.add("lost", weight, joined([lost, all().any(|it| it.lost.is_none()).then(|| unknown.to_owned())]));
+    // Their readers may be outside of the capture, and Kafka Streams deletes what it has read.
+    let deleted = counted(all().map(|account| account.deleted).sum(), "without a fetch in this capture");
+    section.add("deleted", Weight::Detail, deleted.unwrap_or_default());
     let mut readers = Ordered::<String, Read>::default();
     for (place, reader) in accounts.iter().flat_map(|(place, account)| facts.readers(account).map(|it| (*place, it))) {
         readers.entry(reader_name(facts, reader)).or_default().add_group(facts, place, reader);
@@ -243,7 +247,8 @@ fn topic(facts: &Facts<'_>, topic: Symbol, accounts: &[(Place, &Account<'_>)]) -
             |it| format!("no consumer is known to ask for them ({})", it.text()),
         );
         let text = format!("{}: records were written, but {claim}", facts.names.places(unread));
-        section.add("unread", Weight::Unusual.only_if(is_partly_read), text);
+        let is_telling = is_partly_read && blind.is_none() && has_all_readers(facts, accounts);
+        section.add("unread", Weight::Unusual.only_if(is_telling), text);
     }
     if !facts.scope.is_all() {
         add_lines(
@@ -257,11 +262,22 @@ fn topic(facts: &Facts<'_>, topic: Symbol, accounts: &[(Place, &Account<'_>)]) -
     section
 }
 
+/// Whether any reader of these partitions would be in the capture. That of one host lacks the other members of a group, and
+/// consumers with a rack may read from followers.
+fn has_all_readers(facts: &Facts<'_>, accounts: &[(Place, &Account<'_>)]) -> bool {
+    let readers = || accounts.iter().flat_map(|(_, it)| &it.readers).flat_map(|it| it.shares.keys());
+    let writers = accounts.iter().flat_map(|(_, it)| &it.writers).map(|it| it.instance.host);
+    let has_rack =
+        |it: &Instance| facts.description.clients.get(it).is_some_and(|it| it.setting("client.rack").is_some());
+    let hosts: foldhash::HashSet<_> = readers().map(|it| it.host).chain(writers).collect();
+    hosts.len() > 1 && !readers().any(has_rack)
+}
+
 fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> String {
     let replicas = facts.description.models.cluster.leaders.get(place).and_then(|it| {
         Some(joined([
             Some(format!("leader {}", it.leader()?)),
-            (!it.in_sync.is_empty()).then(|| format!("in sync {:?}", it.in_sync)),
+            (!it.in_sync.is_empty()).then(|| format!("ISR {:?}", it.in_sync)),
         ]))
     });
     let written = (!account.writers.is_empty()).then(|| Sent::of([account]).text());
@@ -303,11 +319,7 @@ pub(super) fn groups(facts: &Facts<'_>) -> Vec<Section> {
                 (group.generation > 0)
                     .then(|| format!("generation {}, {}", group.generation, amount(group.rebalances, "rebalance"))),
             ];
-            section.add(
-                "state",
-                Weight::Unusual.only_if(group.rebalances > 2 * clients.len().max(1) as u64),
-                joined(state),
-            );
+            section.add("state", Weight::Detail, joined(state));
             let members = clients.iter().map(|it| format!("{} at {}", facts.names.client(it.client()), it.host));
             section.add("members", Weight::Detail, listed(members, 8));
             add_lines(

@@ -16,7 +16,7 @@ pub(super) static COLUMNS: &[Column] = &[
     column("partitions", "Partitions", 2),
     column("commits", "Commits", 1),
     column("lag", "Lag", 0),
-    column("partitions_without_lag", "Lag unknown", 0),
+    column("partitions_without_lag", "Lag unknown for", 0),
     column("partitions_from", "Partitions from", 4),
     column("member", "Member", 5),
 ];

@@ -510,7 +510,15 @@ impl KafkaConnection {
             self.first_request.give_up();
         }
         self.flush_partial(shared, Side::Request, Some(end.how));
+        // A consumer may close while a response is under way. The capture then has all that was sent.
+        let is_abandoned = self.responses.position == Position::FrameStart
+            && matches!(end.how, Close::Finished | Close::Reset)
+            && end.first.is_some_and(|first| first.by == self.client);
+        let truncated = shared.counters.truncated;
         self.flush_partial(shared, Side::Response, Some(end.how));
+        if is_abandoned {
+            shared.counters.truncated = truncated;
+        }
         self.release_early(shared, None);
         shared.fetch_sessions.close(self.connection.id);
         let reason = match end.how {

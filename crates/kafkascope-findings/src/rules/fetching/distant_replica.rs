@@ -14,8 +14,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let greeting = cx.connections.get(across.connection).and_then(|connection| connection.greeting);
         let is_new = greeting
             .is_some_and(|it| it.key == Some(ApiKey::API_VERSIONS) && Some(it.time.after(-Time::SECOND)) > start);
-        let is_leader =
-            is_new || across.requests.duration() >= MAX_AGE || cx.cluster.owner(peers.broker) == Some(across.leader);
+        // A leader that isn't in the capture may have sent it here.
+        let is_leader = cx
+            .cluster
+            .owner(peers.broker)
+            .map_or(is_new || across.requests.duration() >= MAX_AGE, |owner| owner == across.leader);
         if is_leader && fetching.redirected.get(&peers.instance).is_none() {
             let mut bytes = String::new();
             units::bytes(&mut bytes, across.bytes);
@@ -82,8 +85,8 @@ mod tests {
     #[test]
     fn reports_near_replicas() {
         // Batches of 61 + 7 bytes.
-        let expected = "audit-1 in rack b fetched 680 B from broker 1 in rack a, although broker 2 in its own rack has \
-                        the same records";
+        let expected = "audit-1 in rack b fetched 680 B from broker 1 in rack a, although broker 2 in its own rack is \
+                        an in-sync replica";
         assert_eq!(summaries(&fetch("b", &[1, 2], true), "distant-replica"), [expected]);
     }
 

@@ -35,8 +35,8 @@ mod tests {
     #[test]
     fn reports_loops() {
         let findings = fetch(9);
-        let expected =
-            "audit-1 lost its fetch session 10 times in 45 s: FETCH_SESSION_ID_NOT_FOUND for 10% of its fetches";
+        let expected = "audit-1 lost its fetch session 10 times in 45 s: FETCH_SESSION_ID_NOT_FOUND for 10% of its fetches \
+             since the first time";
         assert_eq!(summaries(&findings, "lost-fetch-session"), [expected]);
         assert_eq!(findings[0].filter, "client_id=audit-1 api=Fetch error=FETCH_SESSION_ID_NOT_FOUND");
     }

@@ -4,6 +4,9 @@ use kafkascope_models::description::{Again, percent};
 
 use crate::prelude::*;
 
+/// Reading a topic once or twice more is a replay.
+const MIN_REWINDS: u64 = 3;
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut clients = Ordered::<_, (Tally, Again, u64, Ordered<_, ()>)>::default();
     for ((topic, _), reader) in cx.readers() {
@@ -27,9 +30,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             .with("again", again.total())
             .with("distinct", distinct)
             .extent(again.total());
+        // Tools without a group begin where they like.
+        case.is_prominent = again.stands_out(distinct) && (group.is_some() || tally.count >= MIN_REWINDS);
         match again.causes().into_iter().max_by_key(|(_, records)| *records) {
-            Some((reason @ ("rebalance" | "restart" | "concurrent"), _)) => case.variant(reason).with("cause", reason),
-            _ => case.severity_if(tally.count >= 3 && again.seek >= distinct.saturating_mul(2), Severity::Warning),
+            Some((reason @ ("rebalance" | "restart" | "concurrent"), records)) => {
+                case.variant(reason).with("part", (records < again.total()).then_some(records))
+            }
+            _ => case.severity_if(tally.count >= MIN_REWINDS && again.is_wasteful(distinct), Severity::Warning),
         };
     }
 }

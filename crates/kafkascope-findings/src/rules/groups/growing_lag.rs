@@ -1,6 +1,7 @@
 //! `growing-lag`: a consumer is slower than the producers of a topic.
 
-use kafkascope_models::model::Growth;
+use kafkascope_models::model::{Growth, Trend};
+use kafkascope_models::observation::Place;
 
 use crate::prelude::*;
 
@@ -15,8 +16,23 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     });
     let committed = cx.ledger.commit_lags.rows().map(|((_, instance, place), trend)| (*instance, *place, trend));
     let (mut topics, min) = (Ordered::default(), cx.seconds());
-    for ((instance, place, trend), filter) in fetched.into_iter().chain(committed.map(|lag| (lag, COMMITS))) {
+    let all: Vec<_> = fetched.into_iter().chain(committed.map(|lag| (lag, COMMITS))).collect();
+    let groups: HashMap<(Instance, Place), _> = cx
+        .readers()
+        .flat_map(|(place, reader)| reader.shares.keys().filter_map(move |it| Some(((*it, place), reader.group?))))
+        .collect();
+    let reader = |instance, place, filter| (groups.get(&(instance, place)).copied().ok_or(instance), place, filter);
+    let mut latest = HashMap::<_, &Trend>::default();
+    for &((instance, place, trend), filter) in &all {
+        let known = latest.entry(reader(instance, place, filter)).or_insert(trend);
+        *known = std::cmp::max_by_key(*known, trend, |it| it.messages.last());
+    }
+    for ((instance, place, trend), filter) in all {
         let Some(growth) = trend.growth().filter(|growth| growth.duration >= min) else { continue };
+        // After a restart or a rebalance, the lag may have been worked off on another connection.
+        if latest.get(&reader(instance, place, filter)).is_some_and(|it| it.last < growth.from.midpoint(growth.to)) {
+            continue;
+        }
         let topic = topics.entry((Subject::of(instance).topic(place.0), filter));
         let (tally, partitions, sum) = topic.or_insert_with(|| (trend.messages.clone(), 0_u64, Growth::default()));
         (sum.from, sum.to) = (sum.from.saturating_add(growth.from), sum.to.saturating_add(growth.to));
@@ -28,7 +44,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let case = cases.add(subject, &tally).filter(filter).signs(&[FETCHES, COMMITS]);
             // Growth starts in the trend's first interval, which is at most a quarter of its duration.
             case.may_begin_as_late_as(tally.first().map(|first| first.after(duration / 4)));
-            case.rank(0).with("partitions", partitions);
+            case.rank(0).with("partitions", partitions).with("is_fetched", filter == FETCHES);
             case.with("from", from).with("to", to).extent(to.abs_diff(from)).with("duration", Duration(duration));
         }
     }
@@ -79,8 +95,8 @@ mod tests {
 
     #[test]
     fn reports_slow_consumers() {
-        let expected = "billing-1 falls behind on topic orders: its lag in 1 partition grew from 100 to 2060 records \
-                        in 28 s";
+        let expected = "billing-1 falls behind on topic orders: its fetch lag in 1 partition grew from 100 to 2130 \
+                        offsets in 29 s";
         assert_eq!(consume(30, false), [expected]);
         assert!(consume(100, false).is_empty());
     }

@@ -27,6 +27,8 @@ fn committed_past(cx: &Context<'_>, cases: &mut Cases) {
 
 fn started_at_end(cx: &Context<'_>, cases: &mut Cases) {
     let mut topics = Ordered::<_, (Tally, i64, u64)>::default();
+    let served = cx.readers().filter(|(_, reader)| reader.fetched > Some(0));
+    let served: HashSet<_> = served.map(|((topic, _), reader)| (reader.group, topic)).collect();
     for ((_, (topic, _)), position) in cx.ledger.positions.all.rows() {
         if let Some(start) = position.first_start.as_ref().filter(|start| start.fetched == start.latest)
             && let Some((group, latest)) = start.group.zip(start.latest.filter(|latest| *latest > start.log_start))
@@ -39,5 +41,7 @@ fn started_at_end(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, topic), (tally, records, partitions)) in topics {
         let case = cases.add(Subject::ALL.topic(topic), &tally).also(Subject::ALL.group(group));
         case.filter("api in {OffsetFetch, ListOffsets}").with("records", records).with("partitions", partitions);
+        // It is the default, and only puzzles while nothing arrives.
+        case.is_prominent = ![Some(group), None].iter().any(|group| served.contains(&(*group, topic)));
     }
 }

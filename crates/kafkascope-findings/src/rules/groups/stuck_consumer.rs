@@ -4,21 +4,26 @@ use crate::prelude::*;
 
 /// Repetitions of the same commit or fetch.
 const MIN_REPEATS: u64 = 4;
-/// A consumer that fails on a batch leaves this soon.
-const MAX_REACTION: i64 = Time::SECOND;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let is_stuck = |repeats: &Tally| repeats.count >= MIN_REPEATS && repeats.duration() >= cx.seconds();
     for ((instance, place), position) in cx.ledger.positions.all.rows() {
         let (subject, is_committed) = (Subject::of(*instance).topic(place.0), is_stuck(&position.recommits.messages));
         let repeats = if is_committed { &position.recommits } else { &position.refetches };
-        let case = if is_stuck(&repeats.messages) {
-            cases.add(subject, &repeats.messages).with("offset", repeats.offset).with("is_committed", is_committed)
+        let Some(delivered) = position.delivered else { continue };
+        // It, or its successor, has got further in the end.
+        let committed = position.group.and_then(|group| cx.ledger.commits.all.get(&(group, *place)));
+        let has_passed = |offset| committed.is_some_and(|it| it.offset > offset);
+        let case = if is_stuck(&repeats.messages) && !has_passed(repeats.offset) {
+            let case = cases.add(subject, &repeats.messages).with("offset", repeats.offset);
+            case.with("is_committed", is_committed)
+                .variant_if(!is_committed && delivered.end == delivered.first, "empty")
         } else if let Some((codec, response)) = position.new_codec.as_deref().filter(|_| position.recommits.offset > 0)
-            && let Some((left, delivered)) = cx.members.last_departures.get(instance).zip(position.delivered)
-            && (0..=MAX_REACTION).contains(&left.since(delivered.time))
+            && cx.members.last_departures.get(instance).is_some_and(|left| *left >= delivered.time)
+            && !has_passed(delivered.first)
         {
-            cases.add(subject, response).variant("codec").with("offset", delivered.first).with("codec", codec.name())
+            let case = cases.add(subject, response).variant("left").with("offset", delivered.first);
+            case.with("codec", codec.name()).infer("codec", false)
         } else {
             continue;
         };

@@ -1,7 +1,5 @@
 //! `lost-records`: the log of a partition was truncated below acknowledged records.
 
-use kafkascope_models::model::Duty;
-
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
@@ -15,22 +13,18 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.with("before", before).with("after", (after != before).then_some(after));
     }
     for (place, it) in cx.cluster.followers.divergences.rows() {
-        // A broker truncates its logs as it comes back.
-        let node = cx.cluster.get(cx.names.cluster(place.0)).and_then(|cluster| cluster.node(it.follower));
-        let is_handover = !it.was_committed
-            && node
-                .zip(it.responses.last())
-                .is_some_and(|(node, time)| node.was_shut_down(time.after(-Duty::SHUTDOWN), time));
-        if cx.description.partitions.get(place).is_some_and(|account| account.truncation.is_some()) || is_handover {
+        // After any change of the leader, replicas drop what wasn't committed. That is only a risk if the new leader may
+        // not have been in sync.
+        let was_offline = cx.cluster.leaders.get(*place).is_some_and(|leadership| leadership.was_offline);
+        let is_reported = cx.description.partitions.get(place).is_some_and(|account| account.truncation.is_some());
+        if is_reported || !it.was_committed && !was_offline {
             continue;
         }
         let case = cases.add(Subject::ALL.place(*place), &it.responses).filter("api=Fetch").variant("diverged");
-        case.with("records", it.offsets.end - it.offsets.start)
+        case.with("offsets", it.offsets.end - it.offsets.start)
             .with("start", it.offsets.start)
             .with("end", it.offsets.end);
         case.with("follower", it.follower).with("is_unproven", !it.was_committed);
-        // After any failover, a former leader drops what it hadn't replicated yet.
-        let was_offline = cx.cluster.leaders.get(*place).is_some_and(|leadership| leadership.was_offline);
-        case.severity_if(!it.was_committed, if was_offline { Severity::Warning } else { Severity::Note });
+        case.severity_if(!it.was_committed, Severity::Warning);
     }
 }

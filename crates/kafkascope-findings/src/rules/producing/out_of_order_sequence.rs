@@ -3,8 +3,13 @@
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let outcomes = cx.by_writer(|_, mishaps| {
+        (&mishaps.failures, [true, false].map(|it| u64::from(mishaps.is_sequence_restored() == Some(it))))
+    });
     for ((instance, topic, code), tally) in cx.producers.sequence_gaps.rows() {
-        if tally.count >= cx.threshold("count") {
+        let outcome = outcomes.get(&Subject::of(*instance).topic(*topic));
+        let is_restored = *code == OUT_OF_ORDER_SEQUENCE_NUMBER && outcome.is_some_and(|(_, [_, open])| *open == 0);
+        if tally.count >= cx.threshold("count") && !is_restored {
             let error = cx.error(*code);
             cases
                 .add(Subject::of(*instance).topic(*topic), tally)

@@ -40,6 +40,7 @@ pub struct Committed {
     pub committers: Vec<Committer>,
     /// The time of the last offset, and the ends of its connection.
     pub last: Option<(Time, [SocketAddr; 2])>,
+    pub(super) connection: u64,
     /// The partition was captured for longer than these commits, so the offset says nothing about the lag.
     pub(super) is_outdated: bool,
 }
@@ -66,6 +67,7 @@ struct Commit {
     is_member: bool,
     peers: Peers,
     message: Reference,
+    connection: u64,
     client_port: u16,
 }
 
@@ -118,7 +120,7 @@ impl Commits {
     }
 
     fn add(&mut self, key: (Symbol, Place), commit: Commit, select: &mut impl FnMut(Place)) {
-        let Commit { offset, is_selected, is_member, peers, message, client_port } = commit;
+        let Commit { offset, is_selected, is_member, peers, message, connection, client_port } = commit;
         if is_selected {
             select(key.1);
         }
@@ -126,6 +128,7 @@ impl Commits {
         let step = known.first.map_or(offset, |_| known.offset)..offset;
         (known.offset, known.is_selected) = (offset, known.is_selected || is_selected);
         known.last = Some((message.time, [(peers.instance.host, client_port).into(), peers.broker]));
+        known.connection = connection;
         known.first.get_or_insert((offset, message, peers.instance));
         if message.key == Some(ApiKey::OFFSET_FETCH) {
             return;
@@ -154,7 +157,9 @@ impl Committed {
     pub(super) fn absorb(&mut self, other: Self) {
         self.offset = self.offset.max(other.offset);
         self.is_selected |= other.is_selected;
-        self.last = self.last.max(other.last);
+        if other.last > self.last {
+            (self.last, self.connection) = (other.last, other.connection);
+        }
         self.passed.absorb(&other.passed);
         self.committers.extend(other.committers);
     }
@@ -171,6 +176,7 @@ fn offsets(message: &Observation<'_>, group: Option<Symbol>) -> impl Iterator<It
                 is_member,
                 peers,
                 message: message.reference(),
+                connection: message.connection,
                 client_port: message.client.port(),
             };
             Some(((row.name(Field::Group).or(group)?, row.place()?), commit))

@@ -1,7 +1,9 @@
 //! Where the consumer on a connection is in a partition.
 
 use foldhash::HashMap;
+use kafkascope_base::time::Time;
 
+use super::Partition;
 use crate::bounded::Table;
 use crate::observation::{Instance, Observation, Place, Row, Symbols};
 
@@ -20,7 +22,22 @@ pub struct Cursor {
     asked: Option<i64>,
     /// The numbers of the first and the last message that show a position.
     messages: (u64, u64),
+    /// The time of the last one, whether it was a request, and the offsets that were left to fetch then.
+    time: Time,
+    is_asking: bool,
+    pub(super) left: Option<i64>,
     is_selected: bool,
+}
+
+/// The default of `request.timeout.ms`. No fetch is outstanding for longer.
+const MAX_ABSENCE: i64 = 30 * Time::SECOND;
+
+impl Cursor {
+    /// Whether it had read to the end, and didn't get what came later. A consumer that waits at the end gets new records at
+    /// once, so this one has given up the partition, as after restoring a changelog.
+    pub(super) fn has_finished(&self, partition: &Partition) -> bool {
+        self.left == Some(0) && (self.is_asking || partition.reported.since(self.time) > MAX_ABSENCE)
+    }
 }
 
 /// The later cursors of a partition among which a successor is looked for.
@@ -50,7 +67,15 @@ impl Cursors {
         self.0.has_overflowed()
     }
 
-    pub(super) fn advance(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, position: i64) {
+    /// `end` is the offset up to which the consumer can read.
+    pub(super) fn advance(
+        &mut self,
+        message: &Observation<'_>,
+        row: Row<'_, '_>,
+        place: Place,
+        position: i64,
+        end: Option<i64>,
+    ) {
         let Some(entry) = self.0.entry((message.connection, place)) else { return };
         let cursor = entry.get_or_insert_with(|| Cursor {
             connection: message.connection,
@@ -60,9 +85,14 @@ impl Cursors {
             highest: position,
             asked: None,
             messages: (message.index, message.index),
+            time: message.time,
+            is_asking: false,
+            left: None,
             is_selected: false,
         });
         (cursor.position, cursor.highest, cursor.messages.1) = (position, cursor.highest.max(position), message.index);
+        (cursor.time, cursor.is_asking) = (message.time, message.is_request());
+        cursor.left = end.map(|end| end.saturating_sub(position).max(0));
         cursor.is_selected |= row.is_selected();
         if message.is_request() {
             (cursor.asked, cursor.instance.id) = (Some(position), message.client_id);

@@ -30,15 +30,18 @@ pub struct Position {
     /// another partition.
     pub recommits: Repeats,
     committed: Option<i64>,
-    /// The last one whose offset it has looked up.
-    group: Option<Symbol>,
+    /// The last one whose offset it has looked up or committed.
+    pub group: Option<Symbol>,
+    /// The time and the result of its last lookup.
+    pub(super) lookup: Option<(Time, i64)>,
     /// The last delivery had a codec that earlier ones didn't, and nothing of it was committed.
     pub new_codec: Option<Box<(Codec, Tally)>>,
     /// As a bit set.
     codecs: u8,
-    /// Commits of the offset of the last record that it had got, as long as none was of a later one.
-    pub short_commits: Option<Box<Tally>>,
-    pub has_committed_all: bool,
+    /// Commits of the offset of the last one of several records that it had got, as long as none was of a later one. Before
+    /// a single record, that is also where a consumer is that hasn't processed it yet.
+    short_commits: Option<Box<Tally>>,
+    has_committed_all: bool,
     /// With a backlog, a consumer may fetch one record ahead of its commits.
     is_caught_up: bool,
     pub first_start: Option<Box<FirstStart>>,
@@ -47,9 +50,12 @@ pub struct Position {
 /// The latest records that a consumer got.
 #[derive(Debug, Clone, Copy)]
 pub struct Delivery {
+    /// The fetch offset.
     pub first: i64,
-    end: i64,
+    /// After the last record for the application; `first` if the batches had none.
+    pub end: i64,
     pub time: Time,
+    connection: u64,
 }
 
 #[derive(Debug, Default)]
@@ -78,12 +84,26 @@ pub struct OutOfRange {
     /// Where the first error occurred. Other consumers may have the same client id.
     connection: u64,
     pub requested: Option<i64>,
-    /// It asked another broker for the same offset, so it was only ahead of a follower.
+    /// It asked another broker for the same offset or was served there later, so it was only ahead of a replica.
     pub is_ahead: bool,
     /// The offset that it asked for next.
     pub next: Option<i64>,
     /// The log's first offset, and the one after the last.
     pub log: Option<(i64, i64)>,
+}
+
+/// The commits that stay one offset short in these partitions of a consumer, unless they may be right.
+pub fn short_commits<'m>(positions: impl IntoIterator<Item = &'m Position>) -> Option<Tally> {
+    /// One or two may be of a record that is still being processed.
+    const MIN_COMMITS: u64 = 3;
+    let mut tally = Tally::default();
+    for position in positions {
+        if position.has_committed_all {
+            return None;
+        }
+        position.short_commits.iter().for_each(|commits| tally.append(commits));
+    }
+    (tally.count >= MIN_COMMITS).then_some(tally)
 }
 
 impl Repeats {
@@ -131,6 +151,9 @@ impl Positions {
             let offset = |field| row.int(field).filter(|offset| *offset >= 0);
             if let Some(out_of_range) = self.out_of_range.find(&key) {
                 out_of_range.log = out_of_range.log.or(offset(Field::LogStartOffset).zip(offset(Field::HighWatermark)));
+                let (asked, is_served) = (cursors.asked(response.connection, place), row.get(Field::Error).is_none());
+                out_of_range.is_ahead |=
+                    is_served && out_of_range.next.is_none() && asked.is_some() && asked == out_of_range.requested;
             }
             let has_records = row.int(Field::Records) > Some(0);
             let Some(position) = (if has_records { self.all.entry(key) } else { self.all.find(&key) }) else {
@@ -138,9 +161,6 @@ impl Positions {
             };
             if let Some(start) = &mut position.first_start {
                 start.log_start = start.log_start.max(offset(Field::LogStartOffset).unwrap_or(0));
-            }
-            if response.answers.is_some() {
-                position.deliver(response, row);
             }
         }
     }
@@ -162,6 +182,7 @@ impl Positions {
             let Some(key) = row.place().map(|place| (response.instance(), place)) else { continue };
             let (group, is_new) = (row.name(Field::Group).or(group), offset.int() < 0);
             let Some(position) = (if is_new { self.all.entry(key) } else { self.all.find(&key) }) else { continue };
+            position.lookup = Some((response.time, offset.int()));
             // That is another consumer with the same client id, which gets the same records.
             if std::mem::replace(&mut position.group, group).is_some_and(|known| Some(known) != group) {
                 position.delivered = None;
@@ -196,18 +217,24 @@ impl Positions {
 }
 
 impl Position {
-    fn deliver<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>) {
+    /// `delivered` is the offset after the last record for the application.
+    pub(super) fn deliver<'p>(
+        &mut self,
+        response: &Observation<'p>,
+        row: Row<'_, 'p>,
+        asked: Option<i64>,
+        delivered: Option<i64>,
+    ) {
         let Some(records) = row.carried().map(|carried| carried.all).filter(|all| all.records > 0) else { return };
-        let Some((first, last)) = records.offsets else { return };
-        // Some consumers don't commit past a transaction marker at the end.
-        let end = last.saturating_add((records.control_batches == [0; 3]).into());
+        let Some(first) = asked.or(records.offsets.map(|(first, _)| first)) else { return };
+        // Some consumers don't commit past markers and aborted records at the end.
+        let (end, connection) = (delivered.unwrap_or(first), response.connection);
         self.is_caught_up = row.int(Field::HighWatermark) == Some(end);
+        let previous = self.delivered.replace(Delivery { first, end, time: response.time, connection });
+        // Without a group, each run of a tool may begin at the same offset.
+        let is_same = |known: Delivery| known.connection == connection || self.group.is_some();
         let refetches = self.refetches.at(first);
-        if self
-            .delivered
-            .replace(Delivery { first, end, time: response.time })
-            .is_some_and(|known| known.first == first)
-        {
+        if previous.is_some_and(|known| known.first == first && is_same(known)) {
             refetches.add(response, row.get(Field::Records));
         }
         let is_new = |codec: &Codec| *codec != Codec::NONE && self.codecs != 0 && self.codecs & 1 << codec.0 == 0;
@@ -224,11 +251,16 @@ impl Position {
 
     fn commit<'p>(&mut self, request: &Observation<'p>, offset: &Fact<'p>, is_busy: bool) {
         self.committed = Some(offset.int());
+        self.group = request.top().name(Field::Group).or(self.group);
         let Some(Delivery { first, end, .. }) = self.delivered else { return };
         self.has_committed_all |= offset.int() >= end;
         if self.has_committed_all {
             self.short_commits = None;
-        } else if self.is_caught_up && offset.int() == end - 1 && self.recommits.offset != offset.int() {
+        } else if self.is_caught_up
+            && offset.int() == end.saturating_sub(1)
+            && offset.int() > first
+            && self.recommits.offset != offset.int()
+        {
             self.short_commits.get_or_insert_default().sample(request, Some(offset));
         }
         let recommits = self.recommits.at(offset.int());

@@ -26,8 +26,18 @@ pub struct Reading {
     pub end: Option<i64>,
     /// As in the first response.
     pub log_start: Option<i64>,
-    /// It may have got records that the capture doesn't have: bytes are missing, or it was sent to another broker.
+    /// It may have got records that the capture doesn't have, because bytes are missing.
     pub has_gap: bool,
+    /// A response has sent it to another broker.
+    pub was_sent_away: bool,
+    /// When it looked up the committed offset at which it began.
+    pub resumed: Option<Time>,
+    /// Its last lookup of the group's offset, and the result: -1 for none.
+    pub(super) lookup: Option<(Time, i64)>,
+    /// The offset after the last record for the application in the latest response.
+    pub(super) delivered: Option<i64>,
+    /// Two of its positions, at least [`HELD`] apart, since it last had a backlog.
+    marks: [Option<(Time, i64)>; 2],
     pub moves: Option<Box<Moves>>,
 }
 
@@ -37,10 +47,12 @@ pub struct Moves {
     pub back: Tally,
     pub forward: Tally,
     /// The offsets that it jumped over.
-    pub jumped: u64,
-    /// Records that it got again, without and after a new assignment.
+    pub jumped: Ranges,
+    /// Records that it got again: of its own accord, and from the committed offset after a new assignment.
     pub after_seek: u64,
     pub after_rebalance: u64,
+    /// Those of the latter that were more than a prefetch, see [`Reading::held`].
+    pub held: u64,
     is_reassigned: bool,
 }
 
@@ -72,12 +84,20 @@ pub(super) fn aborted(response: &Observation<'_>) -> HashMap<(Place, i64), Vec<i
 }
 
 /// A fetch that was under way during a rebalance is answered this much later.
-const MAX_OVERTAKING: i64 = Time::SECOND;
+pub(crate) const MAX_OVERTAKING: i64 = Time::SECOND;
+/// A consumer that keeps up polls at least once for each fetch, and a fetch waits half of this by default.
+const HELD: i64 = Time::SECOND;
 
 impl Reading {
     pub fn backlog(&self) -> Option<u64> {
         let position = self.position.or(self.start.map(|(offset, _)| offset))?;
         Some(length(&(position..self.end?)))
+    }
+
+    /// The records from an offset on after which it kept up with the partition for a while. Later ones may have been a
+    /// prefetch that never reached the application.
+    pub fn held(&self, from: i64) -> u64 {
+        self.marks[0].map_or(0, |(_, position)| self.records.count(from..position))
     }
 
     /// `asked` is the fetch offset, and `limit` the maximum size for the partition.
@@ -91,7 +111,8 @@ impl Reading {
         let response = delivery.response;
         let is_sent_away =
             row.int(Field::Error).is_some_and(|code| code != kafkascope_query::codes::OFFSET_OUT_OF_RANGE);
-        self.has_gap |= is_sent_away || row.int(Field::PreferredReplica) >= Some(0);
+        self.delivered = None;
+        self.was_sent_away |= is_sent_away || row.int(Field::PreferredReplica) >= Some(0);
         let end = row.int(if delivery.is_read_committed { Field::LastStableOffset } else { Field::HighWatermark });
         self.log_start = self.log_start.or_else(|| row.int(Field::LogStartOffset).filter(|start| *start >= 0));
         let known_end = self.end;
@@ -104,9 +125,19 @@ impl Reading {
         self.start.get_or_insert((range.start, delivery.request.reference()));
         let previous = self.responses.map(|(_, last)| last.time);
         let is_reassigned = previous.is_some_and(|time| delivery.assigned > Some(time.after(-MAX_OVERTAKING)));
+        let lookup = self.lookup.filter(|(_, offset)| *offset < 0 || *offset == range.start).map(|(time, _)| time);
+        let is_resumed = lookup.is_some() && lookup > previous.map(|time| time.after(-MAX_OVERTAKING));
         let position = self.position.replace(range.end);
+        if position.is_none() {
+            self.resumed = lookup;
+        }
         if let Some(position) = position.filter(|position| *position != range.start) {
-            self.jump(response, row, position..range.start, is_reassigned);
+            self.jump(response, row, position..range.start, (is_reassigned, is_resumed));
+        }
+        if self.end > Some(range.end) || position != Some(range.start) {
+            self.marks = [None; 2];
+        } else if self.marks[1].is_none_or(|(time, _)| response.time.since(time) >= HELD) {
+            self.marks = [self.marks[1], Some((response.time, range.end))];
         }
         let age = self.count(delivery, row, range.start);
         self.covered.insert(range.clone());
@@ -138,17 +169,26 @@ impl Reading {
         }
     }
 
-    fn jump<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>, over: Range<i64>, is_reassigned: bool) {
+    fn jump<'p>(
+        &mut self,
+        response: &Observation<'p>,
+        row: Row<'_, 'p>,
+        over: Range<i64>,
+        (is_reassigned, is_resumed): (bool, bool),
+    ) {
+        let held = self.held(over.end);
         let moves = self.moves.get_or_insert_default();
         if over.is_empty() {
-            moves.is_reassigned = is_reassigned;
+            // Some libraries also drop the prefetch of the partitions that they keep.
+            moves.is_reassigned = is_reassigned && is_resumed;
+            moves.held += if moves.is_reassigned { held } else { 0 };
             // Some libraries ask again for a marker at the end.
             if self.records.has_forgotten() || self.records.count(over.end..over.start) > 0 {
                 moves.back.sample(response, row.get(Field::Records));
             }
-        } else if !is_reassigned && !self.has_gap {
+        } else if !is_reassigned && !is_resumed {
             moves.forward.sample(response, row.get(Field::Records));
-            moves.jumped = moves.jumped.saturating_add(self.covered.missing(over));
+            moves.jumped.insert(over);
         }
     }
 
@@ -161,8 +201,9 @@ impl Reading {
             match aborted.filter(|offsets| offsets.last().is_some_and(|first| *first <= batch.offset)) {
                 Some(offsets) if batch.control == Some(0) => drop(offsets.pop()),
                 None if batch.control.is_none() && batch.records > 0 && batch.end() > from => {
-                    let known =
-                        self.records.insert(batch.end().saturating_sub(batch.records.into()).max(from)..batch.end());
+                    let records @ 1.. = row.records_from(batch, from) else { continue };
+                    let known = self.records.insert(batch.end().saturating_sub(records.into())..batch.end());
+                    self.delivered = Some(batch.end());
                     again += known;
                     if known == 0 {
                         oldest = oldest.or(delivery.ages.add(delivery.response, row, batch));

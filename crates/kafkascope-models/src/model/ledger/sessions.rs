@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 
 use super::cursors::Cursors;
 use super::owners::Owners;
+use super::positions::Positions;
 use super::reading::{Delivery, Reading, aborted};
 use super::trend::Trend;
 use crate::bounded::Table;
@@ -142,7 +143,7 @@ impl Fetched {
 }
 
 impl Sessions {
-    /// The records between what consumers have fetched and the high watermark.
+    /// The offsets between what consumers have fetched and what they could have.
     pub fn lags(&self) -> impl Iterator<Item = (Instance, Place, &Trend)> {
         self.all().map(|(instance, place, _, fetched)| (instance, place, &fetched.lag))
     }
@@ -241,7 +242,7 @@ impl Sessions {
         &mut self,
         request: &Observation<'p>,
         response: &Observation<'p>,
-        cursors: &Cursors,
+        (cursors, positions): (&Cursors, &mut Positions),
         consumer: &mut Activity,
         coverage: &Coverage,
     ) -> Served {
@@ -278,17 +279,22 @@ impl Sessions {
             fetched.reading.has_gap |= watched.is_none();
             // A request that is missing may have moved the offset.
             let first = row.batches().first().filter(|_| watched.is_none()).map(|batch| batch.offset);
+            let position = positions.all.find(&(response.instance(), place));
+            fetched.reading.lookup = position.as_ref().and_then(|position| position.lookup);
             fetched.reading.add(&mut delivery, row, asked.max(first), fetched.max_bytes);
+            if let Some(position) = position {
+                position.deliver(response, row, asked.max(first), fetched.reading.delivered);
+            }
             let stable = row.get(Field::LastStableOffset);
             if let Some(stable) = stable.filter(|_| is_read_committed) {
                 fetched.settle(response, stable, (asked, watermark.int()), (asked_until, session.paused));
             }
             // Errors have no high watermark.
             if let Some(offset) = asked.filter(|_| watermark.int() >= 0) {
-                let lag = watermark.int().saturating_sub(offset).saturating_sub(row.int(Field::Records).unwrap_or(0));
+                let position = row.batches().last().map_or(offset, |batch| batch.end().max(offset));
                 // Consumers of committed records can't read further than that.
-                let is_blocked = stable.is_some_and(|stable| stable.int() == offset);
-                fetched.lag.add(response, watermark, if is_blocked { 0 } else { lag.max(0) });
+                let limit = stable.map(Fact::int).filter(|it| *it >= 0 && (is_read_committed || *it == offset));
+                fetched.lag.add(response, watermark, position, limit.unwrap_or(watermark.int()));
             }
         }
         delivery.served

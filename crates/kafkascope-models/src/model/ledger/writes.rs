@@ -12,7 +12,8 @@ use std::ops::Range;
 
 use kafkascope_base::time::Time;
 use kafkascope_query::codes::{
-    DUPLICATE_SEQUENCE_NUMBER, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT,
+    DUPLICATE_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER,
+    OUT_OF_ORDER_SEQUENCE_NUMBER, REQUEST_TIMED_OUT,
 };
 use kafkascope_traffic::conversation::Unanswered;
 
@@ -110,6 +111,31 @@ pub struct Mishaps {
     pub window: Option<Range<i64>>,
     /// Records that were written after younger ones.
     pub reordered: u64,
+    /// The first batch that was refused for its sequence number, until the broker accepts it unchanged.
+    out_of_sequence: Option<BatchIdentity>,
+    has_resumed_sequence: bool,
+}
+
+impl Mishaps {
+    /// If batches were refused for their sequence numbers: whether they had only overtaken others, and were accepted later.
+    pub fn is_sequence_restored(&self) -> Option<bool> {
+        if self.out_of_sequence.is_some() { Some(false) } else { self.has_resumed_sequence.then_some(true) }
+    }
+
+    /// Whether the last refusal sent the producer to another leader.
+    pub fn is_redirected(&self) -> bool {
+        self.error == Some(NOT_LEADER_OR_FOLLOWER)
+    }
+}
+
+/// Whether the records may be in the log despite an error. With `acks=all`, the leader appends them and then waits for its
+/// followers. Meanwhile it can lose the partition or its disk.
+fn may_be_written(request: &Observation<'_>, error: Option<i64>) -> bool {
+    match error {
+        None | Some(REQUEST_TIMED_OUT | NOT_ENOUGH_REPLICAS_AFTER_APPEND) => true,
+        Some(NOT_LEADER_OR_FOLLOWER | KAFKA_STORAGE_ERROR) => request.top().int(Field::Acks) == Some(-1),
+        Some(_) => false,
+    }
 }
 
 /// A batch in a request.
@@ -231,13 +257,19 @@ impl Writes {
                 let mishaps = stream.mishaps.get_or_insert_default();
                 mishaps.failures.add(request, row.get(Field::Records));
                 mishaps.error = error.or(mishaps.error);
+                if error == Some(OUT_OF_ORDER_SEQUENCE_NUMBER) {
+                    mishaps.out_of_sequence = mishaps.out_of_sequence.or(attempt.identity);
+                }
                 stream.doubt_before(at, &mut attempt, &mut self.frames);
+            }
+            if let Some(mishaps) = stream.mishaps.as_mut().filter(|_| fate == Fate::Acknowledged) {
+                mishaps.has_resumed_sequence |=
+                    mishaps.out_of_sequence.take_if(|it| Some(*it) == attempt.identity).is_some();
             }
             attempt.fate = fate;
             attempt.offset = answer.and_then(|it| it.int(Field::BaseOffset)).filter(|it| *it >= 0 && error.is_none());
-            let may_be_written = matches!(error, None | Some(REQUEST_TIMED_OUT | NOT_ENOUGH_REPLICAS_AFTER_APPEND));
-            let is_new =
-                stream.settle(&attempt, may_be_written) && (exchange.resends.is_none() || attempt.identity.is_none());
+            let is_new = stream.settle(&attempt, may_be_written(request, error))
+                && (exchange.resends.is_none() || attempt.identity.is_none());
             if let (Some(response), Some(answer), Some(offset)) = (exchange.response(), answer, attempt.offset) {
                 let log = self.logs.row(place).1;
                 let offsets = offset..offset.saturating_add(attempt.records.into());
@@ -260,7 +292,7 @@ impl Stream {
     /// Records that were refused, and records without a response. A client that is sent to the leader of the partition
     /// goes on with a broker that the capture may not have.
     pub fn undelivered(&self) -> [u64; 2] {
-        let is_redirected = self.mishaps.as_ref().is_some_and(|it| it.error == Some(NOT_LEADER_OR_FOLLOWER));
+        let is_redirected = self.mishaps.as_ref().is_some_and(|it| it.is_redirected());
         [if is_redirected { 0 } else { self.fates.get(Fate::Refused) }, self.fates.get(Fate::Unanswered)]
     }
 

@@ -148,3 +148,18 @@ fn end_of_the_capture_is_no_loss_unless_the_message_has_stalled() {
         assert_eq!((cut_by_end, truncated), expected);
     }
 }
+
+#[test]
+fn response_that_the_client_abandons_is_no_loss() {
+    let catalog = Catalog::builtin();
+    for (by, expected) in [(Forward, 0), (Backward, 1)] {
+        let mut connection = running(&catalog);
+        connection.send(Forward, &request(1));
+        connection.send(Backward, &response(1));
+        connection.send(Forward, &request(2));
+        connection.send(Backward, &response(2)[..12]);
+        let first = Some(crate::stream::FirstClose { by, time: connection.time(), is_reset: true });
+        connection.conversations.close(&connection.connection, crate::stream::End { first, ..Close::Reset.into() });
+        assert_eq!(connection.conversations.counters().truncated, expected);
+    }
+}

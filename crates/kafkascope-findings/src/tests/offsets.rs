@@ -1,0 +1,167 @@
+//! What healthy consumers and producers do with offsets, and what differs from that by little.
+
+use std::ops::Range;
+
+use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::{NOT_COORDINATOR, OUT_OF_ORDER_SEQUENCE_NUMBER};
+
+use super::{Link, Member, Scenario, int, produce, rejected, summaries, text};
+
+const FETCHER: Link = Link("billing-1", 1, 1);
+const COORDINATOR: Link = Link("billing-1", 2, 1);
+const MEMBER: Member = Member { link: COORDINATOR, id: "m" };
+
+fn fetch(scenario: &mut Scenario, link: Link, offsets: Range<i64>, end: i64) {
+    let request = [
+        ("replicaId", int(-1)),
+        ("topics[0].topic", text("t")),
+        ("topics[0].partitions[0].fetchOffset", int(offsets.start)),
+    ];
+    let batch = (!offsets.is_empty())
+        .then(|| RecordBatch::new(offsets.start, 0, offsets.map(|_| Record::default()).collect()).encode());
+    let response = [
+        ("responses[0].topic", text("t")),
+        ("responses[0].partitions[0].highWatermark", int(end)),
+        ("responses[0].partitions[0].lastStableOffset", int(end)),
+        ("responses[0].partitions[0].records", Datum::Records(batch)),
+    ];
+    scenario.exchange(link, ApiKey::FETCH, 11, &request, &response);
+}
+
+fn commit(scenario: &mut Scenario, offset: i64) {
+    let request = [
+        ("groupId", text("billing")),
+        ("topics[0].name", text("t")),
+        ("topics[0].partitions[0].committedOffset", int(offset)),
+    ];
+    scenario.exchange(COORDINATOR, ApiKey::OFFSET_COMMIT, 8, &request, &[]);
+}
+
+fn look_up(scenario: &mut Scenario, offset: i64) {
+    let response = [("topics[0].name", text("t")), ("topics[0].partitions[0].committedOffset", int(offset))];
+    scenario.exchange(COORDINATOR, ApiKey::OFFSET_FETCH, 5, &[("groupId", text("billing"))], &response);
+}
+
+/// A member fetches 10 records each second, and goes back after a rebalance. Returns the summary and its prominence.
+fn refetched(offset: i64, is_looked_up: bool) -> (String, bool) {
+    let mut scenario = Scenario::new();
+    MEMBER.join(&mut scenario, 1, "range");
+    for first in (0..100).step_by(10) {
+        scenario.wait(1000);
+        fetch(&mut scenario, FETCHER, first..first + 10, first + 10);
+    }
+    MEMBER.join(&mut scenario, 2, "range");
+    if is_looked_up {
+        look_up(&mut scenario, offset);
+    }
+    fetch(&mut scenario, FETCHER, offset..100, 100);
+    let finding = scenario.findings().into_iter().find(|it| it.info.name == "refetched-records").unwrap();
+    (finding.summary.clone(), finding.may_be_the_problem())
+}
+
+#[test]
+fn a_dropped_prefetch_is_not_prominent() {
+    let summary = |count| {
+        format!("billing-1 fetched {count} records of t again after a rebalance of group billing; 100 were distinct")
+    };
+    assert_eq!(refetched(90, true), (summary(10), false));
+    assert_eq!(refetched(50, true), (summary(50), true));
+}
+
+#[test]
+fn a_partition_that_stays_is_not_refetched_because_of_a_rebalance() {
+    let (summary, is_prominent) = refetched(50, false);
+    assert!(summary.contains("went back") && !is_prominent, "{summary}");
+}
+
+#[test]
+fn a_record_after_a_checkpoint_makes_no_short_commit() {
+    for (size, expected) in [(1, 0), (5, 1)] {
+        let mut scenario = Scenario::new();
+        for end in (1..8).map(|round| round * size) {
+            fetch(&mut scenario, FETCHER, end - size..end, end);
+            commit(&mut scenario, end - 1);
+            scenario.wait(1000);
+        }
+        assert_eq!(summaries(&scenario.findings(), "short-commits").len(), expected);
+    }
+}
+
+#[test]
+fn lag_that_is_worked_off_elsewhere_is_not_reported() {
+    for (catches_up, expected) in [(true, 0), (false, 1)] {
+        let mut scenario = Scenario::new();
+        for second in 0..20 {
+            fetch(&mut scenario, FETCHER, second..second + 1, (second + 1) * 100);
+            scenario.wait(999);
+        }
+        fetch(&mut scenario, Link("billing-1", 3, 2), 20..if catches_up { 2000 } else { 21 }, 2000);
+        assert_eq!(summaries(&scenario.findings(), "growing-lag").len(), expected);
+    }
+}
+
+#[test]
+fn lag_that_grows_by_less_than_a_second_is_not_reported() {
+    let mut scenario = Scenario::new();
+    for round in 0..4 {
+        let end = (round + 1) * 15_000;
+        fetch(&mut scenario, FETCHER, end..end, end);
+        commit(&mut scenario, end - 100 * (round + 1));
+        scenario.wait(5000);
+    }
+    assert!(summaries(&scenario.findings(), "growing-lag").is_empty());
+}
+
+#[test]
+fn lag_is_unknown_after_the_group_has_moved() {
+    for (error, expected) in [(0, Some(890)), (NOT_COORDINATOR, None)] {
+        let mut scenario = Scenario::new();
+        commit(&mut scenario, 10);
+        MEMBER.heartbeat(&mut scenario, error);
+        scenario.wait(30_000);
+        fetch(&mut scenario, FETCHER, 900..900, 900);
+        assert_eq!(scenario.analyze(|it| it.models().ledger.lags().next().unwrap().2), expected);
+    }
+}
+
+#[test]
+fn a_reader_that_has_finished_has_no_lag() {
+    for (position, expected) in [(50, 0), (20, 880)] {
+        let mut scenario = Scenario::new();
+        fetch(&mut scenario, Link("restore", 1, 1), 0..position, 50);
+        scenario.wait(60_000);
+        fetch(&mut scenario, Link("other", 2, 1), 900..900, 900);
+        let lag = scenario.analyze(|analysis| {
+            let ledger = &analysis.models().ledger;
+            let (place, cursor) = ledger.cursors.all().next().unwrap();
+            ledger.slowest_reader(ledger.get(place).unwrap(), &[cursor], true).unwrap().1
+        });
+        assert_eq!(lag, expected);
+    }
+}
+
+#[test]
+fn a_tool_that_runs_again_is_not_stuck() {
+    let mut scenario = Scenario::new();
+    for port in 1..8 {
+        fetch(&mut scenario, Link("tool", port, 1), 0..10, 10);
+        scenario.close(Link("tool", port, 1), Side::Request);
+        scenario.wait(5000);
+    }
+    assert!(summaries(&scenario.findings(), "stuck-consumer").is_empty());
+}
+
+#[test]
+fn a_batch_that_had_overtaken_another_is_no_gap() {
+    let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
+    scenario.exchange(link, ApiKey::PRODUCE, 9, &produce(1), &rejected(OUT_OF_ORDER_SEQUENCE_NUMBER));
+    for sequence in 0..2 {
+        let accepted = [
+            ("responses[0].name", text("orders")),
+            ("responses[0].partitionResponses[0].baseOffset", int(sequence.into())),
+        ];
+        scenario.exchange(link, ApiKey::PRODUCE, 9, &produce(sequence), &accepted);
+    }
+    assert!(summaries(&scenario.findings(), "out-of-order-sequence").is_empty());
+}
