@@ -98,14 +98,11 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
 
 fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
     let (mut read, mut by_group) = (Read::default(), Ordered::<_, Read>::default());
-    for reader in consumer
-        .places
-        .iter()
-        .filter_map(|place| facts.description.partitions.get(place))
-        .flat_map(|it| it.readers_of(client.instance))
-    {
-        read.add(reader, Some(client.instance));
-        by_group.entry(reader.group).or_default().add(reader, Some(client.instance));
+    for account in consumer.places.iter().filter_map(|place| facts.description.partitions.get(place)) {
+        account.readers_of(client.instance).for_each(|reader| read.add(reader, Some(client.instance)));
+        for reader in account.held_by(client.instance) {
+            by_group.entry(reader.group).or_default().add(reader, Some(client.instance));
+        }
     }
     // Commits may name the topics that fetches only have the ids of.
     let has_ids = consumer.places.iter().any(|(topic, _)| facts.names.generation(*topic).is_none());
@@ -131,7 +128,9 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     let is_running = client.connections.iter().any(|connection| connection.closed.is_none());
     let is_lagging = is_running
         && client.duration() >= COMMIT_PERIOD
-        && by_group.values().any(|it| it.backlog.max(it.lag.unwrap_or(0)) > records.max(MIN_LAG));
+        && by_group
+            .values()
+            .any(|it| it.fetched.is_some() && it.backlog.max(it.lag.unwrap_or(0)) > records.max(MIN_LAG));
     let lag = if client.groups.len() > 1 {
         let lags = by_group.iter().map(|(group, read)| (group, read.lag_text())).filter(|(_, text)| !text.is_empty());
         let named = |group: Option<Symbol>| group.map(|it| format!(" for group {}", facts.names.text(it)));
