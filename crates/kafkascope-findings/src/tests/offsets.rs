@@ -77,10 +77,13 @@ fn a_partition_that_stays_is_not_refetched_because_of_a_rebalance() {
 
 #[test]
 fn a_record_after_a_checkpoint_makes_no_short_commit() {
-    for (size, expected) in [(1, 0), (5, 1)] {
+    // Records in a fetch, and between commits.
+    for (size, step, expected) in [(1, 6, 0), (1, 1, 1), (6, 6, 1)] {
         let mut scenario = Scenario::new();
-        for end in (1..8).map(|round| round * size) {
-            fetch(&mut scenario, FETCHER, end - size..end, end);
+        for end in (1..8).map(|round| round * step) {
+            for first in (end - step..end).step_by(size.try_into().unwrap()) {
+                fetch(&mut scenario, FETCHER, first..first + size, first + size);
+            }
             commit(&mut scenario, end - 1);
             scenario.wait(1000);
         }

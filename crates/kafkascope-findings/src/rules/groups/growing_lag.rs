@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn reports_slow_consumers() {
-        let expected = "billing-1 falls behind on topic orders: its fetch lag in 1 partition grew from 100 to 2130 \
+        let expected = "billing-1 falls behind on topic orders: its fetch lag in 1 partition grew from 99 to 2130 \
                         offsets in 29 s";
         assert_eq!(consume(30, false), [expected]);
         assert!(consume(100, false).is_empty());

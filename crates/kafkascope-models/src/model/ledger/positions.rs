@@ -38,8 +38,8 @@ pub struct Position {
     pub new_codec: Option<Box<(Codec, Tally)>>,
     /// As a bit set.
     codecs: u8,
-    /// Commits of the offset of the last one of several records that it had got, as long as none was of a later one. Before
-    /// a single record, that is also where a consumer is that hasn't processed it yet.
+    /// Commits of the offset of the last record that it had got, as long as none was of a later one. A checkpoint also falls
+    /// just before a record that came alone, so those only count if it commits each record.
     short_commits: Option<Box<Tally>>,
     has_committed_all: bool,
     /// With a backlog, a consumer may fetch one record ahead of its commits.
@@ -250,7 +250,7 @@ impl Position {
     }
 
     fn commit<'p>(&mut self, request: &Observation<'p>, offset: &Fact<'p>, is_busy: bool) {
-        self.committed = Some(offset.int());
+        let is_next = self.committed.replace(offset.int()).is_some_and(|it| it.checked_add(1) == Some(offset.int()));
         self.group = request.top().name(Field::Group).or(self.group);
         let Some(Delivery { first, end, .. }) = self.delivered else { return };
         self.has_committed_all |= offset.int() >= end;
@@ -258,7 +258,7 @@ impl Position {
             self.short_commits = None;
         } else if self.is_caught_up
             && offset.int() == end.saturating_sub(1)
-            && offset.int() > first
+            && (offset.int() > first || is_next)
             && self.recommits.offset != offset.int()
         {
             self.short_commits.get_or_insert_default().sample(request, Some(offset));
