@@ -6,7 +6,7 @@ mod html;
 mod live;
 mod text;
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -83,6 +83,7 @@ struct Results<'c, 'p> {
     checked: &'c Checked,
     analysis: &'c Analysis<'p>,
     summary: &'c Summary,
+    highlights: OnceCell<Vec<String>>,
 }
 
 impl Results<'_, '_> {
@@ -112,20 +113,22 @@ impl Results<'_, '_> {
     }
 
     /// The facts that stand out most, if there is no warning.
-    fn highlights(&self) -> Vec<String> {
-        let is_quiet = self.checked.findings.iter().all(|finding| finding.severity == Severity::Note);
-        if is_quiet && self.inconclusive().is_none() {
-            describe::highlights(self.analysis, self.summary)
-        } else {
-            Vec::new()
-        }
+    fn highlights(&self) -> &[String] {
+        self.highlights.get_or_init(|| {
+            let is_quiet = self.checked.findings.iter().all(|finding| finding.severity == Severity::Note);
+            if is_quiet && self.inconclusive().is_none() {
+                describe::highlights(self.analysis, self.summary)
+            } else {
+                Vec::new()
+            }
+        })
     }
 
     /// [`text::closing`] after the highlights, for formats that don't set them apart.
     fn conclusion(&self) -> Vec<String> {
-        let mut lines = self.highlights();
+        let mut lines = self.highlights().to_vec();
         lines.extend(
-            (!lines.is_empty()).then(|| "These facts stand out most; kafkascope describe has the others".to_owned()),
+            (!lines.is_empty()).then(|| "These facts stand out; kafkascope describe has the others".to_owned()),
         );
         [lines, text::closing(self)].concat()
     }
@@ -157,7 +160,8 @@ pub(crate) const ONLY_FORWARDED: &str =
 
 /// What was examined, and what is healthy, as sentences.
 pub fn closing(analysis: &Analysis<'_>, checked: &Checked, summary: &Summary) -> Vec<String> {
-    Results { findings: checked.findings.clone(), known: 0, checked, analysis, summary }.conclusion()
+    Results { findings: checked.findings.clone(), known: 0, checked, analysis, summary, highlights: OnceCell::new() }
+        .conclusion()
 }
 
 /// Reads messages and writes what is wrong with them.
@@ -182,7 +186,8 @@ pub fn write<'p>(
     summary.limits.extend(analysis.limits().into_iter().chain(checked.limit));
     let findings = check.baseline.remove_from(&checked.findings);
     let known = checked.findings.len() - findings.len();
-    let results = Results { findings, known, checked, analysis: &analysis, summary: &summary };
+    let results =
+        Results { findings, known, checked, analysis: &analysis, summary: &summary, highlights: OnceCell::new() };
     check.verdict.set(Some(Verdict {
         worst: results.findings.iter().map(|finding| finding.severity).max(),
         inconclusive: results.inconclusive(),

@@ -33,6 +33,9 @@ fn pages_are_complete() {
         assert!(ignored.is_empty() && text.contains("- Severity: "), "{}: {ignored:?}", info.name);
         assert!(!info.why.is_empty() && info.source.starts_with("https://"), "{}", info.name);
         assert_eq!((info.summaries[0].0, info.advice[0].0), ("", ""), "{}", info.name);
+        for (_, summary) in &info.summaries {
+            assert!(!is_hedged(summary), "{}: an inference needs a section of its own: {summary}", info.name);
+        }
         for it in &info.inferences {
             assert!(is_hedged(&it.claim) && !is_hedged(&it.from), "{}: {it:?}", info.name);
             assert!(!it.from.is_empty() && !it.unless.is_empty(), "{}: {it:?}", info.name);

@@ -3,7 +3,10 @@
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
-use kafkascope_query::codes::{self, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION};
+use kafkascope_query::codes::{
+    self, OUT_OF_ORDER_SEQUENCE_NUMBER, SECURITY_DISABLED, TOPIC_ALREADY_EXISTS, UNKNOWN_PRODUCER_ID,
+    UNKNOWN_TOPIC_OR_PARTITION,
+};
 
 use super::replicated;
 use crate::model::{ErrorCount, EventKind, Models, OUTDATED, Subject};
@@ -15,7 +18,7 @@ pub struct Failure<'m> {
     pub subject: Subject,
     pub code: i64,
     pub errors: &'m ErrorCount,
-    /// The first message after the last error that shows that it is over.
+    /// A message after the last error that shows that it is over.
     pub resolution: Option<Reference>,
     /// Libraries try again by themselves after this code.
     pub is_retried: bool,
@@ -25,15 +28,23 @@ pub struct Failure<'m> {
 
 /// The default of `max.block.ms` and `default.api.timeout.ms`.
 const PATIENCE: i64 = 60 * Time::SECOND;
+/// They tell a tool that there is nothing to do.
+const ANSWERS: [i64; 2] = [TOPIC_ALREADY_EXISTS, SECURITY_DISABLED];
+/// Idempotent producers send the batch again, if need be with a new epoch (KIP-360).
+const OF_SEQUENCES: [i64; 2] = [OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID];
 
 impl Failure<'_> {
     /// An election or the move of a coordinator takes less.
     pub const NOTABLE: i64 = 5 * Time::SECOND;
 
+    /// Whether the client's library gives up at this error, and nothing shows that it has succeeded since.
+    pub fn is_final(&self) -> bool {
+        !self.is_retried && self.resolution.is_none() && !ANSWERS.contains(&self.code)
+    }
+
     /// Whether it held the client up for long, or was final.
     pub fn stands_out(&self) -> bool {
-        let is_final = !self.is_retried && self.resolution.is_none() && self.code != TOPIC_ALREADY_EXISTS;
-        is_final || !self.is_of_startup && self.errors.bursts.longest().failing >= Self::NOTABLE
+        self.is_final() || !self.is_of_startup && self.errors.bursts.longest().failing >= Self::NOTABLE
     }
 }
 
@@ -50,12 +61,16 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
     });
     for (topic, message) in commands.chain(replicated(models).map(|((topic, _), it)| (topic, it.since))) {
         let known = created.entry(key(topic)).or_insert(message);
-        *known = std::cmp::min_by_key(*known, message, |it| it.message);
+        *known = std::cmp::max_by_key(*known, message, |it| it.message);
     }
     let failure = |((subject, code), errors): (&(Subject, i64), &'m ErrorCount)| {
         let is_missing = *code == UNKNOWN_TOPIC_OR_PARTITION && !errors.apis.iter().any(|api| carries_records(*api));
         let creation = subject.topic.filter(|_| is_missing).and_then(|topic| created.get(&key(topic)).copied());
+        let is_retried = codes::is_retriable(catalog, *code) || OUTDATED.contains(code) || OF_SEQUENCES.contains(code);
+        // The next batch or transaction may succeed, but the refused one is gone.
+        let is_dropped = !is_retried && errors.apis.iter().any(|api| matches!(*api, ApiKey::PRODUCE | ApiKey::END_TXN));
         let resolution = errors.resolution().or(creation.filter(|it| it.message > errors.last.message));
+        let resolution = resolution.filter(|_| !is_dropped);
         let activity =
             subject.host.and_then(|host| models.clients.instances.get(&Instance { id: subject.client_id(), host }));
         let mut work = activity.into_iter().flat_map(|it| &it.calls).filter(|calls| carries_records(calls.api));
@@ -65,7 +80,7 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
             code: *code,
             errors,
             resolution,
-            is_retried: codes::is_retriable(catalog, *code) || OUTDATED.contains(code),
+            is_retried,
             is_of_startup: is_first && resolution.is_some() && errors.responses.duration() < PATIENCE,
         }
     };

@@ -47,10 +47,10 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
     if !lines.is_empty() {
         lines.push(String::new());
     }
-    let highlights = if check.is_described { Vec::new() } else { results.highlights() };
+    let highlights = if check.is_described { &[] } else { results.highlights() };
     if !highlights.is_empty() {
-        lines.push("What stands out most (kafkascope describe has more):".to_owned());
-        for text in &highlights {
+        lines.push("What stands out (kafkascope describe has more):".to_owned());
+        for text in highlights {
             let rows = wrap(text, options.width.unwrap_or(WIDTH).max(40), 4).into_iter().enumerate();
             lines.extend(rows.map(|(number, row)| if number == 0 { format!("  {}", row.trim_start()) } else { row }));
         }
@@ -141,7 +141,9 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     if let Some(reason) = results.inconclusive() {
         text.extend(["; inconclusive: ", reason]);
     } else if is_quiet {
-        let is_open = results.findings.iter().any(Finding::may_be_the_problem) || results.checked.undelivered > 0;
+        let is_open = results.findings.iter().any(Finding::may_be_the_problem)
+            || results.checked.undelivered > 0
+            || !results.highlights().is_empty();
         text.push_str(if is_open { "; no other problems found" } else { "; no problems found" });
     } else if !healthy.is_empty() {
         text.extend(["; no problems with ", &healthy.join(", ")]);

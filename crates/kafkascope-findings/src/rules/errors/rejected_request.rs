@@ -5,7 +5,7 @@ use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let repeated = Context { rule: "repeated-errors", ..*cx }.threshold("count");
-    for failure in cx.failures.iter().filter(|it| is_general(it.code) && is_final(cx, it)) {
+    for failure in cx.failures.iter().filter(|it| is_general(it.code) && is_final(it)) {
         if failure.errors.bursts.longest().responses.count < repeated {
             add(cx, cases, failure, &failure.errors.responses);
         }

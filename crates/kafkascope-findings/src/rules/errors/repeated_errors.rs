@@ -9,7 +9,7 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for failure in cx.failures.iter().filter(|it| is_general(it.code) && !it.is_of_startup) {
         let burst = failure.errors.bursts.longest();
-        if burst.responses.count >= cx.threshold("count") && (is_final(cx, failure) || burst.failing >= cx.seconds()) {
+        if burst.responses.count >= cx.threshold("count") && (is_final(failure) || burst.failing >= cx.seconds()) {
             // An outage only explains errors that can end with it.
             add(cx, cases, failure, &burst.responses).ruled_out = (!failure.is_retried).then_some("broker-outage");
         }
@@ -28,12 +28,8 @@ pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, failure: &Failure<
 }
 
 /// Whether an application didn't recover by repeating its request.
-pub(super) fn is_final(cx: &Context<'_>, failure: &Failure<'_>) -> bool {
-    let Failure { subject, errors, resolution, is_retried, .. } = *failure;
-    // The next batch may succeed although the refused one is dropped.
-    let client = subject.host.and_then(|host| cx.description.clients.get(&Instance { id: subject.client_id(), host }));
-    let has_dropped = errors.apis.contains(&ApiKey::PRODUCE) && client.is_none_or(|it| it.undelivered > 0);
-    is_of_application(errors) && !is_retried && (resolution.is_none() || has_dropped)
+pub(super) fn is_final(failure: &Failure<'_>) -> bool {
+    is_of_application(failure.errors) && failure.is_final()
 }
 
 fn is_of_application(errors: &ErrorCount) -> bool {

@@ -89,7 +89,7 @@ pub struct Block {
     is_open: bool,
     /// The last stable offset has moved on.
     pub has_ended: bool,
-    /// The duration of the longest other block of the partition that has ended so, in nanoseconds.
+    /// The duration of the longest other block of the partition, in nanoseconds. The earlier of the two has ended so.
     pub longest_other: i64,
 }
 
@@ -123,21 +123,20 @@ impl Fetched {
             self.leave(asked_until);
             if let Some(block) = &mut self.block {
                 block.has_ended = stable.int() > block.stable_offset;
-                for longest in self.longest_block.iter_mut().filter(|_| block.has_ended) {
-                    longest.longest_other = longest.longest_other.max(block.responses.duration());
-                }
             }
             let both = self.block.take().into_iter().chain(self.longest_block.take());
             self.longest_block = both.max_by_key(|block| (block.responses.is_selected, block.responses.duration()));
         }
         if is_blocked {
             let block = self.block.get_or_insert_default();
-            block.longest_other =
-                self.longest_block.as_ref().filter(|it| it.has_ended).map_or(0, |it| it.responses.duration());
             (block.stable_offset, block.high_watermark, block.is_open) = (stable.int(), watermark, true);
             (block.listed, block.paused) =
                 (response.time, (if block.responses.count == 0 { paused } else { block.paused.0 }, paused));
             block.responses.add(response, Some(stable));
+            if let Some(longest) = self.longest_block.as_mut().filter(|longest| longest.has_ended) {
+                block.longest_other = longest.responses.duration();
+                longest.longest_other = longest.longest_other.max(block.responses.duration());
+            }
         }
     }
 }
