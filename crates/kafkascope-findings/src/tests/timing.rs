@@ -81,7 +81,7 @@ fn a_fetch_is_only_slow_if_its_records_were_there() {
 
 #[test]
 fn one_pause_of_a_broker_is_no_habit() {
-    for (pauses, milliseconds, findings) in [(1, 1500, 0), (3, 1500, 1), (1, 5100, 1)] {
+    for (pauses, milliseconds, severity) in [(1, 1500, "note"), (3, 1500, "warning"), (1, 5100, "warning")] {
         let mut scenario = Scenario::new();
         for _ in 0..pauses {
             let links = [WRITER, READER, COORDINATOR];
@@ -90,7 +90,8 @@ fn one_pause_of_a_broker_is_no_habit() {
             links.into_iter().zip(ids).for_each(|(link, id)| scenario.response(link, ApiKey::LIST_OFFSETS, 5, id, &[]));
             scenario.wait(1000);
         }
-        assert_eq!(summaries(&scenario.findings(), "slow-broker").len(), findings, "{pauses} {milliseconds}");
+        let found: Vec<_> = scenario.findings().iter().map(|it| (it.info.name, it.severity.name())).collect();
+        assert_eq!(found, [("slow-broker", severity)], "{pauses} {milliseconds}");
     }
 }
 

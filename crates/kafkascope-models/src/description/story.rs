@@ -154,8 +154,19 @@ pub fn story(
         added.is_selected = by_place.unwrap_or(event.is_selected(&models.groups));
         added.is_notable = matches!(added.kind, EventType::Fenced | EventType::Unlisted);
     }
+    for event in story.events.iter_mut().filter(|event| event.is_notable && is_part_of_restarts(event.kind)) {
+        let cluster = models.cluster.all().find(|cluster| Some(cluster.key) == event.cluster);
+        event.is_notable = !cluster.is_some_and(|it| survey.is_restarting(it, (event.time, event.time)));
+    }
     story.events.cold_sort_by_key(|event| event.time);
     story.events
+}
+
+fn is_part_of_restarts(kind: EventType) -> bool {
+    matches!(
+        kind,
+        EventType::Disconnected | EventType::Unreachable | EventType::Icmp | EventType::Fenced | EventType::Unlisted
+    )
 }
 
 impl Story<'_> {
@@ -325,7 +336,7 @@ impl Story<'_> {
         ];
         let kind = if side == Side::Request { EventType::Closed } else { EventType::Disconnected };
         self.add(mark, kind, subject, parts.into_iter().flatten().collect()).is_notable =
-            side == Side::Response || open > 0;
+            side == Side::Response && open > 0;
     }
 
     fn memberships(&mut self) {

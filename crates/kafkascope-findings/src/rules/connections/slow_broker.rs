@@ -6,7 +6,7 @@ use kafkascope_models::model::{Cluster, Delays, Slow, Spread};
 
 use crate::prelude::*;
 
-/// One pause, such as a collection of garbage or a cold start, is an event. This many are a habit.
+/// One pause, such as a collection of garbage or a cold start, is a note. This many are a habit.
 const MIN_STALLS: usize = 3;
 /// With the default threshold, one delay counts from 5 s on, after which commits fail (`offsets.commit.timeout.ms`). The
 /// usual delay counts from 200 ms on, the longest pause that the brokers' default collector aims at.
@@ -41,7 +41,7 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         let reaching = |delays: &[(Slow, &Connection)]| delays.iter().filter(|(slow, _)| slow.delay >= min).count();
         let (very_slow, habit) =
             (reaching(&slow), if p95.or(median).is_some() { stalls.len() } else { reaching(&stalls) });
-        if habit < MIN_STALLS && worst.delay / SCALE < min {
+        if habit < MIN_STALLS && worst.delay < min {
             continue;
         }
         // The evidence is that of the worst cases, but the problem may be as old as any of them.
@@ -55,6 +55,7 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         }
         let case = cases.add(Subject::ALL.broker(broker), &tally).with("threshold", Duration(min));
         case.filter(format!("delay>={}ms", usual / Time::MILLISECOND)).may_begin_at(start);
+        case.severity_if(habit < MIN_STALLS && worst.delay / SCALE < min, Severity::Note);
         // A request that is under way when the cause begins is held up as well.
         case.may_begin_as_late_as(slow.first().map(|(slow, _)| slow.response.time));
         case.variant_if(p95.is_none() && slow.iter().all(|(slow, _)| slow.is_replicated), "replication");
