@@ -81,7 +81,7 @@ fn a_fetch_is_only_slow_if_its_records_were_there() {
 
 #[test]
 fn one_pause_of_a_broker_is_no_habit() {
-    for (pauses, milliseconds, severity) in [(1, 1500, "note"), (3, 1500, "warning"), (1, 5100, "warning")] {
+    for (pauses, milliseconds, severity) in [(1, 2500, "note"), (3, 1500, "warning"), (1, 5100, "warning")] {
         let mut scenario = Scenario::new();
         for _ in 0..pauses {
             let links = [WRITER, READER, COORDINATOR];

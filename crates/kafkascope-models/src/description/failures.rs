@@ -44,7 +44,7 @@ impl Failure<'_> {
 
     /// Whether it held the client up for long, or was final.
     pub fn stands_out(&self) -> bool {
-        self.is_final() || !self.is_of_startup && self.errors.bursts.longest().failing >= Self::NOTABLE
+        self.is_final() || !self.is_of_startup && self.errors.bursts.longest().longest >= Self::NOTABLE
     }
 }
 

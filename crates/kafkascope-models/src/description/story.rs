@@ -1,6 +1,6 @@
 //! The events of clients and of the cluster, in order of time.
 
-use std::fmt;
+use std::fmt::{self, Write};
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::sort::ColdSort;
@@ -136,9 +136,9 @@ pub fn story(
             event.into_iter().for_each(|event| event.is_notable = true);
         }
     }
-    for (place, it) in models.cluster.followers.divergences.rows() {
+    for ((place, follower), it) in models.cluster.followers.divergences.rows() {
         let summary =
-            format!("replica {} truncates its log from offset {} to {}", it.follower, it.offsets.end, it.offsets.start);
+            format!("replica {follower} truncates its log from offset {} to {}", it.offsets.end, it.offsets.start);
         story.first_of(&it.responses, EventType::Truncated, Subject::ALL.place(*place), &summary);
     }
     story.recreations();
@@ -208,7 +208,10 @@ impl Story<'_> {
             let (first, text) = (self.events.len(), format!("got {}{about}", codes::name(catalog, code)));
             if let Some(event) = self.first_of(&errors.responses, EventType::Error, subject, &text) {
                 event.is_notable = failure.stands_out();
-                event.text.extend(resolution.map(|it| format!(", resolved at #{}", it.message)));
+                if errors.episodes > 1 {
+                    let _ = write!(event.text, ", in {} episodes", errors.episodes);
+                }
+                event.text.extend(resolution.map(|it| format!(", then succeeded at #{}", it.message)));
             }
             if errors.responses.duration() >= Time::SECOND {
                 self.add(errors.last, EventType::LastError, subject, format!("{text} for the last time"));
@@ -323,7 +326,9 @@ impl Story<'_> {
             self.add(request, EventType::LoggedIn, subject, format!("logged in{user} with {}", names.text(mechanism)));
         }
         let Some((mark, side)) = connection.first_close() else { return };
-        let open = connection.trouble.as_ref().map_or(0, |trouble| trouble.overdue.tally.count);
+        // A client may only notice the end of a connection when it sends its next request.
+        let overdue = connection.trouble.as_ref().map(|trouble| &trouble.overdue.tally);
+        let open = overdue.filter(|it| it.first() <= Some(mark.time)).map_or(0, |it| it.count);
         let idle = connection.idle_before(mark.time).filter(|idle| *idle >= 3 * Time::SECOND);
         let parts = [
             Some(if side == Side::Request {

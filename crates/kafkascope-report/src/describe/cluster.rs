@@ -89,7 +89,7 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
         section.add(
             label,
             Weight::Unusual.only_if(is_missing(facts, cluster, node)),
-            joined([Some(node_text(node)), lost]),
+            joined([Some(node_text(node, &as_of(facts, cluster))), lost]),
         );
     }
     if !others.is_empty() {
@@ -136,7 +136,16 @@ fn is_missing(facts: &Facts<'_>, cluster: &Cluster, node: &Node<'_>) -> bool {
         || is_needed && seen.is_some_and(|it| facts.survey.is_overdue(cluster, id, it))
 }
 
-fn node_text(node: &Node<'_>) -> String {
+/// Clients ask for metadata only every few minutes, so the last known state may be long out of date.
+fn as_of(facts: &Facts<'_>, cluster: &Cluster) -> String {
+    let time = cluster.reported.max(cluster.followed);
+    time.map_or_else(
+        || "when last seen".to_owned(),
+        |time| format!("when last seen at {}", events::since(facts.start, time)),
+    )
+}
+
+fn node_text(node: &Node<'_>, as_of: &str) -> String {
     let addresses = node.addresses.iter().map(|address| {
         let listener = node.listeners.iter().find(|it| format!("{}:{}", it.host, it.port) == *address);
         listener.and_then(|it| Some(format!("{}://{address}", it.name.as_ref()?))).unwrap_or_else(|| address.clone())
@@ -145,7 +154,7 @@ fn node_text(node: &Node<'_>) -> String {
     joined([
         Some(node.id.map(|id| id.to_string()).into_iter().chain(place).collect::<Vec<_>>().join(" at ")),
         (node.is_broker && node.is_controller).then(|| "also a controller".to_owned()),
-        state(node).map(str::to_owned),
+        state(node).map(|state| format!("{state} {as_of}")),
         node.rack.map(|rack| format!("rack {rack}")),
         node.release.map(|release| format!("Kafka {release} or later")),
         (node.leads > 0 || node.replicas > 0).then(|| format!("leads {}", amount(node.leads, "partition"))),
@@ -210,7 +219,7 @@ fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
     let weight = Weight::Limit.only_if(all().any(|(_, it)| is_overdue(it)));
     let parts = [
         counted(all().count() as u64, "known"),
-        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("when last seen {odd}")),
+        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("{odd} {}", as_of(facts, cluster))),
         counted(displaced.count() as u64, "not on their preferred leader"),
         counted(single, "with one replica"),
     ];

@@ -52,7 +52,7 @@ impl Sent {
             counted(self.fates.get(Fate::Unanswered), "without a response"),
             counted(self.fates.get(Fate::Unrequested), "unconfirmed (acks=0)"),
             counted(self.fates.get(Fate::Unknown), "with an unknown outcome"),
-            counted(self.resent, "sent again"),
+            counted(self.resent, "in retries"),
             counted(self.duplicates, "written twice"),
             counted(self.possible_duplicates, "perhaps written twice"),
             counted(self.reordered, "out of order"),

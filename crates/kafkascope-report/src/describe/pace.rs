@@ -28,7 +28,7 @@ pub(super) fn ages(role: &Role<'_>, verb: &str, section: &mut Section) {
     let usual = ages.batches.median().zip(ages.batches.max).map(|(median, max)| {
         let figures = format!("p50 {}, max {}", brief(median), brief(max));
         if is_queue {
-            format!("record queue time {figures}")
+            format!("queue time of batches {figures}, by their first timestamps")
         } else {
             format!("{figures} when {verb}, by the records' timestamps")
         }

@@ -153,8 +153,8 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
         lines.push(format!("This capture can't show {}", results.checked.blind_spots.join("; ")));
     }
     if is_quiet && results.known == 0 && examined.errors > 0 {
-        let errors = units::counted(examined.errors, "response has an error code", "responses have error codes");
-        lines.push(format!("{errors}, which may be harmless (stats --by error)"));
+        let errors = units::counted(examined.errors, "response has an error", "responses have errors");
+        lines.push(format!("{errors} beyond the routine ones, which may be harmless (stats --by error)"));
     }
     if results.known > 0 {
         lines

@@ -41,7 +41,7 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         let reaching = |delays: &[(Slow, &Connection)]| delays.iter().filter(|(slow, _)| slow.delay >= min).count();
         let (very_slow, habit) =
             (reaching(&slow), if p95.or(median).is_some() { stalls.len() } else { reaching(&stalls) });
-        if habit < MIN_STALLS && worst.delay < min {
+        if habit < MIN_STALLS && reaching(&stalls) < 2 && worst.delay / 2 < min {
             continue;
         }
         // The evidence is that of the worst cases, but the problem may be as old as any of them.

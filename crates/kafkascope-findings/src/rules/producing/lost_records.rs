@@ -12,7 +12,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let [before, after] = truncation.brokers;
         case.with("before", before).with("after", (after != before).then_some(after));
     }
-    for (place, it) in cx.cluster.followers.divergences.rows() {
+    for ((place, follower), it) in cx.cluster.followers.divergences.rows() {
         // After any change of the leader, replicas drop what wasn't committed. That is only a risk if the new leader may
         // not have been in sync.
         let was_offline = cx.cluster.leaders.get(*place).is_some_and(|leadership| leadership.was_offline);
@@ -24,7 +24,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.with("offsets", it.offsets.end - it.offsets.start)
             .with("start", it.offsets.start)
             .with("end", it.offsets.end);
-        case.with("follower", it.follower).with("is_unproven", !it.was_committed);
+        case.with("follower", *follower).with("is_unproven", !it.was_committed);
         case.severity_if(!it.was_committed, Severity::Warning);
     }
 }

@@ -66,7 +66,7 @@ impl State {
             Self::Queue => ("queue", "batching records"),
             Self::Paused => ("paused", "not fetching available records"),
             Self::LongPoll => ("long_poll", "waiting for records"),
-            Self::Idle => ("idle", "idle"),
+            Self::Idle => ("idle", "with no request in flight"),
         }
     }
 }

@@ -33,6 +33,8 @@ pub struct ErrorCount {
     pub apis: ArrayVec<ApiKey, 3>,
     /// The last response, in which many partitions may have failed.
     pub last: Reference,
+    /// Runs of errors without a pause of five seconds.
+    pub episodes: u64,
     /// The last response that succeeded where one of them had failed.
     success: Option<Reference>,
     /// Number of targets that haven't succeeded since.
@@ -44,6 +46,9 @@ pub struct ErrorBurst {
     pub responses: Tally,
     /// For how many nanoseconds attempts failed, without the times in between in which they succeeded.
     pub failing: i64,
+    /// The longest part of that without a pause, and the current one.
+    pub longest: i64,
+    current: i64,
     /// The end of that time so far.
     until: Option<Time>,
 }
@@ -65,6 +70,8 @@ struct Open {
 const MAX_PAUSE: i64 = 30 * Time::SECOND;
 /// The default of `retry.backoff.max.ms`. A later success is no retry.
 const MAX_BACKOFF: i64 = Time::SECOND;
+/// Libraries try again sooner, even those that wait for their next refresh of metadata.
+const EPISODE: i64 = 5 * Time::SECOND;
 /// In all, and for one target. Further errors count as unresolved.
 const MAX_OPEN: [usize; 2] = [1 << 17, 8];
 const FIELDS: [Field; 4] = [Field::Topic, Field::Group, Field::Transaction, Field::CoordinatorKey];
@@ -85,8 +92,12 @@ impl AsRef<Tally> for ErrorBurst {
 impl ErrorBurst {
     /// Partitions fail side by side, so times that overlap count once.
     fn fail(&mut self, from: Time, to: Time) {
+        let is_continued = self.until >= Some(from);
         let from = self.until.map_or(from, |until| until.max(from));
-        self.failing = self.failing.saturating_add(to.since(from).max(0));
+        let time = to.since(from).max(0);
+        self.failing = self.failing.saturating_add(time);
+        self.current = if is_continued { self.current.saturating_add(time) } else { time };
+        self.longest = self.longest.max(self.current);
         self.until = Some(to.max(from));
     }
 }
@@ -140,6 +151,8 @@ impl Errors {
             }
             let (number, count) = self.counts.row((subject, error.int()));
             if std::mem::replace(&mut count.last, response.reference()).message != response.index {
+                count.episodes +=
+                    u64::from(count.responses.last().is_none_or(|last| response.time.since(last) > EPISODE));
                 count.responses.add(response, Some(error));
                 count.bursts.at(response.time, MAX_PAUSE).responses.add(response, Some(error));
                 count.apis.extend(response.key.filter(|api| !count.apis.is_full() && !count.apis.contains(api)));

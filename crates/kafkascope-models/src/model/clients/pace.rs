@@ -44,6 +44,7 @@ pub struct Pace {
     /// The connection, the end and the latency of its last fetch without records.
     empty_poll: Option<(u64, Time, i64)>,
     failed: Option<Time>,
+    failed_api: Option<ApiKey>,
     /// For its latest connections, when the last answered request was sent.
     answered: Vec<(u64, Time)>,
     /// When it last began to send records again, the oldest first.
@@ -121,7 +122,9 @@ impl Pace {
         served: &Served,
     ) {
         let Some(request) = exchange.request() else { return };
-        if let Some(failed) = self.failed.take_if(|failed| state != State::Lookup && *failed <= request.time)
+        // Lookups go on during a backoff, unless it is their own.
+        let is_retry = state != State::Lookup || self.failed_api == request.key;
+        if let Some(failed) = self.failed.take_if(|failed| is_retry && *failed <= request.time)
             && request.time.since(failed) <= MAX_BACKOFF
         {
             self.clock.add(start, State::Backoff, failed..request.time);
@@ -137,7 +140,7 @@ impl Pace {
         self.answered.insert(0, (request.connection, request.time));
         let has_failed = response.has_failure();
         if has_failed && !response.has_records() {
-            self.failed = Some(response.time);
+            (self.failed, self.failed_api) = (Some(response.time), request.key);
         }
         if state == State::Broker {
             return self.carry(start, (request, response), &answer, served);

@@ -105,6 +105,11 @@ impl Settings {
         if request.fault.is_some() && api != ApiKey::JOIN_GROUP {
             return;
         }
+        // A request that only closes a fetch session has placeholders.
+        if api == ApiKey::FETCH && request.top().int(Field::SessionEpoch) == Some(-1) && !request.has(Field::Partition)
+        {
+            return;
+        }
         for (field, name) in fields(api) {
             if let Some(value) = value(request, *field) {
                 self.state(request, name, value);

@@ -15,8 +15,8 @@ pub struct Followers {
     pub fetchers: SmallTable<u64, Fetcher>,
     /// By the id of the follower.
     pub partitions: Table<(i64, Place), Followed, { 1 << 17 }>,
-    /// Followers that had records which their leader doesn't have.
-    pub divergences: SmallTable<Place, Divergence>,
+    /// By partition and follower: records that it had, but its leader doesn't have.
+    pub divergences: SmallTable<(Place, i64), Divergence>,
 }
 
 /// The fetches of a follower on one connection.
@@ -53,8 +53,7 @@ pub struct Followed {
 #[derive(Debug, Default)]
 pub struct Divergence {
     pub responses: Tally,
-    /// Of the follower that had most.
-    pub follower: i64,
+    /// The most that it had to truncate at once.
     pub offsets: std::ops::Range<i64>,
     /// It had been informed that all replicas have some of them.
     pub was_committed: bool,
@@ -137,11 +136,11 @@ impl Followers {
                 continue;
             };
             let Some(offset) = followed.offset.filter(|offset| *offset > end.int()) else { continue };
-            let divergence = self.divergences.row(place).1;
+            let divergence = self.divergences.row((place, id)).1;
             divergence.responses.add(response, Some(end));
             divergence.was_committed |= followed.watermark > Some(end.int());
             if offset - end.int() > divergence.offsets.end - divergence.offsets.start {
-                (divergence.follower, divergence.offsets) = (id, end.int()..offset);
+                divergence.offsets = end.int()..offset;
             }
         }
         for (row, place) in response.partitions() {

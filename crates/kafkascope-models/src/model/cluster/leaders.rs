@@ -285,6 +285,10 @@ impl Leaders {
             let known = self.partitions.find(&place).and_then(Option::as_mut);
             // An earlier request may have been served before the last change.
             let Some(known) = known.filter(|known| known.since.message < answered.request) else { continue };
+            // The former leader serves the partition until it has learned of the controller's decision.
+            if known.decided.is_some_and(|time| response.time.since(time) < PROPAGATION) {
+                continue;
+            }
             match (row.int(Field::Error), known.leader == Some(node)) {
                 (Some(NOT_LEADER_OR_FOLLOWER), true) => known.is_disowned = true,
                 (None, true) => known.is_disowned = false,

@@ -144,7 +144,7 @@ impl Roster {
             }
             (_, NodeState::ShuttingDown) => (EventType::Shutdown, "began a controlled shutdown"),
             (Some(NodeState::ShuttingDown), NodeState::Fenced | NodeState::Gone) => {
-                (EventType::Stopped, "has handed over its partitions")
+                (EventType::Stopped, "has finished its controlled shutdown")
             }
             (_, NodeState::Fenced) => (EventType::Fenced, "was fenced"),
             (_, NodeState::Gone) => (EventType::Unlisted, "is no longer listed"),

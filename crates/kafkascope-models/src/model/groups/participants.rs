@@ -128,6 +128,8 @@ impl Participants {
         }
         self.connections.insert(request.connection, number);
         let participant = self.all.get_mut(number)?;
+        // On a new connection, the coordinator repeats the assignment.
+        participant.is_settling &= participant.connection == Some(request.connection);
         (participant.connection, participant.address) = (Some(request.connection), request.client.ip());
         participant.instance = instance;
         Some(participant)

@@ -321,6 +321,11 @@ impl Stream {
                 self.retries.get_or_insert_default().doubt(earlier, attempt.time, frames);
             }
         }
+        // The outcome of an attempt can become known late, but its sequence number shows at once that it is repeated.
+        let mut open = self.attempts.iter_mut().rev().take(MAX_ACKNOWLEDGED).take_while(|it| !is_done(it));
+        if let Some(earlier) = open.find(|it| it.identity.is_some() && it.identity == attempt.identity) {
+            self.retries.get_or_insert_default().doubt(earlier, attempt.time, frames);
+        }
         let resent = self.retries.as_mut().map_or(0, |retries| retries.compare(&mut attempt, frames, since));
         if resent == 0 {
             self.expire(attempt.time, frames);
