@@ -50,7 +50,9 @@ fn settings_and_counts_equal_those_of_the_clients() {
                 let own = &client["settings"][key]["value"];
                 let is_near =
                     own.as_u64().zip(value.as_u64()).is_some_and(|(own, real)| own.abs_diff(real) <= real / 4);
-                assert!(is_near || own == value, "{id}: {key} is {value}, not {own}");
+                // A linger time that every record has waited looks like the offset of another clock.
+                let is_unknown = own.is_null() && key == "linger.ms" && client["producer"]["queue_ms_p50"].is_null();
+                assert!(is_near || own == value || is_unknown, "{id}: {key} is {value}, not {own}");
             }
             assert!(
                 rows(&expected["absent"]).all(|key| client["settings"][key.as_str().unwrap()].is_null()),
@@ -156,7 +158,7 @@ fn options_choose_subjects_in_all_formats() {
         assert!(text.contains("129 fetched, 53 again") && !text.contains("search-dd9"), "{text}");
     }
     assert!(run(&["describe", "--group", "nobody"], "describe/crash").starts_with("Nothing matches"));
-    assert!(run(&["check"], "describe/inside-batch").contains("What stands out most"));
+    assert!(!run(&["check"], "describe/inside-batch").contains("What stands out"));
 }
 
 #[test]

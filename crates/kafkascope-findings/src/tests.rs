@@ -16,6 +16,7 @@ mod produce;
 mod restarts;
 mod risks;
 mod scenario;
+mod stale_connections;
 mod timing;
 mod window;
 

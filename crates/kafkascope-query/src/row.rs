@@ -343,7 +343,11 @@ pub fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredReque
             out.extend([" after ", api, " #", Buffer::new().format(previous.get())]);
         }
     }
-    let has_waited = part(out, "waited", answered.waited(), 1);
+    // If records ended the wait, nothing shows when they came.
+    let is_bound = answered
+        .wait
+        .is_some_and(|it| it.min_bytes > 0 && answered.timing.waited < i64::from(it.max_ms) * Time::MILLISECOND);
+    let has_waited = part(out, if is_bound { "waited up to" } else { "waited" }, answered.waited(), 1);
     match answered.wait.filter(|_| has_waited) {
         Some(wait) if wait.min_bytes > 0 => out.extend([" of ", Buffer::new().format(wait.max_ms), " ms"]),
         Some(_) => out.push_str(" ms for the group"),

@@ -265,10 +265,10 @@ impl Page {
         for Record { entry, message_type, .. } in records.iter_mut().filter(|record| record.entry.request.is_some()) {
             let last = waits.entry(*message_type).or_insert((0, 0));
             let max_ms = entry.wait.map_or(0, |wait| u64::from(wait.max_ms) + 1);
-            let rest = entry.wait.map_or(0, |wait| u64::from(wait.min_bytes) << 1 | u64::from(wait.is_read_committed));
+            let rest = entry.wait.map_or(0, |wait| u64::from(wait.min_bytes) << 1 | u64::from(wait.is_caught_up));
             *last = (codec.number(max_ms, last.0), codec.number(rest, last.1));
-            let (min_bytes, is_read_committed) = ((last.1 >> 1) as u32, last.1 & 1 != 0);
-            entry.wait = last.0.checked_sub(1).map(|max| Wait { max_ms: max as u32, min_bytes, is_read_committed });
+            let (min_bytes, is_caught_up) = ((last.1 >> 1) as u32, last.1 & 1 != 0);
+            entry.wait = last.0.checked_sub(1).map(|max| Wait { max_ms: max as u32, min_bytes, is_caught_up });
         }
         for Record { entry, .. } in &mut *records {
             // Either of them is 0, and mostly both.

@@ -98,7 +98,7 @@ proptest! {
                 request,
                 wait: facts
                     .filter(|_| request.is_some())
-                    .map(|(max_ms, min_bytes)| Wait { max_ms, min_bytes, is_read_committed: max_ms % 3 == 0 }),
+                    .map(|(max_ms, min_bytes)| Wait { max_ms, min_bytes, is_caught_up: max_ms % 3 == 0 }),
                 timing: facts.filter(|_| request.is_some()).map_or(Timing::NONE, |(one, other)| Timing {
                     is_cut: inferred,
                     follows_gap: has_faults,
@@ -144,7 +144,7 @@ fn small_messages_take_few_bytes() {
             side: if is_response { Side::Response } else { Side::Request },
             key: None,
             request: is_response.then(|| index - 1),
-            wait: is_response.then_some(Wait { max_ms: 500, min_bytes: 1, is_read_committed: false }),
+            wait: is_response.then_some(Wait { max_ms: 500, min_bytes: 1, is_caught_up: false }),
             timing: Timing::NONE,
             is_out_of_order: false,
             expected_correlation: None,

@@ -137,7 +137,7 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
         let is_shut_down =
             |time| own.into_iter().chain(models.cluster.node(it.leader)).any(|node| node.was_shut_down(time, time));
         it.is_shut_down = it.silence.is_some_and(|(_, last)| is_shut_down(last.time));
-        if it.starved.last().is_some_and(is_shut_down) {
+        if it.starved.first().is_some_and(is_shut_down) {
             it.starved = Tally::default();
         }
         let delays = models.cluster.servers.get(&it.leader).into_iter().flat_map(|server| &server.delays.worst);

@@ -1,6 +1,7 @@
 //! How the errors of clients ended.
 
 use foldhash::HashMap;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_query::codes::{
@@ -52,7 +53,7 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
     let names = &models.names;
     let key = |topic| (names.cluster(topic), names.bytes(topic));
     // Who creates a missing topic needn't ask for it again.
-    let mut created = HashMap::<_, Reference>::default();
+    let mut created = HashMap::<_, Vec<Reference>>::default();
     let commands = models.timeline.events().iter().flat_map(|event| match &event.kind {
         EventKind::Command { kind: EventType::TopicCreated, topics, .. } => {
             topics.iter().map(|topic| (*topic, event.message)).collect()
@@ -60,16 +61,17 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
         _ => Vec::new(),
     });
     for (topic, message) in commands.chain(replicated(models).map(|((topic, _), it)| (topic, it.since))) {
-        let known = created.entry(key(topic)).or_insert(message);
-        *known = std::cmp::max_by_key(*known, message, |it| it.message);
+        created.entry(key(topic)).or_default().push(message);
     }
+    created.values_mut().for_each(|messages| messages.cold_sort_by_key(|it| it.message));
     let failure = |((subject, code), errors): (&(Subject, i64), &'m ErrorCount)| {
         let is_missing = *code == UNKNOWN_TOPIC_OR_PARTITION && !errors.apis.iter().any(|api| carries_records(*api));
-        let creation = subject.topic.filter(|_| is_missing).and_then(|topic| created.get(&key(topic)).copied());
+        let creation = subject.topic.filter(|_| is_missing).and_then(|topic| created.get(&key(topic)));
+        let creation = creation.and_then(|all| all.get(all.partition_point(|it| it.message <= errors.last.message)));
         let is_retried = codes::is_retriable(catalog, *code) || OUTDATED.contains(code) || OF_SEQUENCES.contains(code);
         // The next batch or transaction may succeed, but the refused one is gone.
         let is_dropped = !is_retried && errors.apis.iter().any(|api| matches!(*api, ApiKey::PRODUCE | ApiKey::END_TXN));
-        let resolution = errors.resolution().or(creation.filter(|it| it.message > errors.last.message));
+        let resolution = errors.resolution().or(creation.copied());
         let resolution = resolution.filter(|_| !is_dropped);
         let activity =
             subject.host.and_then(|host| models.clients.instances.get(&Instance { id: subject.client_id(), host }));

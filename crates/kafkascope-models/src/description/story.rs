@@ -211,7 +211,9 @@ impl Story<'_> {
                 if errors.episodes > 1 {
                     let _ = write!(event.text, ", in {} episodes", errors.episodes);
                 }
-                event.text.extend(resolution.map(|it| format!(", then succeeded at #{}", it.message)));
+                // A later success may be of another process, or follow a time in which it had no need to ask.
+                let retry = errors.resolution().filter(|it| it.time.since(errors.last.time) <= Failure::NOTABLE);
+                event.text.extend(resolution.and(retry).map(|it| format!(", then succeeded at #{}", it.message)));
             }
             if errors.responses.duration() >= Time::SECOND {
                 self.add(errors.last, EventType::LastError, subject, format!("{text} for the last time"));

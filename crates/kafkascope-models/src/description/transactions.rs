@@ -1,6 +1,7 @@
 //! Whether the transactions of producers are as long as intended. Times are in nanoseconds.
 
 use foldhash::HashMap;
+use kafkascope_base::time::Time;
 
 use crate::model::{Transaction, TransactionOutcome, Watched, before_numbers};
 use crate::observation::Symbol;
@@ -29,6 +30,9 @@ pub enum Standing {
     AtRisk,
 }
 
+/// The default of the brokers' `transaction.max.timeout.ms`, for producers that registered before the capture.
+const MAX_TIMEOUT: i64 = 900 * Time::SECOND;
+
 /// For each id whose coordinator was captured.
 pub fn longest_transactions<'m>(survey: &Survey<'m>) -> Vec<LongestTransaction<'m>> {
     let models = survey.models;
@@ -50,7 +54,7 @@ pub fn longest_transactions<'m>(survey: &Survey<'m>) -> Vec<LongestTransaction<'
         let all = id.longest.iter().filter(|_| !is_abandoned).chain(open);
         let transaction = all.filter(is_whole).max_by_key(|transaction| transaction.rank(now))?;
         let (duration, has_timed_out) = transaction.duration(now);
-        let has_taken = |part: i64| transaction.timeout.is_some_and(|timeout| duration >= timeout / part);
+        let has_taken = |part: i64| duration >= transaction.timeout.unwrap_or(MAX_TIMEOUT) / part;
         let is_usual = transaction.outcome == Some(TransactionOutcome::Committed)
             || committed.get(&application(*name)).is_some_and(|longest| duration / 2 <= *longest);
         let standing = match () {

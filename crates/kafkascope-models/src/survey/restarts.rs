@@ -3,6 +3,7 @@
 //! A broker that goes away counts as restarting unless the capture shows that it didn't stop in order, or that it has been
 //! away for too long.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
@@ -112,10 +113,21 @@ impl Restarts {
                 }
             }
         }
+        // Partitions also move when a broker crashes or is expelled.
+        let abrupt =
+            survey.outages.iter().filter(|it| it.is_abrupt()).filter_map(|it| Some((key(it.broker)?, it.lost)));
+        let downtimes = clusters.all().flat_map(|cluster| {
+            let downtimes = cluster.nodes().flat_map(|(_, node)| &node.downtimes);
+            downtimes.filter(|it| it.is_expelled).filter_map(|it| Some((cluster.key, it.began?)))
+        });
+        let failures: BTreeSet<_> = abrupt.chain(downtimes).collect();
         for (_, server) in clusters.servers.rows() {
             // Clients that ask the wrong broker for longer have a problem of their own.
             for (first, last) in server.declining.all().filter(|(first, last)| last.since(*first) <= Duty::SHUTDOWN) {
-                add(Some(server.cluster), first.after(-Time::SECOND), Some(last));
+                let near = (server.cluster, first.after(-TOLERATED))..=(server.cluster, first.after(Time::SECOND));
+                if failures.range(near).next().is_none() {
+                    add(Some(server.cluster), first.after(-Time::SECOND), Some(last));
+                }
             }
         }
         for periods in it.periods.values_mut() {

@@ -89,7 +89,7 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
         section.add(
             label,
             Weight::Unusual.only_if(is_missing(facts, cluster, node)),
-            joined([Some(node_text(node, &as_of(facts, cluster))), lost]),
+            joined([Some(node_text(node, &as_of(facts, cluster.reported))), lost]),
         );
     }
     if !others.is_empty() {
@@ -137,11 +137,10 @@ fn is_missing(facts: &Facts<'_>, cluster: &Cluster, node: &Node<'_>) -> bool {
 }
 
 /// Clients ask for metadata only every few minutes, so the last known state may be long out of date.
-fn as_of(facts: &Facts<'_>, cluster: &Cluster) -> String {
-    let time = cluster.reported.max(cluster.followed);
-    time.map_or_else(
-        || "when last seen".to_owned(),
-        |time| format!("when last seen at {}", events::since(facts.start, time)),
+fn as_of(facts: &Facts<'_>, time: Option<Time>) -> String {
+    format!(
+        "when last seen{}",
+        time.map(|time| format!(" at {}", events::since(facts.start, time))).unwrap_or_default()
     )
 }
 
@@ -198,6 +197,9 @@ fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
     ]);
     let displaced =
         all().filter(|(_, it)| it.leader().zip(it.replicas.first()).is_some_and(|(id, first)| id != i64::from(*first)));
+    let assigned = all().filter(|(_, it)| !it.replicas.is_empty()).count();
+    let extent =
+        if assigned < all().count() { format!("of the {assigned} with known replicas ") } else { String::new() };
     let single = all().filter(|(_, it)| it.replicas.len() == 1).count() as u64;
     // The metadata log would have had any change.
     let seen = |(since, last): (Time, Time)| (since, cluster.followed.map_or(last, |followed| followed.max(last)));
@@ -216,11 +218,13 @@ fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
             is_moving(it) && cluster.has_all_brokers() && !adding.all(|id| is_active((*id).into()))
         }
     };
+    let is_odd = |it: &Leadership| it.is_offline() || it.is_under_replicated() || is_moving(it);
+    let last_seen = all().filter(|(_, it)| is_odd(it)).map(|(_, it)| seen(it.in_sync_times).1.max(it.since.time)).max();
     let weight = Weight::Limit.only_if(all().any(|(_, it)| is_overdue(it)));
     let parts = [
         counted(all().count() as u64, "known"),
-        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("{odd} {}", as_of(facts, cluster))),
-        counted(displaced.count() as u64, "not on their preferred leader"),
+        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("{odd} {}", as_of(facts, last_seen))),
+        counted(displaced.count() as u64, &format!("{extent}not on their preferred leader")),
         counted(single, "with one replica"),
     ];
     section.add("partitions", weight, joined(parts));

@@ -19,6 +19,8 @@ pub(super) struct Sent {
     pub possible_duplicates: u64,
     pub reordered: u64,
     pub error: Option<i64>,
+    /// The number of the request that got it.
+    refused: u64,
     undelivered: u64,
 }
 
@@ -37,7 +39,9 @@ impl Sent {
         if let Some(mishaps) = written.mishaps() {
             self.resent += mishaps.resent;
             self.reordered += mishaps.reordered;
-            self.error = mishaps.error.or(self.error);
+            if mishaps.refused > self.refused {
+                (self.error, self.refused) = (mishaps.error, mishaps.refused);
+            }
         }
     }
 

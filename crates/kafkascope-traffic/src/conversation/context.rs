@@ -20,6 +20,8 @@ pub(super) struct ConnectionContext {
     /// Joined groups, the latest last.
     groups: VecDeque<Group>,
     fetch_session: Option<FetchSession>,
+    /// As in the last Fetch request.
+    pub(super) is_read_committed: bool,
     /// The client may be authenticating, so any request may be a SASL token: from a handshake, or from a gap that may
     /// have contained one, to the first request that can't precede the end of authentication.
     may_authenticate: bool,
@@ -106,8 +108,7 @@ impl ConnectionContext {
             ApiKey::FETCH => {
                 let [max_ms, min_bytes, isolation, session] =
                     leading_ints(layout, frame, ["MaxWaitMs", "MinBytes", "IsolationLevel", "SessionId"]);
-                wait =
-                    Wait::for_data(max_ms, min_bytes).map(|it| Wait { is_read_committed: isolation == Some(1), ..it });
+                (wait, self.is_read_committed) = (Wait::for_data(max_ms, min_bytes), isolation == Some(1));
                 self.learn_fetch_session(version, session);
             }
             ApiKey::SHARE_FETCH => {

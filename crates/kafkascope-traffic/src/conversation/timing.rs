@@ -16,8 +16,8 @@ pub struct Wait {
     pub max_ms: u32,
     /// The broker answers as soon as it has this many bytes; 0 if it waits for other members of a group.
     pub min_bytes: u32,
-    /// Only records below the last stable offset count.
-    pub is_read_committed: bool,
+    /// The previous fetch has waited, and got no records.
+    pub is_caught_up: bool,
 }
 
 impl Wait {
@@ -25,11 +25,11 @@ impl Wait {
     pub(super) fn for_data(max_ms: Option<i64>, min_bytes: Option<i64>) -> Option<Self> {
         let positive =
             |value: Option<i64>| value.and_then(|value| u32::try_from(value).ok()).filter(|value| *value > 0);
-        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_read_committed: false })
+        Some(Self { max_ms: positive(max_ms)?, min_bytes: positive(min_bytes)?, is_caught_up: false })
     }
 
     pub(super) fn for_group(max_ms: u32) -> Self {
-        Self { max_ms, min_bytes: 0, is_read_committed: false }
+        Self { max_ms, min_bytes: 0, is_caught_up: false }
     }
 }
 
@@ -93,6 +93,10 @@ pub(super) struct Backlogs {
     /// Hashes of partitions, each with the offset up to which its records could be fetched. The oldest is first.
     ends: Vec<(u64, i64)>,
     has_fetched: bool,
+    /// Only records below the last stable offset count.
+    pub(super) is_read_committed: bool,
+    /// See [`Wait::is_caught_up`].
+    pub(super) is_caught_up: bool,
 }
 
 /// The times of an exchange that limit its wait, in nanoseconds.
@@ -111,13 +115,15 @@ impl Backlogs {
         let mut time = times.total;
         if wait.min_bytes > 0 {
             let is_first = !std::mem::replace(&mut self.has_fetched, true);
+            self.is_caught_up = false;
             if time < MIN_WAIT && frame.len() < MIN_CUT_SIZE {
                 return 0;
             }
-            let mut read = Fetched::new(&mut self.ends, wait);
+            let mut read = Fetched::new(&mut self.ends, self.is_read_committed);
             dissect::<dyn Visitor>(layout, frame, &mut read);
+            self.is_caught_up = read.bytes == 0;
             // A consumer that starts with more than a response can hold didn't wait, unless for a large transaction.
-            let starts_behind = is_first && read.leaves_backlog && !wait.is_read_committed;
+            let starts_behind = is_first && read.leaves_backlog && !self.is_read_committed;
             if (if starts_behind { read.bytes } else { read.known_bytes }) >= wait.min_bytes.into() {
                 return 0;
             }
@@ -145,8 +151,8 @@ struct Fetched<'b> {
 }
 
 impl<'b> Fetched<'b> {
-    fn new(ends: &'b mut Vec<(u64, i64)>, wait: Wait) -> Self {
-        let end_field = if wait.is_read_committed { "LastStableOffset" } else { "HighWatermark" };
+    fn new(ends: &'b mut Vec<(u64, i64)>, is_read_committed: bool) -> Self {
+        let end_field = if is_read_committed { "LastStableOffset" } else { "HighWatermark" };
         Self { ends, end_field, topic: 0, partition: 0, end: -1, bytes: 0, known_bytes: 0, leaves_backlog: false }
     }
 

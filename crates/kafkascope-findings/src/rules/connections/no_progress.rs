@@ -40,7 +40,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             continue;
         }
         let is_refused = activity.calls.iter().any(|calls| calls.failures * 2 > calls.requests);
-        let is_stuck = answers.is_some() || is_refused || troubled.contains(&instance.host) && !is_polling(lookups);
+        // A producer may have nothing to send.
+        let is_sent_on =
+            answers.is_some() && (activity.calls(ApiKey::FIND_COORDINATOR).is_some() || !is_polling(lookups));
+        let is_stuck = is_sent_on || is_refused || troubled.contains(&instance.host) && !is_polling(lookups);
         if is_stuck || !is_polling(lookups) {
             cases.add(Subject::of(*instance), lookups).severity_if(!is_stuck, Severity::Note);
         }

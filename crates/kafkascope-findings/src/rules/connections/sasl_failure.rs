@@ -9,9 +9,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut failures = Ordered::<_, (Tally, bool)>::default();
     for (connection, login) in cx.survey.refused_logins().filter(|(_, login)| !login.is_needless) {
         let key = (connection.instance(), connection.mechanism, login.code, login.has_repeated_nonce);
-        let (tally, has_recovered) = failures.entry(key).or_default();
+        let (tally, has_recovered) = failures.entry(key).or_insert((Tally::default(), true));
         tally.append(&login.responses);
-        *has_recovered = logins.get(&(key.0, key.1, connection.user)).copied() > tally.last();
+        *has_recovered &= logins.get(&(key.0, key.1, connection.user)).copied() > login.responses.last();
     }
     for ((instance, mechanism, code, has_repeated_nonce), (tally, has_recovered)) in failures {
         let variant = match code {

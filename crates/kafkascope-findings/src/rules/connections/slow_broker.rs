@@ -1,5 +1,6 @@
 //! `slow-broker`: a broker takes long to answer, although the network is fine.
 
+use std::cmp::Reverse;
 use std::net::SocketAddr;
 
 use kafkascope_models::model::{Cluster, Delays, Slow, Spread};
@@ -74,7 +75,9 @@ fn own_delays<'c>(cx: &'c Context<'_>, delays: &[Slow], min: i64) -> Vec<(Slow, 
         let delay = slow.delay - round_trip(slow, connection).unwrap_or(0);
         (delay >= min && !is_due_to_network(delay, connection)).then_some((Slow { delay, ..*slow }, connection))
     });
-    own.collect()
+    let mut own: Vec<_> = own.collect();
+    own.cold_sort_by_key(|(slow, _)| Reverse(slow.delay));
+    own
 }
 
 /// The round trip that a delay still includes, if it is known. Without a handshake, acknowledgments show it.

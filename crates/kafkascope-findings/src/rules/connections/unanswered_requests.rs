@@ -61,6 +61,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
     }
     let min = cx.threshold("count").max(1);
+    let crashed: HashSet<_> = cx.survey.outages.iter().filter(|it| it.is_abrupt()).map(|it| it.broker).collect();
     for (instance, Missing { requests: Requests { tally, apis }, by_reason, longest, closings }) in clients {
         if tally.count >= min || longest >= LONG_WAIT {
             let [_, by_broker, ..] = by_reason;
@@ -71,7 +72,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.with("longest", (longest >= LONG_WAIT).then_some(Duration(longest)));
             // Any restart of a broker cuts off the requests that are under way, and clients send them again.
             let is_repeated = tally.count - by_broker >= min || closings.values().any(|(count, _)| *count >= min);
-            case.severity_if(longest < LONG_WAIT && !is_repeated, Severity::Note);
+            let is_abrupt = closings.keys().any(|broker| crashed.contains(broker));
+            case.severity_if(longest < LONG_WAIT && !is_repeated && !is_abrupt, Severity::Note);
         }
     }
 }

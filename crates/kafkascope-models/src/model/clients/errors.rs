@@ -188,9 +188,15 @@ impl Errors {
         // In a fetch session, only the response may name a partition.
         let places = request.partitions().chain(response.partitions());
         let places = places.map(|(_, (topic, partition))| (Some(topic), Some(partition)));
+        // Coordinators answer for the offsets of a topic whether or not it exists.
+        let proves_topic =
+            matches!(response.key, Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::LIST_OFFSETS));
         for target in names.chain(places).chain([(None, None)]).filter(|target| !failed.contains(target)) {
             let Some(all) = targets.get_mut(&target) else { continue };
-            for open in all.extract_if(.., |open| open.api == response.key || open.is_lookup && target.0.is_some()) {
+            let is_use = |open: &Open| {
+                open.is_lookup && target.0.is_some() && (proves_topic || open.api != Some(ApiKey::METADATA))
+            };
+            for open in all.extract_if(.., |open| open.api == response.key || is_use(open)) {
                 let count = self.counts.at(open.row);
                 count.bursts.current.fail(open.last, response.time.min(open.last.after(MAX_BACKOFF)));
                 (count.open, count.success) = (count.open.saturating_sub(1), Some(response.reference()));

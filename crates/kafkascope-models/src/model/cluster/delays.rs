@@ -32,6 +32,8 @@ pub struct Slow {
     pub is_replicated: bool,
     /// The capture lacks the handshake, so the round trip wasn't subtracted.
     pub includes_round_trip: bool,
+    /// The first response of the pause that has held it up.
+    pub resumed: Time,
 }
 
 const MAX_STALLS: usize = 8;
@@ -65,11 +67,17 @@ impl Delays {
             connection: response.connection,
             is_replicated: !was_silent && request.top().int(Field::Acks) == Some(-1),
             includes_round_trip: answered.round_trip().is_none(),
+            resumed: response.time,
         };
         rank(&mut self.worst, slow, Self::MAX_WORST);
-        if self.stalls.iter().all(|known| known.response.time <= start || known.delay < delay) {
-            self.stalls.retain(|known| known.response.time <= start);
-            rank(&mut self.stalls, slow, MAX_STALLS);
+        // A request that came after a pause had ended was held up by another one.
+        match self.stalls.iter().position(|known| start < known.resumed) {
+            Some(at) if self.stalls.get(at).is_some_and(|known| known.delay < delay) => {
+                let resumed = self.stalls.remove(at).resumed;
+                rank(&mut self.stalls, Slow { resumed, ..slow }, MAX_STALLS);
+            }
+            Some(_) => {}
+            None => rank(&mut self.stalls, slow, MAX_STALLS),
         }
     }
 }

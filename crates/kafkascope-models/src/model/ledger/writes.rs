@@ -90,8 +90,8 @@ pub struct Stream {
     /// When it sent its first batch, and its last one.
     pub began: Option<Time>,
     sent: Option<Time>,
-    /// The latest request with which an acknowledged record was first sent.
-    newest: u64,
+    /// The latest request with which an acknowledged record was first sent, and the offset of that record.
+    newest: (u64, Option<i64>),
     /// The attempts up to this request have been put in doubt.
     doubted: u64,
 }
@@ -101,6 +101,8 @@ pub struct Mishaps {
     /// Requests that were refused or not answered, and the last error.
     pub failures: Tally,
     pub error: Option<i64>,
+    /// The number of the request that got it.
+    pub refused: u64,
     /// Requests with records that were sent before, and the number of these records.
     pub resends: Tally,
     pub resent: u64,
@@ -256,7 +258,9 @@ impl Writes {
             if matches!(fate, Fate::Refused | Fate::Unanswered) {
                 let mishaps = stream.mishaps.get_or_insert_default();
                 mishaps.failures.add(request, row.get(Field::Records));
-                mishaps.error = error.or(mishaps.error);
+                if error.is_some() && request.index > mishaps.refused {
+                    (mishaps.error, mishaps.refused) = (error, request.index);
+                }
                 if error == Some(OUT_OF_ORDER_SEQUENCE_NUMBER) {
                     mishaps.out_of_sequence = mishaps.out_of_sequence.or(attempt.identity);
                 }
@@ -363,7 +367,7 @@ impl Stream {
         }
         self.fates.change(Some(Fate::Unknown), attempt.fate, attempt.records.into());
         if attempt.fate == Fate::Acknowledged {
-            self.newest = self.newest.max(attempt.request);
+            self.newest = self.newest.max((attempt.request, attempt.offset));
         }
         true
     }

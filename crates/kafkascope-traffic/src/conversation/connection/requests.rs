@@ -61,6 +61,8 @@ impl KafkaConnection {
                     && (frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes))
             }
         };
+        self.backlogs.is_read_committed = self.context.is_read_committed;
+        let wait = wait.map(|wait| Wait { is_caught_up: self.backlogs.is_caught_up && wait.min_bytes > 0, ..wait });
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };

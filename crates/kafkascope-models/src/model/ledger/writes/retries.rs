@@ -161,7 +161,7 @@ impl Retries {
         attempt: &Attempt,
         may_be_written: bool,
         (fates, mishaps): (&mut Fates, &mut Mishaps),
-        newest: &mut u64,
+        newest: &mut (u64, Option<i64>),
     ) -> bool {
         let (mut is_new, before) = (true, *newest);
         for (member, position) in attempt.members.iter().zip(0..) {
@@ -182,8 +182,10 @@ impl Retries {
                         && record.broker == attempt.broker
                         && record.offset.zip(offset).is_some_and(|(one, other)| one != other),
                 );
-                mishaps.reordered += u64::from(is_first && is_again && !is_recognized && record.first < before);
-                (record.offset, *newest) = (offset, record.first.max(*newest));
+                // The outcome of an attempt can become known after those of later ones, so offsets decide.
+                let is_overtaken = record.first < before.0 && before.1 < offset;
+                mishaps.reordered += u64::from(is_first && is_again && !is_recognized && is_overtaken);
+                (record.offset, *newest) = (offset, (record.first, offset).max(*newest));
             }
             if record.fate != Fate::Acknowledged
                 && (attempt.fate == Fate::Acknowledged || record.last == attempt.request)
