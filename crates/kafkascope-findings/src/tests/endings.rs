@@ -77,7 +77,7 @@ fn a_missing_topic_that_is_created_at_startup_is_an_event() {
         let response = [name.clone(), ("topics[0].errorCode", int(error))];
         scenario.exchange(Link("admin", 2, 1), ApiKey(19), 4, &[name], &response);
         let kinds = scenario.analyze(|it| {
-            Vec::from_iter(it.models().timeline.events().iter().map(|event| event.kind.event_type().name()))
+            it.models().timeline.events().iter().map(|event| event.kind.event_type().name()).collect::<Vec<_>>()
         });
         assert_eq!(kinds, [if error == 0 { "topic-created" } else { "refused" }]);
         assert_eq!(severities(&scenario.findings(), "unknown-topic").len(), count);

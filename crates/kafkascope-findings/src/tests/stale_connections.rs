@@ -86,7 +86,7 @@ fn an_assignment_that_a_new_coordinator_repeats_prolongs_no_rebalance() {
         scenario.exchange(link, ApiKey::CONSUMER_GROUP_HEARTBEAT, 1, &request, &response);
         scenario.wait(15_000);
     }
-    let durations =
-        scenario.analyze(|it| Vec::from_iter(it.models().groups.rebalances.iter().map(|it| it.duration() / 1_000_000)));
+    let durations = scenario
+        .analyze(|it| it.models().groups.rebalances.iter().map(|it| it.duration() / 1_000_000).collect::<Vec<_>>());
     assert_eq!(durations, [1]);
 }

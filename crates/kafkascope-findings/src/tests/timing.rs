@@ -97,8 +97,9 @@ fn one_pause_of_a_broker_is_no_habit() {
 
 #[test]
 fn only_fresh_timestamps_show_a_queue() {
+    type Stamp = dyn Fn(&mut Scenario, i64, [i64; 2]) -> [i64; 2];
     // Every second, it sends the records of the last 400 ms.
-    let queue = |stamp: &dyn Fn(&mut Scenario, i64, [i64; 2]) -> [i64; 2]| {
+    let queue = |stamp: &Stamp| {
         let mut scenario = Scenario::new();
         scenario.exchange(WRITER, ApiKey::METADATA, 7, &[], &[]);
         scenario.wait(500);

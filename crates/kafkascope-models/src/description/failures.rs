@@ -63,7 +63,9 @@ pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
     for (topic, message) in commands.chain(replicated(models).map(|((topic, _), it)| (topic, it.since))) {
         created.entry(key(topic)).or_default().push(message);
     }
-    created.values_mut().for_each(|messages| messages.cold_sort_by_key(|it| it.message));
+    for messages in created.values_mut() {
+        messages.cold_sort_by_key(|it| it.message);
+    }
     let failure = |((subject, code), errors): (&(Subject, i64), &'m ErrorCount)| {
         let is_missing = *code == UNKNOWN_TOPIC_OR_PARTITION && !errors.apis.iter().any(|api| carries_records(*api));
         let creation = subject.topic.filter(|_| is_missing).and_then(|topic| created.get(&key(topic)));

@@ -131,9 +131,10 @@ pub fn story(
         }
         if let Some(truncation) = account.truncation {
             let summary = format!("offset {} was assigned again", truncation.offsets.start);
-            let event =
-                story.first_of(&truncation.responses, EventType::Truncated, Subject::ALL.place(*place), &summary);
-            event.into_iter().for_each(|event| event.is_notable = true);
+            let subject = Subject::ALL.place(*place);
+            if let Some(event) = story.first_of(&truncation.responses, EventType::Truncated, subject, &summary) {
+                event.is_notable = true;
+            }
         }
     }
     for ((place, follower), it) in models.cluster.followers.divergences.rows() {

@@ -12,6 +12,7 @@ use crate::model::{Path, Tally};
 
 /// Failed attempts of one host between two successful connections to a broker.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Attempts {
     pub path: Path,
     pub connections: Tally,
@@ -113,8 +114,8 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
                 });
                 let (lost, fell_silent) = (lost.map(|(time, _)| time), lost.is_some_and(|(_, is_silent)| is_silent));
                 let last_response = lost.and_then(|lost| {
-                    let last = responses.get(..responses.partition_point(|time| *time <= lost))?.last()?;
-                    (lost.since(*last) <= MAX_HANG).then_some(*last)
+                    let response = responses.get(..responses.partition_point(|time| *time <= lost))?.last()?;
+                    (lost.since(*response) <= MAX_HANG).then_some(*response)
                 });
                 let held_fetch = lost.is_some_and(|lost| {
                     let next = held.get(held.partition_point(|time| lost.since(*time) > Time::SECOND));

@@ -8,9 +8,8 @@ use crate::views::ViewKind;
 fn findings_lead_to_their_evidence() {
     with_ui(&capture("44-java-failover.pcap"), (120, 40), MONOCHROME, |ui| {
         ui.press("4 j");
-        let finding =
-            "result: checkout got no response to 4 requests: the broker closed the connection  #57 #58 #59 #60";
-        assert!(ui.text().contains(finding), "{}", ui.text());
+        let finding = "result: checkout got no response to 4 requests: the broker closed the connection";
+        assert!(ui.text().contains(finding) && ui.text().contains("#57 #58 #59 #60"), "{}", ui.text());
         for number in [57, 58, 59, 60, 57] {
             ui.press("enter");
             assert_eq!(ui.app.list.selected(), Some(number));

@@ -17,7 +17,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         // The broker has no address.
         let (peers, mut tally) =
             (Peers { instance: Instance { id: None, host }, broker: (host, 0).into() }, Tally::default());
-        all.iter().for_each(|it| tally.add_packets(peers, [it.run.first, it.run.last]));
+        for it in &all {
+            tally.add_packets(peers, [it.run.first, it.run.last]);
+        }
         let (count, waited) = (all.iter().map(|it| it.run.count).sum(), all.iter().map(|it| it.run.waited).max());
         let case = cases.add(Subject::ALL.host(host), &tally).count(count).variant_if(!last.is_advertised, "bootstrap");
         case.with("name", name).with("reason", reason).with("is_advertised", last.is_advertised);

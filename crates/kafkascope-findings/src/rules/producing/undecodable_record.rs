@@ -31,7 +31,7 @@ fn describe(cx: &Context<'_>, case: &mut Case, part: &Decoded, bad: &BadRecords)
     let (others, is_doubtful) =
         (part.counts.decoded + part.counts.with(Defect::Misfit), case.severity < Severity::Error);
     match first.bad.detail.defect() {
-        Defect::Misfit => case.variant_if(is_doubtful, "doubtful-rule").with("is_doubtful", is_doubtful),
+        Defect::Misfit => case.infer("doubtful-rule", !is_doubtful).with("is_doubtful", is_doubtful),
         Defect::UnknownSchema => case.variant("unknown-schema"),
         Defect::Unframed if others == 0 && part.subject == values::Subject::Registered => case.variant("subject"),
         Defect::Unframed => case.variant("no-id").with("others", others),

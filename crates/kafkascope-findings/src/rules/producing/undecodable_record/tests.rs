@@ -343,7 +343,10 @@ fn a_rule_for_json_spares_plain_keys_and_own_limits() {
         assert!(examine(fetched(&records), Some(rule)).0.is_empty(), "{rule}");
     }
     let (findings, _) = examine(fetched(&batch(0, &[GOOD]).encode()), Some("orders=json"));
-    assert!(findings[0].severity == Severity::Warning && findings[0].summary.contains("the rule may be wrong"));
+    assert!(
+        findings[0].severity == Severity::Warning
+            && findings[0].summary.contains("the rule for this topic may be wrong")
+    );
 }
 
 #[test]
