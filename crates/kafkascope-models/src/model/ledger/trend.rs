@@ -41,7 +41,10 @@ impl Trend {
         let ((from, start), (least, _)) = (*lags().next()?, *lags().next_back()?);
         let per_second = i128::from(self.ends.1.saturating_sub(self.ends.0)) * i128::from(Time::SECOND)
             / i128::from(self.messages.duration().max(1));
-        let is_growing = lags().count() >= MIN_SLOTS && lags().is_sorted_by(|one, next| one.0 < next.0);
+        // A slow consumer gets to each partition so rarely that two values are all there is.
+        let is_far_behind = from >= self.ends.1.saturating_sub(self.ends.0).max(1);
+        let is_growing = lags().count() >= if is_far_behind { 2 } else { MIN_SLOTS }
+            && lags().is_sorted_by(|one, next| one.0 < next.0);
         let duration = self.messages.last()?.since(start);
         (is_growing && i128::from(least - from) >= per_second).then_some(Growth { from, to: self.last, duration })
     }
