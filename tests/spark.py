@@ -22,8 +22,8 @@ from pathlib import Path
 from pyarrow.parquet import read_table
 
 # Columns that depend on how a capture is split. `guessed` is true if nothing before a message shows what it is, and
-# names of topics and the handshake of a connection can be in an earlier part.
-DIFFERENT = ["source", "message", "request", "guessed", "topics", "rtt_ms"]
+# names of topics, the handshake of a connection and the backlog of a fetch can be in an earlier part.
+DIFFERENT = ["source", "message", "request", "guessed", "topics", "rtt_ms", "waited_ms", "delay_ms"]
 
 ROOT = Path(__file__).resolve().parent.parent
 SCRIPT = ROOT / "examples/spark/decode.py"
