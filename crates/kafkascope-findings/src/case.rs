@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use kafkascope_base::time::Time;
 use kafkascope_models::model::{Subject, Tally};
 use kafkascope_models::observation::{Client, Symbol};
+use kafkascope_protocol::protocol::Side;
 
 use crate::info::{Inference, Info, Severity};
 
@@ -32,6 +33,10 @@ pub(crate) struct Case {
     latest: Option<Time>,
     /// A cause on the page that doesn't fit this case.
     pub ruled_out: Option<&'static str>,
+    /// Who broke the protocol.
+    pub side: Option<Side>,
+    /// Its cause is a violation of the protocol. Inferences and advice assume that both sides are correct.
+    pub follows_violation: bool,
     pub inference: Option<&'static Inference>,
     pub count: u64,
     pub figures: Vec<(&'static str, Figure)>,
@@ -70,6 +75,8 @@ impl Cases {
             earliest: None,
             latest: None,
             ruled_out: None,
+            side: None,
+            follows_violation: false,
             inference: None,
             count: tally.count,
             figures: Vec::new(),

@@ -9,7 +9,7 @@ use kafkascope_models::observation::{Client, Symbol};
 use kafkascope_protocol::dissect::ClusterKey;
 
 use crate::case::Case;
-use crate::info::{Link, Severity};
+use crate::info::{Area, Link, PossibleCause, Severity};
 
 /// Cause and consequence can be two steps of one attempt, such as a connection and the refusal of its login.
 const ATTEMPT: i64 = Time::SECOND;
@@ -41,9 +41,12 @@ pub(crate) fn link(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>
     let mut index = HashMap::<(&str, Key), Vec<usize>>::default();
     for (position, case) in cases.iter().enumerate().filter(|(_, case)| case.severity > Severity::Note) {
         let all = [Link::HostOrBroker, Link::Topic, Link::Member].into_iter().flat_map(|link| keys(case, link));
-        all.collect::<HashSet<_>>()
-            .into_iter()
-            .for_each(|key| index.entry((case.info.name, key)).or_default().push(position));
+        let family = (case.info.area == Area::Protocol).then(|| case.info.area.name());
+        for key in all.collect::<HashSet<_>>() {
+            for name in family.into_iter().chain([case.info.name]) {
+                index.entry((name, key)).or_default().push(position);
+            }
+        }
     }
     let mut found: Vec<Option<Cause>> = vec![None; cases.len()];
     // A case that is replaced can't be named as a cause.
@@ -51,9 +54,9 @@ pub(crate) fn link(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>
         let earlier = found.clone();
         let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
         for ((case, own), cause) in cases.iter().zip(&clusters).zip(&mut found).filter(|(_, cause)| cause.is_none()) {
-            let possible = case.info.causes.iter().filter(|(name, _)| case.ruled_out != Some(name));
-            let mut possible = possible.filter(|(_, link)| (*link == Link::Member) == replaces);
-            *cause = possible.find_map(|(name, link)| {
+            let mut possible =
+                case.info.causes.iter().filter(|it| case.ruled_out != Some(it.name) && it.replaces == replaces);
+            *cause = possible.find_map(|PossibleCause { name, link, .. }| {
                 let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
                 let candidates = candidates.copied().take(MAX_CAUSES).filter(is_reported);
                 let candidates =

@@ -16,7 +16,7 @@ use crate::case::{Case, Cases};
 use crate::causes::{self, Cause};
 use crate::context::Context;
 use crate::finding::Finding;
-use crate::info::Severity;
+use crate::info::{Area, Severity};
 use crate::prelude::Ordered;
 use crate::rules::{self, RULES, Rule, Unexamined};
 use crate::thresholds::Thresholds;
@@ -52,6 +52,7 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
     let mut cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
     let links = causes::link(&cases, &|case| cx.cluster_of(case));
     demote_harmless(&mut cases, &links);
+    yield_to_violations(&mut cases, &links);
     let connections = cx.kafka_connections(true);
     let reported = select(cx, &cases, &links, &connections);
     let cause_of = |position: usize| links.get(position).copied().flatten().map(|cause| cause.position);
@@ -66,7 +67,7 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         let Some(((first, worst), others)) = family.split_first() else { continue };
         let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
         let mut finding = Finding::new(cx, worst, &others, cause_name(*first));
-        if finding.caused_by.is_none() && finding.severity > Severity::Note {
+        if finding.caused_by.is_none() && finding.severity > Severity::Note && finding.side.is_none() {
             finding.precursors = onset::precursors(&changes, worst, cx);
         }
         findings.insert(*first, finding);
@@ -114,6 +115,16 @@ fn demote_harmless(cases: &mut [Case], links: &[Option<Cause>]) {
     for (_, case) in cases.iter_mut().enumerate().filter(|(position, it)| it.needs_harm && !harmful.contains(position))
     {
         case.severity(Severity::Note).is_prominent = false;
+    }
+}
+
+fn yield_to_violations(cases: &mut [Case], links: &[Option<Cause>]) {
+    let are_violations: Vec<bool> = cases.iter().map(|case| case.info.area == Area::Protocol).collect();
+    let cause = |position: &usize| Some(links.get(*position).copied().flatten()?.position);
+    for (position, case) in cases.iter_mut().enumerate().filter(|(_, case)| case.info.area != Area::Protocol) {
+        if successors(cause(&position), cause).any(|cause| are_violations.get(cause) == Some(&true)) {
+            (case.follows_violation, case.inference) = (true, None);
+        }
     }
 }
 

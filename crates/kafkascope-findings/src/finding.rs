@@ -5,6 +5,7 @@ use indexmap::IndexSet;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_models::model::{Citation, Library, Subject};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 
 use crate::case::{Case, Duration, Figure};
@@ -22,6 +23,8 @@ pub struct Finding {
     /// One sentence with the figures of this case. Escaped.
     pub summary: String,
     pub basis: Basis,
+    /// Who broke the protocol.
+    pub side: Option<Side>,
     /// What to do in this case, as sentences.
     pub advice: Vec<String>,
     /// The advice has Java's names of settings, because the client's library isn't known.
@@ -159,12 +162,18 @@ impl Finding {
             severity: case.severity,
             summary,
             basis: if case.inference.is_some() { Basis::Inferred } else { Basis::Observed },
-            advice: if is_broker && advice.settings().next().is_some() {
+            side: case.side,
+            advice: if case.follows_violation {
+                vec!["See whether this remains once the violation of the protocol is corrected.".to_owned()]
+            } else if is_broker && advice.settings().next().is_some() {
                 advice.for_brokers()
             } else {
                 first_step.into_iter().chain(advice.sentences(library.unwrap_or(Library::Java))).collect()
             },
-            assumes_java: library.is_none() && !is_broker && advice.settings().next().is_some(),
+            assumes_java: library.is_none()
+                && !is_broker
+                && !case.follows_violation
+                && advice.settings().next().is_some(),
             caused_by,
             client: case.subject.client.filter(|_| has_one_name).map(|client| names.client(client)),
             cases: all().map(identity).collect(),

@@ -42,6 +42,7 @@ pub enum Area {
     Connections,
     Network,
     Cluster,
+    Protocol,
 }
 
 impl Area {
@@ -68,6 +69,7 @@ impl Area {
             Self::Connections => "connections",
             Self::Network => "network",
             Self::Cluster => "cluster",
+            Self::Protocol => "protocol",
         }
     }
 }
@@ -80,7 +82,7 @@ pub(crate) enum Link {
     Path,
     HostOrBroker,
     Topic,
-    /// A client in a group. The cause must be an error, and is reported instead of the consequence.
+    /// A client in a group. The cause must be an error.
     Member,
 }
 
@@ -92,7 +94,7 @@ impl Link {
             "client and broker" => Self::Path,
             "host or broker" => Self::HostOrBroker,
             "topic" => Self::Topic,
-            "member; replaces this finding" => Self::Member,
+            "member" => Self::Member,
             _ => return None,
         })
     }
@@ -125,8 +127,17 @@ pub struct Info {
     pub(crate) more_advice: &'static str,
     /// A template for a sentence with figures before the advice, or empty.
     pub(crate) first_step: String,
-    /// The names of its possible causes, the likeliest first.
-    pub(crate) causes: Vec<(&'static str, Link)>,
+    /// The likeliest first.
+    pub(crate) causes: Vec<PossibleCause>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PossibleCause {
+    /// The name of a rule, or `protocol` for all rules of that area.
+    pub name: &'static str,
+    pub link: Link,
+    /// It is reported instead of the consequence.
+    pub replaces: bool,
 }
 
 /// What may explain an observation, but isn't in the packets.

@@ -1,7 +1,7 @@
 //! Reads the Markdown page of a rule. `rules/README.md` describes its sections.
 
 use crate::advice::Advice;
-use crate::info::{Area, Inference, Info, Link, Severity, Threshold};
+use crate::info::{Area, Inference, Info, Link, PossibleCause, Severity, Threshold};
 
 /// What isn't understood is left out, and returned for the tests.
 pub(crate) fn parse(page: &'static str, area: Area) -> (Info, Vec<&'static str>) {
@@ -56,7 +56,12 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
             let (name, default, about) = (cells.next()?, cells.next()?.parse().ok()?, cells.next()?);
             info.thresholds.push(Threshold { name, default, about });
         }
-        "Follows from" => info.causes.push((link_text(cells.next()?)?, Link::from_name(cells.next()?)?)),
+        "Follows from" => {
+            let (name, text) = (link_text(cells.next()?)?, cells.next()?);
+            let link = text.strip_suffix("; replaces this finding");
+            let (link, replaces) = (Link::from_name(link.unwrap_or(text))?, link.is_some());
+            info.causes.push(PossibleCause { name, link, replaces });
+        }
         // Only for readers of the page.
         "Details" => {}
         _ => return None,

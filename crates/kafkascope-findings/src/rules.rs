@@ -7,6 +7,7 @@ mod fetching;
 mod groups;
 mod network;
 mod producing;
+mod protocol;
 
 use std::sync::LazyLock;
 
@@ -38,6 +39,7 @@ macro_rules! sources {
 
 /// Each rule with its page. Of findings with the same severity, those of earlier rules are shown first.
 pub(crate) const SOURCES: &[(Area, &str, Find)] = sources! {
+    Protocol in protocol: malformed_request, malformed_response, corrupt_batch;
     Producing in producing: lost_records;
     Cluster in cluster: failing_broker, wrong_voter, shared_address, split_cluster, absent_broker, no_quorum,
         slow_replication, stuck_follower;
@@ -47,8 +49,8 @@ pub(crate) const SOURCES: &[(Area, &str, Find)] = sources! {
         sasl_failure, not_kafka, sasl_mismatch, advertised_address, broker_outage,
         unreachable_broker, slow_broker, no_progress, unanswered_requests, throttling, connection_storm, metadata_storm,
         short_sasl_session, idle_disconnect, removed_versions, mixed_brokers;
-    Errors in errors: corrupt_batch, message_too_large, authorization_failed, rejected_request, offset_out_of_range,
-        unknown_topic, repeated_errors, malformed_request, malformed_response;
+    Errors in errors: message_too_large, authorization_failed, rejected_request, offset_out_of_range,
+        unknown_topic, repeated_errors;
     Groups in groups: poll_timeout, fenced_member, heartbeat_gap, commit_rejected, slow_rebalance, rebalance_loop,
         cooperative_churn, foreign_assignment, stuck_consumer, growing_lag, idle_consumers, skipped_records,
         short_commits,

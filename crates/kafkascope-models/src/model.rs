@@ -24,6 +24,7 @@ mod subject;
 mod tally;
 mod timeline;
 mod values;
+mod violations;
 
 use std::sync::Arc;
 
@@ -55,6 +56,7 @@ pub use self::subject::{Path, Subject, before_numbers, without_number};
 pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
 pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};
+pub use self::violations::{Detail, Rule, Sender, Violation, Violations};
 use crate::bounded::{Names, SmallTable};
 use crate::exchange::{Exchange, Exchanges, Half, Link};
 use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
@@ -79,6 +81,7 @@ pub struct Models {
     pub ledger: Ledger,
     pub keys: Keys,
     pub values: Values,
+    pub violations: Violations,
     pub timeline: Timeline,
     pub coverage: Coverage,
 }
@@ -132,6 +135,7 @@ impl Models {
             self.ledger.request(message, needs);
         }
         if needs.findings {
+            self.violations.request(message);
             self.ledger.client_request(message);
             self.producers.transactions.request(message, &self.coverage);
             if message.key == Some(ApiKey::PRODUCE) {
@@ -165,6 +169,7 @@ impl Models {
             self.producers.exchange(exchange);
             self.producers.transactions.exchange(exchange, &self.coverage, &mut self.timeline);
             self.values.exchange(exchange, &self.names);
+            self.violations.exchange(exchange);
         }
         if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
             for ending in endings(exchange) {
@@ -232,6 +237,7 @@ impl Models {
 
     fn connection(&mut self, event: &ConnectionEvent, needs: Needs) {
         self.groups.connection(event);
+        self.violations.connection(event);
         self.ledger.connection(event);
         self.producers.transactions.connection(event);
         if needs.connections {
@@ -249,6 +255,7 @@ impl Models {
                 "groups, members or rebalances",
             ),
             (self.keys.topics.has_overflowed() || self.values.has_overflowed(), "keys and values"),
+            (self.violations.all.has_overflowed(), "violations of the protocol"),
         ];
         let all =
             own.into_iter().chain(self.clients.limits()).chain(self.cluster.limits()).chain(self.producers.limits());

@@ -1,9 +1,6 @@
 //! Rules about errors that brokers return.
 
 pub(super) mod authorization_failed;
-pub(super) mod corrupt_batch;
-pub(super) mod malformed_request;
-pub(super) mod malformed_response;
 pub(super) mod message_too_large;
 pub(super) mod offset_out_of_range;
 pub(super) mod rejected_request;

@@ -6,7 +6,7 @@ use std::fs;
 use kafkascope_testing::{difference_from_file, project_path};
 
 use crate::rules::SOURCES;
-use crate::{Info, infos, page};
+use crate::{Area, Info, infos, page};
 
 const RULES: &str = "crates/kafkascope-findings/src/rules";
 const INTRODUCTION: &str = "# Findings
@@ -19,6 +19,11 @@ that setting in the client's library, and `[KafkaJS]` limits a sentence to some 
 /// Without the extension.
 fn path(info: &Info) -> String {
     format!("{RULES}/{}/{}", info.area.name(), info.name.replace('-', "_"))
+}
+
+fn checks_of_the_protocol() -> String {
+    let files = fs::read_dir(project_path("crates/kafkascope-models/src/model/violations")).into_iter().flatten();
+    files.filter_map(|file| fs::read_to_string(file.ok()?.path()).ok()).collect()
 }
 
 fn is_hedged(template: &str) -> bool {
@@ -45,7 +50,8 @@ fn pages_are_complete() {
             let count = |character| template.matches(character).count();
             assert_eq!([count('['), count('{')], [count(']'), count('}')], "{template}");
         }
-        let source = fs::read_to_string(project_path(&format!("{}.rs", path(&info)))).unwrap();
+        let source = fs::read_to_string(project_path(&format!("{}.rs", path(&info)))).unwrap_or_default();
+        let source = source + &if info.area == Area::Protocol { checks_of_the_protocol() } else { String::new() };
         let variants = info.summaries.iter().map(|it| it.0).chain(info.advice.iter().map(|it| it.0));
         let variants = variants.chain(info.inferences.iter().map(|it| it.name));
         // The others are names of errors.
@@ -59,8 +65,12 @@ fn pages_are_complete() {
 fn causes_exist_and_have_no_cycles() {
     let mut settled = Vec::new();
     for _ in infos() {
+        let is_settled = |name| {
+            let mut named = infos().iter().filter(|it| it.name == name || it.area.name() == name).peekable();
+            named.peek().is_some() && named.all(|it| settled.contains(&it.name))
+        };
         let is_ready =
-            |info: &&&Info| !settled.contains(&info.name) && info.causes.iter().all(|it| settled.contains(&it.0));
+            |info: &&&Info| !settled.contains(&info.name) && info.causes.iter().all(|it| is_settled(it.name));
         settled.push(infos().iter().find(is_ready).unwrap_or_else(|| panic!("only {settled:?} are in order")).name);
     }
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Severity, infos};
 use kafkascope_models::model::{Citation, Library};
+use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 use serde_json::{Value, json};
 
@@ -26,7 +27,7 @@ fn object(finding: &Finding) -> String {
     format!(
         concat!(
             r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
-            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{},"basis":{}{}{}{}}}"#
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{},"basis":{}{}{}{}{}}}"#
         ),
         text(info.name),
         text(finding.severity.name()),
@@ -38,10 +39,15 @@ fn object(finding: &Finding) -> String {
         evidence.join(","),
         Value::from(finding.caused_by),
         text(finding.basis.name()),
+        finding.side.map(|side| format!(r#","side":"{}""#, sender(side))).unwrap_or_default(),
         finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default(),
         if let count @ 2.. = finding.cases.len() { format!(r#","instances":{count}"#) } else { String::new() },
         precursors(finding)
     )
+}
+
+fn sender(side: Side) -> &'static str {
+    if side == Side::Request { "client" } else { "broker" }
 }
 
 fn precursors(finding: &Finding) -> String {

@@ -1,0 +1,215 @@
+//! Violations of the protocol: who broke which rule, at which bytes, and what the other side did next.
+
+use std::net::SocketAddr;
+
+use foldhash::HashMap;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
+
+use super::subject::Subject;
+use super::tally::{CitedField, Tally};
+use crate::bounded::SmallTable;
+use crate::exchange::{Exchange, Outcome};
+use crate::observation::{Fact, Field, Instance, Observation, Place, Symbol};
+
+/// Violations whose outcome is awaited, and topics that one violation is linked by.
+const MAX_AWAITED: usize = 1 << 16;
+const MAX_TOPICS: usize = 16;
+
+/// A rule of the protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Rule {
+    /// The name of the finding, and the variant on its page.
+    pub finding: &'static str,
+    pub variant: &'static str,
+    /// It is harmless if the other side goes on. That isn't so if wrong data can pass unnoticed.
+    pub is_tolerable: bool,
+}
+
+/// Who sent a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Sender {
+    Client(Instance),
+    Broker(SocketAddr),
+}
+
+impl Sender {
+    pub fn of(message: &Observation<'_>) -> Self {
+        if message.is_request() { Self::Client(message.instance()) } else { Self::Broker(message.broker) }
+    }
+
+    pub fn side(self) -> Side {
+        if matches!(self, Self::Client(_)) { Side::Request } else { Side::Response }
+    }
+
+    pub fn subject(self) -> Subject {
+        match self {
+            Self::Client(instance) => Subject::of(instance),
+            Self::Broker(address) => Subject::ALL.broker(address),
+        }
+    }
+}
+
+/// A figure for the summary of a finding.
+#[derive(Debug, Clone)]
+pub enum Detail {
+    Missing,
+    Number(i64),
+    Name(Symbol),
+    Place(Place),
+    ErrorCode(i64),
+    /// Safe to print. Empty for a flag that is set.
+    Text(String),
+}
+
+/// The messages of one API in which one sender broke one rule.
+#[derive(Debug, Default)]
+pub struct Violation {
+    pub messages: Tally,
+    /// The version and the figures of the first message.
+    pub version: i16,
+    pub details: Vec<(&'static str, Detail)>,
+    /// What they affect, for finding their consequences.
+    pub topics: Vec<Symbol>,
+    /// How often the other side went on: a broker answered without an error, or a client sent another request.
+    pub accepted: u64,
+    /// How often a broker answered with an error, and how often the connection was closed instead.
+    pub rejected: u64,
+    pub closed: u64,
+    /// Number of the last message, which can break a rule several times.
+    last: u64,
+}
+
+impl Violation {
+    /// Whether the other side mostly went on, and never refused it. The last response of a client is always followed by a close.
+    pub fn is_accepted(&self) -> bool {
+        self.rejected == 0 && self.accepted > 0 && self.accepted >= self.closed
+    }
+
+    /// Adds a figure, unless an earlier message has given it.
+    pub(super) fn with(&mut self, name: &'static str, detail: impl Into<Detail>) -> &mut Self {
+        if self.messages.count == 1 && self.details.iter().all(|(known, _)| *known != name) {
+            self.details.push((name, detail.into()));
+        }
+        self
+    }
+
+    pub(super) fn affects(&mut self, topic: impl Into<Option<Symbol>>) -> &mut Self {
+        let is_new = |topic: &Symbol| self.topics.len() < MAX_TOPICS && !self.topics.contains(topic);
+        let topic = topic.into().filter(is_new);
+        self.topics.extend(topic);
+        self
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Violations {
+    pub all: SmallTable<(Rule, Sender, Option<ApiKey>), Violation>,
+    /// Rows that wait for a reaction: by the number of a request, and by the connection of a response.
+    requests: HashMap<u64, Vec<u32>>,
+    responses: HashMap<u64, Vec<u32>>,
+}
+
+impl Violations {
+    /// Counts a message that breaks a rule. A request can be added until its exchange is complete.
+    pub(super) fn add<'p>(&mut self, rule: Rule, message: &Observation<'p>, fact: Option<&Fact<'p>>) -> &mut Violation {
+        self.add_with(rule, message, || fact.map(|fact| CitedField::new(message.path(fact), fact.span)))
+    }
+
+    /// Like [`Violations::add`], for bytes that are no [`Fact`].
+    #[cold]
+    pub(super) fn add_with(
+        &mut self,
+        rule: Rule,
+        message: &Observation<'_>,
+        field: impl FnOnce() -> Option<CitedField>,
+    ) -> &mut Violation {
+        let (row, violation) = self.all.row((rule, Sender::of(message), message.key));
+        if std::mem::replace(&mut violation.last, message.index) == message.index {
+            return violation;
+        }
+        if violation.messages.count == 0 {
+            violation.version = message.version;
+        }
+        violation.messages.add_with(message, field);
+        let (awaited, key) = match message.side {
+            Side::Request => (&mut self.requests, message.index),
+            Side::Response => (&mut self.responses, message.connection),
+        };
+        if awaited.len() < MAX_AWAITED {
+            let rows = awaited.entry(key).or_default();
+            rows.extend((!rows.contains(&row)).then_some(row));
+        }
+        violation
+    }
+
+    pub(super) fn request(&mut self, request: &Observation<'_>) {
+        if !self.responses.is_empty() {
+            self.settle(Side::Response, request.connection, |violation| violation.accepted += 1);
+        }
+    }
+
+    /// Is called after all rules have seen the exchange.
+    pub(super) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
+        let Some(request) = exchange.request().filter(|_| !self.requests.is_empty()) else { return };
+        let mut errors = exchange.response().into_iter().flat_map(|response| response.rows_with(Field::Error));
+        let is_rejected = errors.any(|(_, error)| !matches!(error.int(), MEMBER_ID_REQUIRED | REBALANCE_IN_PROGRESS));
+        self.settle(Side::Request, request.index, |violation| match exchange.outcome {
+            Outcome::Answered if is_rejected => violation.rejected += 1,
+            Outcome::Answered => violation.accepted += 1,
+            Outcome::Unanswered(Unanswered::Closed, _) => violation.closed += 1,
+            _ => {}
+        });
+    }
+
+    pub(super) fn connection(&mut self, event: &ConnectionEvent) {
+        if let (Some(connection), ConnectionEventKind::Closed { by, .. }) = (event.connection, event.kind) {
+            let is_by_client = by == Some(Side::Request);
+            self.settle(Side::Response, connection.0, |violation| violation.closed += u64::from(is_by_client));
+        }
+    }
+
+    fn settle(&mut self, side: Side, key: u64, count: impl Fn(&mut Violation)) {
+        let awaited = if side == Side::Request { &mut self.requests } else { &mut self.responses };
+        for row in awaited.remove(&key).unwrap_or_default() {
+            count(self.all.at(row));
+        }
+    }
+}
+
+impl From<i64> for Detail {
+    fn from(number: i64) -> Self {
+        Self::Number(number)
+    }
+}
+
+impl From<bool> for Detail {
+    fn from(flag: bool) -> Self {
+        flag.then(String::new).into()
+    }
+}
+
+impl From<Symbol> for Detail {
+    fn from(name: Symbol) -> Self {
+        Self::Name(name)
+    }
+}
+
+impl From<Place> for Detail {
+    fn from(place: Place) -> Self {
+        Self::Place(place)
+    }
+}
+
+impl From<String> for Detail {
+    fn from(text: String) -> Self {
+        Self::Text(text)
+    }
+}
+
+impl<T: Into<Self>> From<Option<T>> for Detail {
+    fn from(detail: Option<T>) -> Self {
+        detail.map_or(Self::Missing, Into::into)
+    }
+}
