@@ -43,7 +43,7 @@ pub mod capture {
 pub mod dissect {
     pub use kafkascope_base::text::{display_bytes, display_text, is_unsafe};
     pub use kafkascope_protocol::dissect::{
-        BatchInfo, Children, ClientId, Codec, Contradiction, Corruption, DecodeBudget, DecodeContext, DecodeOptions,
+        BatchInfo, Carrier, Children, ClientId, Codec, Contradiction, DecodeBudget, DecodeContext, DecodeOptions,
         DecodeOutcome, Decoded, DecodedValue, DecoderError, Decoders, Evidence, Fault, FaultKind, FaultSummary, Format,
         InflateError, Inflated, Interest, LayoutMatch, LookAhead, MAX_TOPICS, Marks, Member, MessageLayout, Nesting,
         Node, NodeKind, NullVisitor, Part, PayloadVersion, PlainRecord, Reading, RecordsOverview, RequestHead,
@@ -51,7 +51,7 @@ pub mod dissect {
         VALUES_PER_BYTE, Value, ValueFault, ValueProblem, Visitor, WireType, Withheld, check_frame, dissect,
         dissect_payload, dissect_records, dissect_value, fit_request, fit_response, inflate, is_client_id,
         is_convincing, jwt_json, leading_ints, newest_matching_plan, payload_plan, payload_version, producer_ids,
-        sasl_name, short_name, topic_name, uuid_of, uuid_text, value_of,
+        sasl_name, short_name, topic_name, uuid_of, uuid_text, validate, value_of,
     };
 }
 

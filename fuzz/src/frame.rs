@@ -1,5 +1,6 @@
 //! Decodes the input as a request, response or payload. The first bytes select API and version.
 
+use kafkascope::dissect::{BatchInfo, Carrier, validate};
 use kafkascope::dissect::{
     DecodeContext, DecodeOptions, DecodeOutcome, MessageLayout, NodeKind, NullVisitor, Part, Tree, Visitor, dissect,
 };
@@ -25,6 +26,7 @@ pub(super) enum Way<'p> {
 pub fn run(data: &[u8]) {
     let Some((&[message, version, flags, choice], bytes)) = data.split_first_chunk() else { return };
     let catalog = super::catalog();
+    check_batches(bytes, version.into());
     if flags & 4 != 0 {
         let names: Vec<_> = catalog.names().collect();
         let index = usize::from(message) + usize::from(flags >> 7) * 256;
@@ -53,6 +55,21 @@ pub fn run(data: &[u8]) {
         fit.layout.context = known(choice);
     }
     check(catalog, &Way::Message(fit.layout), bytes);
+}
+
+/// Checks that flaws cite bytes of the input. Random bytes never have the right checksum, so they also get one.
+fn check_batches(bytes: &[u8], version: i16) {
+    let mut sealed = bytes.to_vec();
+    if let Some(length) = sealed.get_mut(8..12) {
+        length.copy_from_slice(&(bytes.len() as u32 - 12).to_be_bytes());
+    }
+    sealed.get_mut(16).into_iter().for_each(|magic| *magic %= 3);
+    BatchInfo::repair_checksum(&mut sealed);
+    for carrier in [Carrier::Produce { version, is_transactional: false }, Carrier::Fetch(version)] {
+        for flaw in [bytes, &sealed].into_iter().flat_map(|records| validate(records, carrier, usize::MAX).flaws) {
+            assert!(bytes.get(flaw.bytes.clone()).is_some(), "{flaw:?}");
+        }
+    }
 }
 
 /// Context from earlier messages of the connection.

@@ -1,5 +1,6 @@
 //! Tests of all rules together, and what the tests of single rules share.
 
+mod batches;
 mod cluster;
 mod clusters;
 mod consumers;

@@ -56,7 +56,8 @@ pub use self::subject::{Path, Subject, before_numbers, without_number};
 pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
 pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};
-pub use self::violations::{Detail, Rule, Sender, Violation, Violations};
+use self::violations::Known;
+pub use self::violations::{Appends, Detail, Rule, Sender, Violation, Violations};
 use crate::bounded::{Names, SmallTable};
 use crate::exchange::{Exchange, Exchanges, Half, Link};
 use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
@@ -81,6 +82,7 @@ pub struct Models {
     pub ledger: Ledger,
     pub keys: Keys,
     pub values: Values,
+    pub appends: Appends,
     pub violations: Violations,
     pub timeline: Timeline,
     pub coverage: Coverage,
@@ -124,6 +126,8 @@ impl Models {
                 self.cluster.followers.message(message, &self.coverage);
             }
             self.clients.message(message);
+            let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
+            self.appends.message(message, &known, &self.ledger.writes, &mut self.violations);
         }
         if !message.is_request() {
             return;
@@ -169,6 +173,8 @@ impl Models {
             self.producers.exchange(exchange);
             self.producers.transactions.exchange(exchange, &self.coverage, &mut self.timeline);
             self.values.exchange(exchange, &self.names);
+            let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
+            self.appends.exchange(exchange, &known, &mut self.ledger.writes, &mut self.violations);
             self.violations.exchange(exchange);
         }
         if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
@@ -255,6 +261,7 @@ impl Models {
                 "groups, members or rebalances",
             ),
             (self.keys.topics.has_overflowed() || self.values.has_overflowed(), "keys and values"),
+            (self.appends.has_overflowed(), "producers of partitions"),
             (self.violations.all.has_overflowed(), "violations of the protocol"),
         ];
         let all =

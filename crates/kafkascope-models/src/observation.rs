@@ -11,6 +11,7 @@ mod leaders;
 mod reader;
 mod statements;
 mod symbols;
+mod validated;
 pub mod values;
 
 use std::fmt::Write;
@@ -35,6 +36,7 @@ pub use self::statements::{Listener, NodeState};
 pub(crate) use self::statements::{PartitionChange, Registration, Statement};
 pub use self::symbols::{Client, Instance, Symbol, Symbols};
 pub(crate) use self::symbols::{Tag, shown};
+use self::validated::Validated;
 use self::values::BatchValues;
 
 /// A message, reduced to what models and findings need.
@@ -91,6 +93,8 @@ pub struct Observation<'p> {
     pub batches: Vec<Batch>,
     /// With [`Needs::findings`], the rows and offsets of the records in compacted batches that a consumer gets first.
     survivors: Vec<(u32, i64)>,
+    /// With [`Needs::findings`].
+    validated: Vec<Validated>,
     /// In wire order; only if keys and values are verified.
     values: Vec<BatchValues>,
     /// With [`Needs::findings`], the bytes of a Produce request until the ledger takes them.
@@ -404,6 +408,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.carried)
             + size_of_val(&*self.batches)
             + size_of_val(&*self.survivors)
+            + self.validated.iter().map(Validated::size).sum::<usize>()
             + self.frame.len()
             + 2 * size_of_val(&*self.statements)
             + self.leaders.as_ref().map_or(0, |list| list.size)

@@ -32,6 +32,7 @@ mod token;
 mod topic_schemas;
 mod topics;
 mod tree;
+mod validate;
 mod walk;
 
 pub use context::{DecodeContext, ShortName, short_name};
@@ -52,13 +53,14 @@ pub use primitive::value_of;
 pub(crate) use protobuf::MessageTypes;
 pub use protobuf::WireType;
 pub(crate) use protobuf::raw_fields;
-pub use records::{BatchInfo, Corruption, PlainRecord};
+pub use records::{BatchInfo, PlainRecord};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::garbled::{ClientId, Withheld, is_client_id};
 pub use token::{jwt_json, sasl_name};
 pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
 pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
+pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
 pub use walk::{DecodeOutcome, MessageLayout};
 
 use crate::values::framing::Marker;

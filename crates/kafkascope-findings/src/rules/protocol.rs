@@ -3,4 +3,10 @@
 pub(super) mod corrupt_batch;
 pub(super) mod malformed_request;
 pub(super) mod malformed_response;
-mod violation;
+pub(super) mod violation;
+
+pub(super) use self::violation as broken_transaction;
+pub(super) use self::violation as inconsistent_log;
+pub(super) use self::violation as invalid_batch;
+pub(super) use self::violation as refused_valid_batch;
+pub(super) use self::violation as wrong_sequence;

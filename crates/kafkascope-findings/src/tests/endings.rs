@@ -4,7 +4,7 @@ use kafkascope_models::description::failures;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::*;
 
-use super::{Link, Member, Scenario, int, produce, rejected, text};
+use super::{Link, Member, Scenario, int, produce, produce_with, rejected, text};
 use crate::{Finding, Severity};
 
 const SHOP: Link = Link("shop", 1, 1);
@@ -91,7 +91,7 @@ fn transact(scenario: &mut Scenario, ids: &[&'static str], timeout_ms: i64, seco
     for (link, id) in ids.iter().copied().map(id) {
         let request = [id.clone(), ("transactionTimeoutMs", int(timeout_ms))];
         scenario.exchange(link, ApiKey::INIT_PRODUCER_ID, 2, &request, &[("producerId", int(7))]);
-        scenario.exchange(link, ApiKey::PRODUCE, 9, &[&produce(0)[..], &[id]].concat(), &rejected(0));
+        scenario.exchange(link, ApiKey::PRODUCE, 12, &[&produce_with(0, 0x10)[..], &[id]].concat(), &rejected(0));
     }
     scenario.wait(seconds * 1000);
     for (link, id) in ids.iter().copied().map(id).filter(|_| commits) {

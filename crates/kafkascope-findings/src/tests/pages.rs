@@ -22,7 +22,8 @@ fn path(info: &Info) -> String {
 }
 
 fn checks_of_the_protocol() -> String {
-    let files = fs::read_dir(project_path("crates/kafkascope-models/src/model/violations")).into_iter().flatten();
+    let folders = ["crates/kafkascope-models/src/model/violations", "crates/kafkascope-protocol/src/dissect/validate"];
+    let files = folders.into_iter().flat_map(|folder| fs::read_dir(project_path(folder))).flatten();
     files.filter_map(|file| fs::read_to_string(file.ok()?.path()).ok()).collect()
 }
 

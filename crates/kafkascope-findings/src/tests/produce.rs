@@ -6,8 +6,12 @@ use super::scenario::{Set, int, text};
 
 /// The values of a request with `acks=all` that sends a record with this sequence number to `orders[0]`.
 pub(crate) fn produce(sequence: i32) -> [Set<'static>; 3] {
+    produce_with(sequence, 0)
+}
+
+pub(crate) fn produce_with(sequence: i32, attributes: i16) -> [Set<'static>; 3] {
     let batch = RecordBatch::new(0, 0, vec![Record::default()]);
-    let batch = RecordBatch { producer_id: 7, producer_epoch: 0, base_sequence: sequence, ..batch };
+    let batch = RecordBatch { attributes, producer_id: 7, producer_epoch: 0, base_sequence: sequence, ..batch };
     let records = Datum::Records(Some(batch.encode()));
     [("acks", int(-1)), ("topicData[0].name", text("orders")), ("topicData[0].partitionData[0].records", records)]
 }

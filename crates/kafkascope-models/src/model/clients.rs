@@ -18,7 +18,7 @@ use self::ages::FetchedTimestamps;
 pub use self::ages::{Ages, Implausible, Timestamp};
 pub use self::clock::{Clock, State, Totals};
 pub use self::errors::{ErrorBurst, ErrorCount, Errors};
-pub use self::faults::{Corrupt, Faults, Malformed, Reaction};
+pub use self::faults::{Faults, Malformed, Reaction};
 pub use self::fetching::{AcrossRacks, EmptyPolls, Fetching, LostSessions};
 pub(super) use self::pace::Served;
 pub use self::pace::{Lane, Pace};
@@ -132,7 +132,6 @@ impl Clients {
     }
 
     pub(super) fn message(&mut self, message: &Observation<'_>) {
-        self.faults.message(message);
         if !message.is_request() && !message.is_replication {
             self.fetched.add(message);
         }

@@ -1,5 +1,11 @@
 //! Violations of the protocol: who broke which rule, at which bytes, and what the other side did next.
 
+mod acknowledgments;
+mod appends;
+mod batches;
+mod sequences;
+mod transactional;
+
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
@@ -7,6 +13,8 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
+pub use self::appends::Appends;
+pub(super) use self::appends::Known;
 use super::subject::Subject;
 use super::tally::{CitedField, Tally};
 use crate::bounded::SmallTable;

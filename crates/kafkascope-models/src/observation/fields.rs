@@ -56,12 +56,6 @@ pub enum Field {
     Acks,
     /// Number of records in a partition's batches.
     Records,
-    /// Number of batches with a wrong checksum; not 0.
-    WrongCrcs,
-    /// Number of batches with an unknown codec or a wrong number of records; not 0.
-    InvalidContents,
-    /// The batches end at one with an invalid length or magic byte: 1.
-    InvalidBatch,
     /// Hash of the key of the first record, if it has one and isn't compressed.
     Key,
     /// Percentage of printable characters in a sample of an uncompressed batch.
@@ -218,6 +212,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("InitProducerIdRequest", "transactionTimeoutMs", Field::TransactionTimeout),
     ("InitProducerIdResponse", "producerId", Field::ProducerId),
     ("InitProducerIdResponse", "producerEpoch", Field::ProducerEpoch),
+    ("EndTxnResponse", "producerId", Field::ProducerId),
+    ("EndTxnResponse", "producerEpoch", Field::ProducerEpoch),
     ("AddPartitionsToTxnRequest", "v3AndBelowProducerId", Field::ProducerId),
     ("AddPartitionsToTxnRequest", "v3AndBelowProducerEpoch", Field::ProducerEpoch),
     ("AddPartitionsToTxnRequest", "v3AndBelowTopics.partitions[]", Field::AddedPartition),
@@ -319,7 +315,6 @@ impl Needs {
 
     pub(super) fn has(self, field: Field) -> bool {
         match field {
-            Field::AddedPartition => self.details,
             _ if self.findings => true,
             Field::SoftwareName | Field::SoftwareVersion | Field::Acks => true,
             Field::Host | Field::Port | Field::NodeId => self.connections || self.leaders,
@@ -329,6 +324,7 @@ impl Needs {
             | Field::MaxVersion
             | Field::AssignedTopic
             | Field::AssignedPartition
+            | Field::AddedPartition
             | Field::Sender
             | Field::Controller
             | Field::ControllerEpoch

@@ -135,6 +135,7 @@ impl<'p> ObservationReader<'p> {
             carried,
             batches,
             survivors: Vec::new(),
+            validated: Vec::new(),
             values: Vec::new(),
             frame: Box::default(),
             is_of_metadata_log: false,
@@ -430,17 +431,7 @@ impl<'p> Collector<'_, '_, 'p> {
     fn examine(&mut self, member: Member<'p>, records: &[u8], span: Span, overview: &RecordsOverview) {
         let is_compressed = overview.codecs().any(|codec| codec != Codec::NONE);
         self.add(Field::Records, member, FactValue::Int(overview.records.cast_signed()), span);
-        let found = BatchInfo::verify(records, self.message.side());
-        for (field, count) in [
-            (Field::WrongCrcs, found.wrong_crcs),
-            (Field::InvalidContents, found.invalid_contents),
-            (Field::InvalidBatch, found.has_invalid_header.into()),
-        ] {
-            if count > 0 {
-                self.observation.has_corrupt_batch = true;
-                self.add(field, member, FactValue::Int(count.into()), span);
-            }
-        }
+        self.observation.validate(self.message, self.current, records);
         if self.message.side() == Side::Response {
             return;
         }

@@ -1,7 +1,7 @@
 //! Records fields: record batches (format 2) and message sets (formats 0 and 1).
 
 mod batch;
-mod batch_info;
+pub(super) mod batch_info;
 pub(super) mod framing;
 mod message;
 mod plain;
@@ -16,7 +16,7 @@ use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
 use framing::{LENGTH_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 
-pub use batch_info::{BatchInfo, Corruption};
+pub use batch_info::BatchInfo;
 pub use plain::PlainRecord;
 
 /// How data is compressed.

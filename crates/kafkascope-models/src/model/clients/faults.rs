@@ -9,7 +9,6 @@ use kafkascope_traffic::conversation::Unanswered;
 
 use crate::bounded::SmallTable;
 use crate::exchange::{Exchange, Outcome};
-use crate::model::subject::Subject;
 use crate::model::tally::{CitedField, Tally};
 use crate::observation::{Field, Instance, Observation};
 
@@ -18,8 +17,6 @@ pub struct Faults {
     pub requests: SmallTable<(Instance, Option<ApiKey>), Malformed>,
     /// By broker, with the first fault.
     pub responses: SmallTable<(SocketAddr, Option<ApiKey>), Malformed>,
-    /// By an instance or broker, with the topic.
-    pub batches: SmallTable<Subject, Corrupt>,
 }
 
 #[derive(Debug, Default)]
@@ -41,42 +38,9 @@ pub enum Reaction {
     Closed,
 }
 
-/// Messages with corrupt batches, and the numbers of these batches.
-#[derive(Debug, Default)]
-pub struct Corrupt {
-    pub messages: Tally,
-    pub wrong_crcs: u64,
-    /// With an unknown codec or a wrong number of records.
-    pub invalid_contents: u64,
-    /// With an invalid length or magic byte.
-    pub invalid_headers: u64,
-    /// Number of the last message, which can have several partitions.
-    last: u64,
-}
-
 impl Faults {
     pub(super) fn has_overflowed(&self) -> bool {
-        self.requests.has_overflowed() || self.responses.has_overflowed() || self.batches.has_overflowed()
-    }
-
-    pub(super) fn message(&mut self, message: &Observation<'_>) {
-        if !message.has_corrupt_batch {
-            return;
-        }
-        let sender =
-            if message.is_request() { Subject::of(message.instance()) } else { Subject::ALL.broker(message.broker) };
-        let fields = [Field::WrongCrcs, Field::InvalidContents, Field::InvalidBatch];
-        for (row, fact) in fields.into_iter().flat_map(|field| message.rows_with(field)) {
-            let corrupt = self.batches.row(Subject { topic: row.name(Field::Topic), ..sender }).1;
-            *match fact.field {
-                Field::WrongCrcs => &mut corrupt.wrong_crcs,
-                Field::InvalidContents => &mut corrupt.invalid_contents,
-                _ => &mut corrupt.invalid_headers,
-            } += fact.int().unsigned_abs();
-            if std::mem::replace(&mut corrupt.last, message.index) != message.index {
-                corrupt.messages.add(message, Some(fact));
-            }
-        }
+        self.requests.has_overflowed() || self.responses.has_overflowed()
     }
 
     pub(super) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {

@@ -24,7 +24,8 @@ pub struct Truncation {
     /// The offsets that were removed last, and the brokers before and after.
     pub offsets: Range<i64>,
     pub brokers: [SocketAddr; 2],
-    /// It may be another topic with the same name: one that was created again, or one in another cluster.
+    /// It may be another topic with the same name: one that was created again, or one in another cluster. Or the
+    /// broker assigns offsets wrongly.
     pub is_doubtful: bool,
 }
 

@@ -285,6 +285,18 @@ impl Writes {
         self.frames.settle(request.index);
     }
 
+    /// The bytes of a recent Produce request.
+    pub(in crate::model) fn frame(&self, request: &Observation<'_>) -> Option<&[u8]> {
+        self.frames.get(request.index)
+    }
+
+    /// Offsets that were assigned again prove no loss if the broker assigns them wrongly.
+    pub(in crate::model) fn doubt_truncation(&mut self, place: Place) {
+        if let Some(truncation) = self.logs.find(&place).and_then(|log| log.truncation.as_mut()) {
+            truncation.is_doubtful = true;
+        }
+    }
+
     pub(super) fn log_starts(&mut self, place: Place, offset: i64) {
         if let Some(log) = self.logs.find(&place) {
             log.start = log.start.max(Some(offset));

@@ -284,8 +284,10 @@ impl Transactions {
         coverage: &Coverage,
         timeline: &mut Timeline,
     ) {
-        if let Some((request, response)) =
-            exchange.request().filter(|it| it.has(Field::AddedPartition)).zip(exchange.response())
+        if let Some((request, response)) = exchange
+            .request()
+            .filter(|it| self.journal.is_kept && it.has(Field::AddedPartition))
+            .zip(exchange.response())
         {
             self.journal.add(request, response);
         }

@@ -3,10 +3,8 @@
 use super::Compression;
 use super::framing::{ATTRIBUTES_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 use crate::dissect::Codec;
-use crate::protocol::Side;
 use crate::wire::batch::{
     BatchHeader, LOG_OVERHEAD, MessageHeader, batch_header, length_and_magic, message_header, offset_and_length,
-    record_bytes,
 };
 use crate::wire::{self, Bytes};
 
@@ -25,17 +23,6 @@ pub struct BatchInfo {
     pub base_timestamp: i64,
     /// Latest timestamp of the records, or the time when the broker appended the batch.
     pub max_timestamp: i64,
-}
-
-/// What is wrong with the batches of a records field.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Corruption {
-    /// Number of batches with a wrong checksum.
-    pub wrong_crcs: u32,
-    /// Number of other batches with an unknown codec or a wrong number of records.
-    pub invalid_contents: u32,
-    /// The batches end at one with an invalid length or magic byte.
-    pub has_invalid_header: bool,
 }
 
 impl From<BatchHeader> for BatchInfo {
@@ -98,39 +85,6 @@ impl BatchInfo {
             rest = after;
             Some((Self::peek(batch)?, batch))
         })
-    }
-
-    /// Verifies the batches of a records field without decompressing them. Only responses may end with a partial batch.
-    pub fn verify(mut records: &[u8], side: Side) -> Corruption {
-        let mut found = Corruption::default();
-        loop {
-            match next_batch(records) {
-                NextBatch::Complete { total, .. } => {
-                    let (batch, rest) = records.split_at(total);
-                    match Self::read(batch).filter(|info| info.crc_valid) {
-                        Some(info) => found.invalid_contents += u32::from(!info.has_valid_contents(batch)),
-                        None => found.wrong_crcs += 1,
-                    }
-                    records = rest;
-                }
-                NextBatch::Partial => {
-                    return Corruption { has_invalid_header: side == Side::Request && !records.is_empty(), ..found };
-                }
-                NextBatch::UnknownMagic(_) | NextBatch::InvalidLength { .. } => {
-                    return Corruption { has_invalid_header: true, ..found };
-                }
-            }
-        }
-    }
-
-    /// Whether the codec exists, and the lengths of uncompressed records add up to their number.
-    fn has_valid_contents(self, batch: &[u8]) -> bool {
-        let Ok((records, header)) = batch_header(Bytes::new(batch)) else { return self.codec().is_known() };
-        let Ok(count) = usize::try_from(header.records_count) else { return false };
-        if self.codec() != Codec::NONE {
-            return self.codec().is_known();
-        }
-        (0..count).try_fold(records, |rest, _| Some(record_bytes(rest).ok()?.0)).is_some_and(Bytes::is_empty)
     }
 
     /// Whether the bytes start with a complete batch that has a valid checksum.
@@ -196,7 +150,7 @@ fn checksum_offset(magic: u8) -> usize {
 }
 
 /// Computes the checksum of a batch (CRC-32C, from the attributes on) or legacy message (CRC-32, from the magic on).
-pub(super) fn checksum(bytes: &[u8], magic: u8) -> u32 {
+pub(in crate::dissect) fn checksum(bytes: &[u8], magic: u8) -> u32 {
     if magic >= 2 {
         return crc32c::crc32c(bytes.get(ATTRIBUTES_OFFSET..).unwrap_or_default());
     }

@@ -47,6 +47,10 @@ impl Frames {
         }
     }
 
+    pub(super) fn get(&self, request: u64) -> Option<&[u8]> {
+        self.requests.get(&request).map(|frame| &**frame)
+    }
+
     pub(super) fn has(&self, request: u64) -> bool {
         self.requests.contains_key(&request)
     }

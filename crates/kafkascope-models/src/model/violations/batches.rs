@@ -1,0 +1,122 @@
+//! Batches that break a rule, and valid ones that are called corrupt.
+
+use kafkascope_protocol::dissect::{Flaw, Gravity, Validation, validate};
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::CORRUPT_MESSAGE;
+
+use super::appends::{Append, Known};
+use super::{Rule, Sender, Violations};
+use crate::bounded::{SmallTable, Table};
+use crate::model::subject::Subject;
+use crate::model::tally::{CitedField, Tally};
+use crate::observation::{Field, Instance, Observation, Row, Symbol};
+
+const CALLED_CORRUPT: Rule = Rule { finding: "refused-valid-batch", variant: "", is_tolerable: false };
+
+/// The records of this many batches of a producer for a topic are read, besides those that are refused.
+const FIRST_BATCHES: u8 = 16;
+/// Brokers with this version of Produce refuse records without a key with `INVALID_RECORD` (KIP-467).
+const INVALID_RECORD_SINCE: i64 = 8;
+
+#[derive(Debug, Default)]
+pub struct Batches {
+    /// By an instance or broker, with the topic.
+    pub corrupt: SmallTable<Subject, Corrupt>,
+    /// Number of readable batches whose records were read.
+    read: Table<(Instance, Symbol), u8>,
+}
+
+/// Messages with corrupt batches.
+#[derive(Debug, Default)]
+pub struct Corrupt {
+    pub messages: Tally,
+    pub batches: u64,
+    /// The API and the version of the first message, and what is wrong with its first batch.
+    pub first: Option<(Option<ApiKey>, i16, String)>,
+    /// Number of the last message, which can have several partitions.
+    last: u64,
+}
+
+impl Batches {
+    pub(in crate::model) fn has_overflowed(&self) -> bool {
+        self.corrupt.has_overflowed() || self.read.has_overflowed()
+    }
+
+    pub(in crate::model) fn message(&mut self, message: &Observation<'_>, violations: &mut Violations) {
+        for (row, validated) in message.validated() {
+            for flaw in &validated.found.flaws {
+                self.add(message, (row, validated.start), (flaw, validated.found.corrupt), violations);
+            }
+        }
+    }
+
+    /// Reads the records of a produced batch if there is a reason to.
+    pub(super) fn append(
+        &mut self,
+        append: &Append<'_, '_>,
+        known: &Known<'_>,
+        violations: &mut Violations,
+    ) -> Option<Validation> {
+        let Append { request, row, place, .. } = *append;
+        let read = self.read.entry((request.instance(), place.0));
+        if !append.is_failed && read.as_deref().is_none_or(|read| *read >= FIRST_BATCHES) {
+            return None;
+        }
+        let start = row.batches().first()?.start;
+        // A corrupt one has been explained.
+        let bytes = append.bytes().filter(|_| !request.has_corrupt_batch)?;
+        let found = validate(bytes, request.carrier(), usize::MAX);
+        if let Some(read) = read.filter(|_| found.flaws.iter().all(|flaw| flaw.gravity == Gravity::Tolerable)) {
+            *read = read.saturating_add(1);
+        }
+        let earlier = request.validated();
+        let earlier: Vec<_> = earlier.take(16).flat_map(|(_, it)| &it.found.flaws).map(|flaw| flaw.rule).collect();
+        for flaw in found.flaws.iter().filter(|flaw| !earlier.contains(&flaw.rule)) {
+            self.add(request, (row, start), (flaw, found.corrupt), violations);
+        }
+        if let Some(response) = append.response.filter(|_| append.error == Some(CORRUPT_MESSAGE)) {
+            let newest = known.cluster.servers.get(&request.broker).and_then(|it| it.max_version(ApiKey::PRODUCE));
+            // Older ones also say that of a record without a key in a compacted topic.
+            let may_need_key =
+                found.has_null_key && newest.unwrap_or(0).max(request.version.into()) < INVALID_RECORD_SINCE;
+            let is_valid = found.flaws.is_empty() && earlier.is_empty() && !found.is_limited && request.fault.is_none();
+            if is_valid && !may_need_key && request.version >= 3 {
+                append.blame_broker(violations, CALLED_CORRUPT, response, Field::Error);
+            }
+        }
+        Some(found)
+    }
+
+    /// `start` is the position of the first batch of the row.
+    #[cold]
+    fn add(
+        &mut self,
+        message: &Observation<'_>,
+        (row, start): (Row<'_, '_>, u32),
+        (flaw, corrupt_batches): (&Flaw, u32),
+        violations: &mut Violations,
+    ) {
+        let field = || {
+            let records = row.get(Field::Records)?;
+            let (offset, length) = match flaw.bytes.len() as u32 {
+                0 => (records.span.start, records.span.len),
+                length => (start.saturating_add(flaw.bytes.start as u32), length),
+            };
+            Some(CitedField { path: message.path(records) + &flaw.path, offset, length })
+        };
+        if flaw.gravity == Gravity::Corrupt {
+            let corrupt =
+                self.corrupt.row(Subject { topic: row.name(Field::Topic), ..Sender::of(message).subject() }).1;
+            corrupt.batches += u64::from(corrupt_batches);
+            corrupt.first.get_or_insert_with(|| (message.key, message.version, flaw.text.clone()));
+            if std::mem::replace(&mut corrupt.last, message.index) != message.index {
+                corrupt.messages.add_with(message, field);
+            }
+        } else if let Some(place) = row.place().filter(|_| message.fault.is_none()) {
+            let is_tolerable = flaw.gravity == Gravity::Tolerable;
+            let rule = Rule { finding: "invalid-batch", variant: flaw.rule, is_tolerable };
+            let violation = violations.add_with(rule, message, field).affects(place.0);
+            violation.with("place", place).with("problem", flaw.text.clone()).with("is_produced", message.is_request());
+        }
+    }
+}

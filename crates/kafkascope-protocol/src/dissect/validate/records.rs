@@ -1,0 +1,156 @@
+//! The rules for the records in a batch of format 2. Sources: `DefaultRecordBatch`, `DefaultRecord`,
+//! `ControlRecordType` and `EndTransactionMarker`.
+
+use std::hash::BuildHasher;
+use std::ops::Range;
+
+use foldhash::quality::FixedState;
+
+use super::Gravity::{Corrupt, Invalid, Tolerable};
+use super::dialects::{self, Record, STANDARD, Stop};
+use super::header::{MAX_TIMESTAMP, RECORDS_COUNT};
+use super::{Check, Gravity, RecordDigest, attributes};
+use crate::dissect::{BatchInfo, Codec};
+use crate::wire::Bytes;
+use crate::wire::batch::{BatchHeader, RECORD_BATCH_OVERHEAD, record_bytes};
+
+/// For one records field.
+const MAX_DIGESTS: usize = 64;
+
+/// Whether the lengths of uncompressed records add up to their number.
+pub(super) fn have_count(records: &[u8], count: i32) -> bool {
+    let rest = (0..count).try_fold(Bytes::new(records), |rest, _| Some(record_bytes(rest).ok()?.0));
+    count >= 0 && rest.is_some_and(Bytes::is_empty)
+}
+
+/// The records of a batch.
+struct Contents<'a> {
+    info: BatchInfo,
+    header: &'a BatchHeader,
+    /// As in the batch.
+    data: &'a [u8],
+}
+
+impl Check {
+    #[inline(never)]
+    pub(super) fn contents(&mut self, info: BatchInfo, header: &BatchHeader, data: &[u8]) {
+        let (codec, count, contents) = (info.codec(), header.records_count, Contents { info, header, data });
+        // The cleaner keeps the header of an empty batch, without compressed data.
+        if count == 0 && data.is_empty() {
+            return;
+        }
+        let fits = |records: &[u8]| dialects::fit(records, STANDARD, count);
+        let inflated;
+        let records = if codec == Codec::NONE {
+            data
+        } else {
+            let Some(records) = self.decompress((codec, 2), (data, RECORD_BATCH_OVERHEAD), &fits) else { return };
+            inflated = records;
+            &inflated
+        };
+        match dialects::walk(records, STANDARD, &mut |_| {}) {
+            Ok(found) if found == count => self.records(&contents, records),
+            Ok(found) => {
+                let text = format_args!("RecordsCount is {count}, but the batch has {found}");
+                self.add(Corrupt, "count", RECORDS_COUNT, text);
+            }
+            Err(_) if codec == Codec::NONE && self.other_codec((codec, 2), (data, contents.all()), &fits) => {}
+            Err(stop) => {
+                let Stop { rule, record, field, bytes, text } = dialects::explain(records, count).unwrap_or(stop);
+                self.add_in(&contents, (Corrupt, rule), (record, field, bytes), &text);
+            }
+        }
+    }
+
+    /// Checks records that can be read.
+    fn records(&mut self, contents: &Contents<'_>, records: &[u8]) {
+        let (info, last) = (contents.info, i64::from(contents.header.last_offset_delta));
+        let (mut next, mut latest, mut is_in_order) = (0, i64::MIN, true);
+        let walked = dialects::walk(records, STANDARD, &mut |record| {
+            let (index, delta) = (record.index, record.offset_delta);
+            // Compaction leaves gaps. A LastOffsetDelta that is too low for the count has its own rule.
+            let highest = if self.is_produced() { next } else { last.max(index.into()) };
+            if is_in_order && !(next..=highest).contains(&delta) {
+                is_in_order = false;
+                let right = if highest > next { format!("{next} to {highest}") } else { next.to_string() };
+                let text = format!("OffsetDelta of record {index} is {delta}, but must be {right}");
+                self.add_in(contents, (Invalid, "offset-delta"), record.place(dialects::OFFSET), &text);
+            }
+            next = delta.saturating_add(1);
+            let timestamp = info.base_timestamp.wrapping_add(record.timestamp_delta);
+            latest = latest.max(timestamp);
+            if info.is_control() {
+                return self.marker(contents, record);
+            }
+            self.found.has_null_key |= record.key.is_none();
+            if self.found.records.len() < MAX_DIGESTS {
+                self.found.records.push(RecordDigest {
+                    offset: info.base_offset.saturating_add(delta),
+                    timestamp: Some(timestamp).filter(|_| !info.is_log_append_time()),
+                    parts: [record.key, record.value, Some(record.headers)]
+                        .map(|it| FixedState::default().hash_one(it)),
+                });
+            }
+        });
+        // Producers may leave it to the broker. Compaction may remove the latest record.
+        let stated = info.max_timestamp;
+        let is_wrong = if self.is_produced() { stated != latest && stated != -1 } else { stated < latest };
+        if is_wrong && walked.is_ok_and(|count| count > 0) && !info.is_log_append_time() {
+            let text = format_args!("MaxTimestamp is {stated}, but the latest timestamp of its records is {latest}");
+            self.add(Tolerable, "max-timestamp", MAX_TIMESTAMP, text);
+        }
+    }
+
+    fn marker(&mut self, contents: &Contents<'_>, record: &Record<'_>) {
+        let mut wrong = |field: usize, part: &str, bytes: Option<&[u8]>, needs: &str| {
+            let found = match bytes {
+                None => "is null".to_owned(),
+                Some([0x80..=0xff, _, ..]) => "has a negative version".to_owned(),
+                Some(bytes) => format!("has {} B", bytes.len()),
+            };
+            self.add_in(
+                contents,
+                (Invalid, "marker"),
+                record.place(field),
+                &format!("the {part} {found}, but {needs}"),
+            );
+        };
+        match (record.key, record.value) {
+            // Other types are those of KRaft, or unknown ones, which readers ignore.
+            (Some([..0x80, _, 0, 0 | 1, ..]), Some([..0x80, _, _, _, _, _, ..])) => {
+                if !contents.info.is_transactional() {
+                    let text =
+                        format_args!("Attributes don't mark it as transactional, but it has a transaction marker");
+                    self.add(Invalid, "marker", attributes(2), text);
+                }
+            }
+            (Some([..0x80, _, 0, 0 | 1, ..]), value) => {
+                let needs = "needs 6 B with a version and the coordinator's epoch";
+                wrong(dialects::VALUE, "value of its transaction marker", value, needs);
+            }
+            (Some([..0x80, _, _, _, ..]), _) => {}
+            (key, _) => wrong(dialects::KEY, "key of its control record", key, "needs 4 B with a version and a type"),
+        }
+    }
+
+    /// Adds a flaw in a field of a record, given its position among the uncompressed records.
+    #[cold]
+    fn add_in(
+        &mut self,
+        contents: &Contents<'_>,
+        (gravity, rule): (Gravity, &'static str),
+        (record, field, bytes): (i32, &str, Range<usize>),
+        text: &str,
+    ) {
+        let path = format!("records[{record}].{field}");
+        let own = (&*path, RECORD_BATCH_OVERHEAD + bytes.start..RECORD_BATCH_OVERHEAD + bytes.end);
+        let place = if contents.info.codec() == Codec::NONE { own } else { contents.all() };
+        self.add(gravity, rule, place, format_args!("{text}"));
+    }
+}
+
+impl Contents<'_> {
+    fn all(&self) -> (&'static str, Range<usize>) {
+        ("records", RECORD_BATCH_OVERHEAD..RECORD_BATCH_OVERHEAD + self.data.len())
+    }
+}
