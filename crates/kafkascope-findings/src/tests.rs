@@ -1,5 +1,6 @@
 //! Tests of all rules together, and what the tests of single rules share.
 
+mod answers;
 mod batches;
 mod cluster;
 mod clusters;

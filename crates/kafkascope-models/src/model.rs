@@ -84,6 +84,7 @@ pub struct Models {
     pub values: Values,
     pub appends: Appends,
     pub violations: Violations,
+    answers: violations::Answers,
     pub timeline: Timeline,
     pub coverage: Coverage,
 }
@@ -175,6 +176,7 @@ impl Models {
             self.values.exchange(exchange, &self.names);
             let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
             self.appends.exchange(exchange, &known, &mut self.ledger.writes, &mut self.violations);
+            self.answers.exchange(exchange, (&self.names, &self.ledger), &mut self.violations);
             self.violations.exchange(exchange);
         }
         if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
@@ -262,6 +264,7 @@ impl Models {
             ),
             (self.keys.topics.has_overflowed() || self.values.has_overflowed(), "keys and values"),
             (self.appends.has_overflowed(), "producers of partitions"),
+            (self.answers.fetches.has_overflowed(), "consumers of partitions"),
             (self.violations.all.has_overflowed(), "violations of the protocol"),
         ];
         let all =

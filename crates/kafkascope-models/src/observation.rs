@@ -8,6 +8,7 @@ mod enclosed;
 mod event_type;
 mod fields;
 mod leaders;
+mod outline;
 mod reader;
 mod statements;
 mod symbols;
@@ -30,6 +31,7 @@ pub use self::event_type::EventType;
 pub use self::fields::{Field, Needs};
 use self::leaders::LeaderList;
 pub(crate) use self::leaders::Led;
+pub(crate) use self::outline::Outlined;
 pub use self::reader::ObservationReader;
 use self::statements::Logged;
 pub use self::statements::{Listener, NodeState};
@@ -89,6 +91,8 @@ pub struct Observation<'p> {
     pub carried: Vec<Carried>,
     /// Only with [`Needs::leaders`].
     pub(crate) leaders: Option<Arc<LeaderList>>,
+    /// With [`Needs::findings`], for comparing a response with its request.
+    pub(crate) outline: Option<Box<Outlined<'p>>>,
     /// In wire order. Only with [`Needs::batches`] or [`Needs::findings`].
     pub batches: Vec<Batch>,
     /// With [`Needs::findings`], the rows and offsets of the records in compacted batches that a consumer gets first.
@@ -271,6 +275,11 @@ impl<'p> Observation<'p> {
         facts.map(|fact| (Row { observation: self, row: fact.row }, fact))
     }
 
+    /// All values with their structs, in wire order.
+    pub(crate) fn facts(&self) -> impl Iterator<Item = (Row<'_, 'p>, &Fact<'p>)> {
+        self.facts.iter().map(|fact| (Row { observation: self, row: fact.row }, fact))
+    }
+
     /// The structs of partitions, with their topics and numbers.
     pub fn partitions(&self) -> impl Iterator<Item = (Row<'_, 'p>, Place)> {
         self.rows_with(Field::Partition).filter_map(|(row, _)| Some((row, row.place()?)))
@@ -411,6 +420,7 @@ impl<'p> Observation<'p> {
             + self.validated.iter().map(Validated::size).sum::<usize>()
             + self.frame.len()
             + 2 * size_of_val(&*self.statements)
+            + self.outline.as_ref().map_or(0, |it| it.outline.size())
             + self.leaders.as_ref().map_or(0, |list| list.size)
             + self.values.iter().map(BatchValues::size).sum::<usize>()
     }
@@ -428,7 +438,11 @@ impl Needs {
     }
 }
 
-impl Fact<'_> {
+impl<'p> Fact<'p> {
+    pub(crate) fn schema(&self) -> Option<&'p protocol::Field> {
+        self.schema
+    }
+
     /// Whether an error code is a step of the protocol.
     pub fn is_routine(&self) -> bool {
         self.schema.is_some_and(|field| field.is_routine(self.int()))

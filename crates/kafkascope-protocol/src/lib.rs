@@ -4,6 +4,7 @@
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
+pub mod answer;
 pub mod dissect;
 pub mod encode;
 pub mod explain;

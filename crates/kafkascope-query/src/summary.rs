@@ -140,7 +140,9 @@ impl<'p> Summarizer<'p> {
         if has_token {
             token::write_token(&mut self.text, catalog, &message.layout, message.frame);
         }
-        write_outcome(program, collected, catalog, Some(message.side()), &mut self.errors, &mut self.text);
+        // Results for something else aren't "ok".
+        let side = Some(message.side()).filter(|_| !message.layout.marks.has(Marks::OTHER_SUBJECTS));
+        write_outcome(program, collected, catalog, side, &mut self.errors, &mut self.text);
     }
 }
 
@@ -250,6 +252,9 @@ fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
     }
     if message.request.is_some_and(|request| request.is_out_of_order) {
         note(format_args!("out of order"));
+    }
+    if message.layout.marks.has(Marks::OTHER_SUBJECTS) {
+        note(format_args!("results don't match the request"));
     }
     if message.inferred && is_unmatched && message.key().is_some() {
         note(format_args!("API guessed"));

@@ -10,3 +10,8 @@ pub(super) use self::violation as inconsistent_log;
 pub(super) use self::violation as invalid_batch;
 pub(super) use self::violation as refused_valid_batch;
 pub(super) use self::violation as wrong_sequence;
+pub(super) use self::violation as broken_isolation;
+pub(super) use self::violation as invalid_response_value;
+pub(super) use self::violation as mismatched_response;
+pub(super) use self::violation as oversized_fetch;
+pub(super) use self::violation as wrong_fetch_result;

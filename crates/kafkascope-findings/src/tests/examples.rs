@@ -72,6 +72,7 @@ fn examples(rule: &str) -> [Vec<u8>; 2] {
         ("undecodable-record", _) => ["{", "{}"].map(|value| produced(&[("shop", 0, 0, 1)], value)),
         ("undelivered-records", _) => [1, 0].map(closed_early),
         _ if let [Some(fires), Some(near)] = [true, false].map(|it| super::batches::example(rule, it)) => [fires, near],
+        _ if let Some(examples) = super::answers::examples(rule) => examples,
         _ if let [Some(fires), Some(near)] = [true, false].map(|it| super::cluster::example(rule, it)) => [fires, near],
         _ => [capture(rule), capture(&format!("{rule}.near"))],
     }

@@ -1,8 +1,11 @@
 //! Violations of the protocol: who broke which rule, at which bytes, and what the other side did next.
 
 mod acknowledgments;
+mod answers;
 mod appends;
 mod batches;
+mod fetches;
+mod isolation;
 mod sequences;
 mod transactional;
 
@@ -13,6 +16,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
+pub(super) use self::answers::Answers;
 pub use self::appends::Appends;
 pub(super) use self::appends::Known;
 use super::subject::Subject;

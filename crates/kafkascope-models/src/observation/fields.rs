@@ -81,6 +81,10 @@ pub enum Field {
     MaxBytes,
     PartitionMaxBytes,
     SessionEpoch,
+    /// Of a fetch session; not 0.
+    SessionId,
+    /// The records of a partition are null: -1.
+    NullRecords,
     /// Rack of a client or broker.
     Rack,
     FetchOffset,
@@ -169,6 +173,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("FetchRequest", "minBytes", Field::MinBytes),
     ("FetchRequest", "maxBytes", Field::MaxBytes),
     ("FetchRequest", "sessionEpoch", Field::SessionEpoch),
+    ("FetchRequest", "sessionId", Field::SessionId),
+    ("FetchResponse", "sessionId", Field::SessionId),
     ("FetchRequest", "rackId", Field::Rack),
     ("FetchRequest", "topics.partitions.fetchOffset", Field::FetchOffset),
     ("FetchRequest", "topics.partitions.partitionMaxBytes", Field::PartitionMaxBytes),
@@ -334,6 +340,7 @@ impl Needs {
             | Field::NamedTopic
             | Field::Forgotten
             | Field::Rack
+            | Field::SessionId
             | Field::PartitionMaxBytes => false,
             _ => self.groups || self.partitions,
         }

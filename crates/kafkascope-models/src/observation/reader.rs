@@ -1,6 +1,7 @@
 //! Reads observations from messages.
 
 use foldhash::HashMap;
+use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::{
     BatchInfo, ClusterKey, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value,
     Visitor, dissect, topic_name, uuid_text,
@@ -19,7 +20,7 @@ use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::symbols::{Tag, UNNAMED};
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
-use super::{EventType, METADATA_LOG, compacted, key_hash, statements, values};
+use super::{EventType, METADATA_LOG, compacted, key_hash, outline, statements, values};
 use crate::bounded::Names;
 
 /// Bytes of a batch that are examined for text.
@@ -61,6 +62,7 @@ pub struct ObservationReader<'p> {
     selections: PlanMap<'p, Recipe<'p>>,
     summarizer: Option<Box<Summarizer<'p>>>,
     leaders: LeaderReader,
+    outliner: Outliner<'p>,
     /// The oldest versions in Kafka 4, by API key.
     oldest: Vec<i16>,
     /// How keys and values are decoded, if they are verified.
@@ -79,6 +81,7 @@ impl<'p> ObservationReader<'p> {
             needs,
             selections: PlanMap::default(),
             leaders: LeaderReader::default(),
+            outliner: Outliner::new(catalog),
             oldest,
             verifying: None,
             clusters: Default::default(),
@@ -126,6 +129,7 @@ impl<'p> ObservationReader<'p> {
             is_replication: message.is_replication(),
             has_corrupt_batch: false,
             leaders: None,
+            outline: None,
             fields: 0,
             answers: message.request,
             fault: None,
@@ -164,6 +168,9 @@ impl<'p> ObservationReader<'p> {
                 }
                 if self.needs.leaders {
                     collector.read_statements(*has_statements);
+                }
+                if self.needs.findings {
+                    collector.observation.outline = outline::read(&mut self.outliner, message, &collector.observation);
                 }
                 if let Some(kind) = *command {
                     let summarizer = self.summarizer.get_or_insert_with(|| Box::new(Summarizer::new(self.catalog)));
@@ -470,10 +477,13 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             (Field::Assigned, Value::Bytes(Some(bytes))) => {
                 FactValue::Int(enclosed::assigns_any(self.catalog, bytes).into())
             }
-            (Field::Error | Field::Throttle, Value::Int(0)) => return,
+            (Field::Error | Field::Throttle | Field::SessionId, Value::Int(0)) => return,
             // Looking it up may take a pass over the capture.
             (Field::Topic, Value::Uuid(_)) if !self.needs.has(Field::Topic) => return,
             (Field::Records, Value::Records(Some(records))) => return self.records(member, records, span),
+            (Field::Records, Value::Records(None)) => {
+                return self.add(Field::NullRecords, member, FactValue::Int(-1), span);
+            }
             (_, Value::Int(value)) => FactValue::Int(value),
             (_, Value::Uint(value)) => FactValue::Int(i64::try_from(value).unwrap_or(i64::MAX)),
             (_, Value::Bool(value)) => FactValue::Int(value.into()),

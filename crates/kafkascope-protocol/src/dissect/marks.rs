@@ -3,7 +3,7 @@
 /// A set of facts about a message that don't affect how it is decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Marks {
-    flags: u8,
+    flags: u16,
     /// In microseconds, plus one; 0 if there is none.
     proxy_time: u32,
 }
@@ -27,8 +27,10 @@ impl Marks {
     pub const CUT_BY_END: Self = Self::of(1 << 6);
     /// A proxy's copy of a request that is also in the capture, or the response to that copy.
     pub const FORWARDED: Self = Self::of(1 << 7);
+    /// A response whose results are for other subjects than its request names, see [`answer`](crate::answer).
+    pub const OTHER_SUBJECTS: Self = Self::of(1 << 8);
 
-    const fn of(flags: u8) -> Self {
+    const fn of(flags: u16) -> Self {
         Self { flags, proxy_time: 0 }
     }
 

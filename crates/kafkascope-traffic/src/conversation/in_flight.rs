@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
+use kafkascope_protocol::answer::Digest;
 use kafkascope_protocol::dissect::DecodeContext;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::frame::correlation_id;
@@ -68,6 +69,8 @@ pub(super) struct InFlightRequest {
     pub(super) client_id: StoredId,
     /// Facts from earlier messages that determine how the response is decoded.
     pub(super) known: DecodeContext,
+    /// What the response must have results for.
+    pub(super) subjects: Option<Digest>,
     /// The sink's note for the response.
     pub(super) tag: u64,
     /// How long the broker may wait before it answers.

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use foldhash::{HashSet, HashSetExt};
 use kafkascope_base::time::Time;
+use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
@@ -134,6 +135,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) topic_learner: TopicLearner,
     pub(super) cluster_learner: ClusterLearner,
     pub(super) fetch_sessions: FetchSessions,
+    pub(super) outliner: Outliner<'p>,
     /// Time of the current packet.
     pub(super) now: Time,
     pub(super) order: Order<'p>,
@@ -171,6 +173,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             topic_learner: TopicLearner::default(),
             cluster_learner: ClusterLearner::default(),
             fetch_sessions: FetchSessions::default(),
+            outliner: Outliner::new(catalog),
             now: Time::default(),
             order: Order::default(),
         }

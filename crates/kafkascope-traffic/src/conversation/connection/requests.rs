@@ -1,5 +1,6 @@
 //! Decodes requests, and remembers them for their responses.
 
+use kafkascope_protocol::answer::{Depth, Outline};
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
@@ -78,6 +79,10 @@ impl KafkaConnection {
         }
         self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
         let tag = shared.await_response(self.connection.id, index);
+        let is_compared =
+            !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH) && !frame.resynced && fit.assumed_version.is_none();
+        let outline = is_compared.then(|| shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects)).flatten();
+        let subjects = outline.and_then(Outline::digest);
         let request = InFlightRequest {
             index,
             time: frame.time,
@@ -86,6 +91,7 @@ impl KafkaConnection {
             call: Call::Api { key, version, correlation },
             client_id: stored_id,
             known,
+            subjects,
             tag,
             wait,
             reads_metadata_log,
@@ -147,6 +153,7 @@ impl KafkaConnection {
             call: Call::SaslToken,
             client_id: StoredId::Null,
             known,
+            subjects: None,
             tag: shared.await_response(self.connection.id, index),
             wait: None,
             reads_metadata_log: false,

@@ -3,6 +3,7 @@
 use std::num::{NonZeroI64, NonZeroU64};
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::answer::Depth;
 use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
@@ -146,6 +147,11 @@ impl KafkaConnection {
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
         fit.layout.marks = frame.marks.with(Marks::REPLICATION, request.is_replication);
+        if let Some(subjects) = request.subjects.filter(|_| !frame.resynced) {
+            let outline = shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects);
+            let is_other = outline.is_some_and(|outline| outline.contradicts(subjects));
+            fit.layout.marks = fit.layout.marks.with(Marks::OTHER_SUBJECTS, is_other);
+        }
         fit.layout.flag_possible_secrets(shared.catalog, Some(key));
         self.context.response(request.index, (key, version), &fit.layout, frame.bytes);
         // Unsupported versions of ApiVersions are answered with version 0.

@@ -1,0 +1,415 @@
+//! A response answers its request.
+
+use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use super::scenario::{Link, Scenario, Set, int, text};
+use crate::Finding;
+
+const LINK: Link = Link("shop", 40_000, 1);
+const RULES: [&str; 5] =
+    ["mismatched-response", "invalid-response-value", "oversized-fetch", "wrong-fetch-result", "broken-isolation"];
+const NONE: [&str; 0] = [];
+
+pub(super) fn examples(rule: &str) -> Option<[Vec<u8>; 2]> {
+    let pair = |api, version, request: &[Set<'_>], response: Set<'_>| exchange(api, version, request, &[response]);
+    let scenarios = match rule {
+        "mismatched-response" => [1, 0].map(|it| pair("OffsetCommit", 8, &[], (PARTITION, int(it)))),
+        "invalid-response-value" => [-1, 0].map(|it| pair("InitProducerId", 4, &[], ("producerId", int(it)))),
+        "oversized-fetch" => [100, 1000].map(|it| fetches(&[Fetch::at(0, 10, [data(0), data(5)]).ask(LIMIT, it)])),
+        "wrong-fetch-result" => [5, 4].map(|it| fetches(&[Fetch::at(it, 10, [data(0)])])),
+        "broken-isolation" => [0, 1].map(|it| fetches(&[Fetch::at(0, 6, [transactional(0), marker(5, it)])])),
+        _ => return None,
+    };
+    Some(scenarios.map(|scenario| scenario.capture))
+}
+
+const PARTITION: &str = "topics[0].partitions[0].partitionIndex";
+const LIMIT: &str = "topics[0].partitions[0].partitionMaxBytes";
+
+fn exchange(api: &str, version: i16, request: &[Set<'_>], response: &[Set<'_>]) -> Scenario {
+    let mut scenario = Scenario::new();
+    scenario.exchange(LINK, Catalog::builtin().api_by_name(api).unwrap().key, version, request, response);
+    scenario
+}
+
+fn violations(scenario: Scenario) -> Vec<Finding> {
+    scenario.findings().into_iter().filter(|finding| RULES.contains(&finding.info.name)).collect()
+}
+
+/// Summaries, without the broker.
+fn found(scenario: Scenario) -> Vec<String> {
+    violations(scenario).iter().map(|it| it.summary.split_once("10.0.0.1:9092 ").unwrap().1.to_owned()).collect()
+}
+
+fn pair(api: &str, version: i16, request: &[Set<'_>], response: &[Set<'_>]) -> Vec<String> {
+    found(exchange(api, version, request, response))
+}
+
+fn empty() -> Datum {
+    Datum::Array(Some(Vec::new()))
+}
+
+#[test]
+fn compares_subjects() {
+    let orders = || ("topics[0].name", text("orders"));
+    let second = |partition| ("topics[0].partitions[1].partitionIndex", int(partition));
+    assert_eq!(
+        pair("OffsetCommit", 8, &[orders(), second(1)], &[orders()]),
+        [
+            "left out the result for partition 1 of topic \"orders\" in its OffsetCommit v8 response; a response needs one \
+          for everything that its request names"
+        ]
+    );
+    assert_eq!(
+        pair("OffsetCommit", 8, &[orders()], &[("topics[0].name", text("a\nb"))]),
+        ["answered OffsetCommit v8 for partition 0 of topic \"orders\" with a result for partition 0 of topic \
+          \"a\\nb\", which is not in the request"]
+    );
+    assert_eq!(
+        pair("OffsetCommit", 8, &[orders()], &[orders(), second(1)]),
+        ["answered OffsetCommit v8 with a result for partition 1 of topic \"orders\" that the request doesn't ask for"]
+    );
+    assert_eq!(
+        pair("OffsetCommit", 8, &[orders()], &[orders(), second(0)]),
+        [
+            "answered OffsetCommit v8 with more results for partition 0 of topic \"orders\" than the request has entries \
+          for it"
+        ]
+    );
+    assert_eq!(pair("OffsetCommit", 8, &[orders(), second(0)], &[orders()]), NONE);
+    assert_eq!(pair("OffsetCommit", 8, &[second(1)], &[second(0), (PARTITION, int(1))]), NONE);
+    assert_eq!(pair("OffsetCommit", 8, &[("topics[0].partitions", empty())], &[("topics", empty())]), NONE);
+}
+
+#[test]
+fn names_subjects_of_all_kinds() {
+    for (api, version, request, results, subject) in [
+        ("DeleteGroups", 2, ("groupsNames[0]", text("g")), "results", "group \"g\""),
+        ("FindCoordinator", 4, ("coordinatorKeys[0]", text("g")), "coordinators", "coordinator key \"g\""),
+        ("DescribeConfigs", 4, ("resources[0].resourceName", text("t")), "results", "resource \"t\""),
+        ("CreateAcls", 3, ("creations[1].host", text("*")), "results", "creation 0 and 1 more"),
+        ("LeaveGroup", 4, ("members[0].groupInstanceId", text("i")), "members", "member \"i\""),
+        ("DeleteTopics", 6, ("topics[0].topicId", Datum::Uuid([255; 16])), "responses", "topic _____________________w"),
+    ] {
+        let findings = violations(exchange(api, version, &[request], &[(results, empty())]));
+        assert!(findings[0].summary.contains(&format!("result for {subject} in its {api}")), "{}", findings[0].summary);
+    }
+}
+
+#[test]
+fn allows_the_exceptions_of_subjects() {
+    let broker = [("brokers[0].host", text("b")), ("brokers[0].port", int(9092)), ("topics[0].name", text("orders"))];
+    assert_eq!(pair("Metadata", 4, &[("topics", Datum::Array(None))], &broker), NONE);
+    assert_eq!(pair("Metadata", 0, &[("topics", empty())], &broker), NONE);
+    assert_eq!(pair("Metadata", 1, &[("topics", empty())], &broker).len(), 1);
+    let id = || ("topics[0].topicId", Datum::Uuid([7; 16]));
+    let with_id = [&broker[..], &[id()]].concat();
+    assert_eq!(pair("Metadata", 12, &[id()], &with_id), NONE);
+    assert_eq!(pair("Metadata", 12, &[("topics[0].name", text("orders"))], &with_id), NONE);
+    assert_eq!(pair("Metadata", 12, &[("topics[1].name", text("other")), id()], &with_id), NONE);
+
+    assert_eq!(pair("OffsetFetch", 5, &[], &[("topics", empty()), ("errorCode", int(16))]), NONE);
+    assert_eq!(pair("OffsetFetch", 8, &[], &[("groups[0].topics", empty()), ("groups[0].errorCode", int(16))]), NONE);
+    let all = || ("groups[0].topics", Datum::Array(None));
+    assert_eq!(pair("OffsetFetch", 8, &[all()], &[]), NONE);
+    assert_eq!(pair("OffsetFetch", 8, &[all()], &[("groups", empty())]).len(), 1);
+    assert_eq!(pair("OffsetFetch", 8, &[("groups[1].topics[0].name", text("other"))], &[]), NONE);
+
+    assert_eq!(pair("DescribeTopicPartitions", 0, &[], &[("topics", empty())]), NONE);
+    let last = [("cursor", Datum::Struct(None)), ("nextCursor", Datum::Struct(None)), ("topics", empty())];
+    assert_eq!(pair("DescribeTopicPartitions", 0, &last[..1], &last[1..]).len(), 1);
+    assert_eq!(pair("ListPartitionReassignments", 0, &[], &[("topics", empty())]), NONE);
+    assert_eq!(pair("DescribeConfigs", 4, &[], &[("results[0].configs", empty())]), NONE);
+    assert_eq!(pair("DescribeConfigs", 4, &[], &[("results[0].configs[0].name", text("other"))]).len(), 1);
+    assert_eq!(pair("AlterClientQuotas", 1, &[("entries[1].ops", empty())], &[]), NONE);
+}
+
+#[test]
+fn compares_the_partitions_of_produce_and_fetch() {
+    let request = [("acks", int(1)), ("topicData[0].name", text("orders"))];
+    assert_eq!(
+        pair("Produce", 9, &request, &[("responses[0].name", text("other"))]),
+        ["answered Produce v9 for partition 0 of topic \"orders\" with a result for partition 0 of topic \"other\", \
+          which is not in the request"]
+    );
+    let unanswered = || Fetch::at(0, 0, []).set("responses", empty());
+    assert_eq!(found(fetches(&[unanswered()])).len(), 1);
+    assert_eq!(found(fetches(&[unanswered().set("throttleTimeMs", int(5))])), NONE);
+    assert_eq!(found(fetches(&[unanswered().set("errorCode", int(70))])), NONE);
+    assert_eq!(found(fetches(&[unanswered().ask("sessionEpoch", 3)])), NONE);
+}
+
+#[test]
+fn requires_values_for_success() {
+    assert_eq!(
+        pair("InitProducerId", 4, &[], &[("producerId", int(-1))]),
+        ["answered InitProducerId v4 without an error but with ProducerId -1; success requires at least 0"]
+    );
+    assert_eq!(pair("InitProducerId", 4, &[], &[("producerId", int(-1)), ("errorCode", int(15))]), NONE);
+    assert_eq!(
+        pair("InitProducerId", 4, &[], &[("errorCode", int(-195))]),
+        ["answered InitProducerId v4 with the error code -195; the protocol has none below -1"]
+    );
+    assert_eq!(
+        found(fetches(&[Fetch::at(0, 0, []).with("logStartOffset", int(-1))])),
+        ["answered Fetch v11 without an error but with LogStartOffset -1 for orders[0]; success requires at least 0"]
+    );
+    let failed = Fetch::at(0, -1, []).with("errorCode", int(6)).with("records", Datum::Records(None));
+    assert_eq!(found(fetches(&[failed])), NONE);
+    for (time, count) in [(-1, 1), (-2, 1), (1000, 0)] {
+        let topic = || ("topics[0].name", text("orders"));
+        let request = [topic(), ("topics[0].partitions[0].timestamp", int(time))];
+        let response = [topic(), ("topics[0].partitions[0].offset", int(-1))];
+        assert_eq!(pair("ListOffsets", 5, &request, &response).len(), count);
+    }
+}
+
+#[test]
+fn requires_values_to_be_listed() {
+    let join = |more: &[Set<'_>]| {
+        let response = [&[("memberId", text("m")), ("protocolName", text("range"))], more].concat();
+        pair(
+            "JoinGroup",
+            5,
+            &[("protocols[0].name", text("range"))],
+            &[&response[..], &[("members", empty())]].concat(),
+        )
+    };
+    assert_eq!(join(&[("leader", text("other"))]), NONE);
+    assert_eq!(
+        join(&[("protocolName", text("sticky"))]),
+        ["answered JoinGroup v5 with ProtocolName \"sticky\"; it must be one of Protocols.Name in the request, which \
+          has \"range\""]
+    );
+    assert_eq!(
+        join(&[("leader", text("m"))]),
+        ["answered JoinGroup v5 without an error but with Members of length 0; success requires a value"]
+    );
+    let leader = |id, times| {
+        let (topic, mut scenario) = (("topics[0].name", text("orders")), Scenario::new());
+        let leader = ("topics[0].partitions[0].leaderId", int(id));
+        let response = [topic, leader, ("brokers[0].host", text("b")), ("brokers[0].port", int(9092))];
+        (0..times).for_each(|_| scenario.exchange(LINK, ApiKey::METADATA, 4, &response[..1], &response));
+        found(scenario)
+    };
+    assert_eq!([leader(0, 2).len(), leader(7, 1).len(), leader(-1, 1).len()], [0, 0, 1]);
+    assert_eq!(
+        leader(7, 2),
+        [
+            "answered Metadata v4 with LeaderId 7 for topic \"orders\"; it must be one of Brokers.NodeId in the response, \
+          which has 0"
+        ]
+    );
+}
+
+/// An exchange about `orders[0]` with `read_committed`.
+#[derive(Clone)]
+struct Fetch {
+    request: Vec<Set<'static>>,
+    response: Vec<(String, Datum)>,
+}
+
+impl Fetch {
+    fn at<const N: usize>(offset: i64, end: i64, batches: [RecordBatch; N]) -> Self {
+        Self { request: vec![("topics[0].topic", text("orders"))], response: Vec::new() }
+            .ask("topics[0].partitions[0].fetchOffset", offset)
+            .ask("replicaId", -1)
+            .ask("isolationLevel", 1)
+            .ask("maxBytes", 10_000)
+            .ask(LIMIT, 10_000)
+            .set("responses[0].topic", text("orders"))
+            .with("highWatermark", int(end))
+            .with("lastStableOffset", int(end))
+            .with("preferredReadReplica", int(-1))
+            .with("records", Datum::Records(Some(batches.iter().flat_map(RecordBatch::encode).collect())))
+    }
+
+    fn ask(mut self, path: &'static str, value: i64) -> Self {
+        self.request.push((path, int(value)));
+        self
+    }
+
+    fn set(mut self, path: &str, value: Datum) -> Self {
+        self.response.push((path.to_owned(), value));
+        self
+    }
+
+    fn with(self, field: &str, value: Datum) -> Self {
+        self.set(&format!("responses[0].partitions[0].{field}"), value)
+    }
+
+    fn aborting(self) -> Self {
+        self.with("abortedTransactions[0].producerId", int(9))
+    }
+}
+
+fn fetches(all: &[Fetch]) -> Scenario {
+    fetches_after(Scenario::new(), all)
+}
+
+fn fetches_after(mut scenario: Scenario, all: &[Fetch]) -> Scenario {
+    for fetch in all {
+        let response: Vec<Set<'_>> = fetch.response.iter().map(|(path, value)| (&**path, value.clone())).collect();
+        scenario.exchange(LINK, ApiKey::FETCH, 11, &fetch.request, &response);
+        scenario.wait(500);
+    }
+    scenario
+}
+
+/// Five records in 106 bytes.
+fn data(offset: i64) -> RecordBatch {
+    RecordBatch::new(
+        offset,
+        0,
+        vec![Record { key: Some(b"k".into()), value: Some(b"v".into()), ..Record::default() }; 5],
+    )
+}
+
+fn transactional(offset: i64) -> RecordBatch {
+    RecordBatch { attributes: 0x10, producer_id: 9, producer_epoch: 0, base_sequence: 0, ..data(offset) }
+}
+
+/// 0 aborts, and 1 commits.
+fn marker(offset: i64, kind: u8) -> RecordBatch {
+    let record = Record { key: Some(vec![0, 0, 0, kind]), value: Some(vec![0; 6]), ..Record::default() };
+    RecordBatch { attributes: 0x30, producer_id: 9, producer_epoch: 0, ..RecordBatch::new(offset, 0, vec![record]) }
+}
+
+/// Offsets 0 to 9 are acknowledged.
+fn written(batch: &RecordBatch, milliseconds_ago: u64) -> Scenario {
+    let mut scenario = Scenario::new();
+    for offset in [0, 5] {
+        let records = ("topicData[0].partitionData[0].records", Datum::Records(Some(batch.encode())));
+        let request = [("acks", int(-1)), ("topicData[0].name", text("orders")), records];
+        let base = ("responses[0].partitionResponses[0].baseOffset", int(offset));
+        scenario.exchange(LINK, ApiKey::PRODUCE, 9, &request, &[("responses[0].name", text("orders")), base]);
+    }
+    scenario.wait(milliseconds_ago);
+    scenario
+}
+
+#[test]
+fn checks_the_fields_of_fetches() {
+    assert_eq!(
+        found(fetches(&[Fetch::at(0, 0, []).with("records", Datum::Records(None))])),
+        ["answered Fetch v11 with null Records (length -1) for orders[0]; librdkafka only accepts empty ones"]
+    );
+    assert_eq!(
+        found(fetches(&[Fetch::at(0, 5, [data(0)]).with("preferredReadReplica", int(0))])),
+        ["answered Fetch v11 with both records and PreferredReadReplica 0 for orders[0]; it must be -1 beside records"]
+    );
+    let session = |epoch| Fetch::at(0, 0, []).ask("sessionEpoch", epoch).set("sessionId", int(4));
+    assert_eq!(
+        found(fetches(&[session(-1)])),
+        ["answered Fetch v11 with SessionId 4; it must be 0, because the request has no session"]
+    );
+    assert_eq!(found(fetches(&[session(0), session(1).ask("sessionId", 4)])), NONE);
+}
+
+#[test]
+fn checks_the_limits_of_fetches() {
+    let two = || Fetch::at(0, 10, [data(0), data(5)]);
+    assert_eq!(
+        found(fetches(&[two().ask("maxBytes", 200)])),
+        ["answered Fetch v11 with 212 bytes of records, more than the request's MaxBytes of 200; only a single batch \
+          can exceed it"]
+    );
+    assert_eq!(
+        found(fetches(&[two().ask(LIMIT, 200)])),
+        ["answered Fetch v11 with 212 bytes of records for orders[0], more than the request's PartitionMaxBytes of \
+          200; only a single batch can exceed it"]
+    );
+    assert_eq!(found(fetches(&[two().ask(LIMIT, 212), Fetch::at(0, 10, [data(0)]).ask("maxBytes", 1)])), NONE);
+    assert_eq!(
+        found(fetches(&[two().with("records", Datum::Records(Some(data(0).encode()[..80].to_vec())))])),
+        ["answered Fetch v11 with only the first 80 bytes of a batch of orders[0]; the first batch must be whole"]
+    );
+}
+
+#[test]
+fn finds_skipped_and_withheld_records() {
+    let skips = |scenario| found(fetches_after(scenario, &[Fetch::at(2, 10, [data(5)])]));
+    assert_eq!(
+        skips(written(&data(0), 1000)),
+        ["skipped records of orders[0]: it answered Fetch v11 at offset 2, which it had acknowledged, with batches \
+          from offset 5 on"]
+    );
+    let keyless = RecordBatch::new(0, 0, vec![Record::default(); 5]);
+    let counts = [written(&keyless, 60_000), written(&data(0), 60_000), Scenario::new()].map(|it| skips(it).len());
+    assert_eq!(counts, [1, 0, 0]);
+
+    let waits = |fetch: Fetch, times| found(fetches_after(written(&data(0), 0), &vec![fetch; times]));
+    let nothing = || Fetch::at(7, 10, []);
+    assert_eq!(
+        waits(nothing(), 3),
+        ["kept answering Fetch v11 at offset 7 of orders[0] with no records, although its HighWatermark is 10"]
+    );
+    assert_eq!(waits(nothing(), 2), NONE);
+    assert_eq!(waits(nothing().with("lastStableOffset", int(5)), 3), NONE);
+    assert_eq!(waits(nothing().with("preferredReadReplica", int(2)), 3), NONE);
+    assert_eq!(waits(nothing().set("throttleTimeMs", int(2)), 3), NONE);
+    assert_eq!(found(fetches(&vec![nothing(); 3])), NONE);
+}
+
+#[test]
+fn checks_offsets_against_the_log() {
+    assert_eq!(
+        found(fetches(&[Fetch::at(5, 10, [data(0), data(5)])])),
+        [
+            "answered Fetch v11 at offset 5 of orders[0] beginning with the batch of offsets 0 to 4; the first batch must \
+          reach the offset"
+        ]
+    );
+    assert_eq!(
+        found(fetches(&[Fetch::at(5, 10, [data(0)])])),
+        ["answered Fetch v11 at offset 5 of orders[0] only with earlier batches, from offset 0 on; the first batch \
+          must reach the offset"]
+    );
+    assert_eq!(
+        found(fetches(&[Fetch::at(2, 10, [data(5)]).with("logStartOffset", int(5))])),
+        ["answered Fetch v11 at offset 2 of orders[0] without an error, although its LogStartOffset is 5; that \
+          requires OFFSET_OUT_OF_RANGE"]
+    );
+    let then = |end| found(fetches(&[Fetch::at(0, 4, [data(0)]), Fetch::at(5, end, [])]));
+    assert_eq!(
+        then(4),
+        ["answered Fetch v11 with HighWatermark 4 for orders[0] after it had returned records up to offset 4; the \
+          watermark must be at least 5"]
+    );
+    assert_eq!(then(5), NONE);
+}
+
+#[test]
+fn checks_isolation() {
+    let then = |next| found(fetches(&[Fetch::at(0, 5, [transactional(0)]), next]));
+    let open = "gave a read_committed consumer records of an open transaction in Fetch v11: LastStableOffset of \
+                orders[0] was 5, although producer 9 had no marker for its records from offset 0";
+    assert_eq!(then(Fetch::at(5, 5, [])), [open]);
+    assert_eq!(then(Fetch::at(5, 6, [marker(5, 1)])), [open]);
+    // The watermark was noted before the marker was replicated, or compaction has left a gap.
+    assert_eq!(then(Fetch::at(5, 11, [data(5), marker(10, 1)])), NONE);
+    assert_eq!(then(Fetch::at(5, 11, [data(6)])), NONE);
+    assert_eq!(then(Fetch::at(5, 5, []).ask("isolationLevel", 0)), NONE);
+
+    let unstable = |fetch: Fetch| fetch.with("lastStableOffset", int(0));
+    assert_eq!(
+        found(fetches(&[Fetch::at(0, 5, [data(0)]), Fetch::at(5, 5, [])].map(unstable))),
+        ["gave a read_committed consumer records of orders[0] up to offset 4 in Fetch v11, although LastStableOffset \
+          is still 0; only earlier offsets are allowed"]
+    );
+    let ended = |kind| Fetch::at(0, 12, [transactional(0), marker(5, kind), transactional(6), marker(11, 1)]);
+    assert_eq!(
+        found(fetches(&[ended(0)])),
+        [
+            "gave a read_committed consumer the records of producer 9 from offset 0 of orders[0] in Fetch v11 without an \
+          entry in AbortedTransactions, although the marker at offset 5 aborts them"
+        ]
+    );
+    assert_eq!(
+        found(fetches(&[ended(1).aborting()])),
+        ["told a read_committed consumer in AbortedTransactions of Fetch v11 to drop the records of producer 9 from \
+          offset 0 of orders[0], although the marker at offset 5 commits them"]
+    );
+    assert_eq!(found(fetches(&[ended(0).aborting(), ended(1)])), NONE);
+}

@@ -1,0 +1,247 @@
+//! Whether a response has a result for each subject of its request, and the values that success needs.
+
+use std::net::SocketAddr;
+
+use kafkascope_protocol::answer::{Breach, Difference, Evidence, Requirement, Success, differences};
+use kafkascope_protocol::dissect::uuid_text;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::fetches::Fetches;
+use super::{Rule, Violation, Violations};
+use crate::bounded::Recent;
+use crate::exchange::Exchange;
+use crate::model::ledger::Ledger;
+use crate::model::tally::CitedField;
+use crate::observation::{Fact, Field, Observation, Outlined, Row, Symbol, Symbols};
+
+const MISSING: Rule = Rule { finding: "mismatched-response", variant: "", is_tolerable: false };
+const REPLACED: Rule = Rule { variant: "replaced", ..MISSING };
+const FOREIGN: Rule = Rule { variant: "foreign", is_tolerable: true, ..MISSING };
+const REPEATED: Rule = Rule { variant: "repeated", ..FOREIGN };
+const SENTINEL: Rule = Rule { finding: "invalid-response-value", variant: "", is_tolerable: false };
+const UNLISTED: Rule = Rule { variant: "unlisted", ..SENTINEL };
+const ERROR_CODE: Rule = Rule { variant: "error-code", ..SENTINEL };
+const SESSION: Rule = Rule { variant: "session", ..SENTINEL };
+
+/// The first version of Produce and Fetch that has the ids of topics instead of their names.
+const FIRST_WITH_IDS: i16 = 13;
+
+/// A topic, unless it is empty or the zero id, and a partition.
+type Named = (Option<Symbol>, i64);
+
+#[derive(Debug, Default)]
+pub(in crate::model) struct Answers {
+    pub(in crate::model) fetches: Fetches,
+    /// Values that a broker has once failed to list.
+    unlisted: Recent<(SocketAddr, String), (), 1024>,
+    /// Buffers for the partitions of a request and its response.
+    partitions: [Vec<(Named, u32)>; 2],
+}
+
+impl Answers {
+    pub(in crate::model) fn exchange(
+        &mut self,
+        exchange: &Exchange<Observation<'_>>,
+        (names, ledger): (&Symbols, &Ledger),
+        violations: &mut Violations,
+    ) {
+        let is_whole = |it: &&Observation<'_>| {
+            it.is_decoded && !it.is_incomplete && it.fault.is_none() && !it.is_limited() && !names.has_overflowed
+        };
+        let (Some(request), Some(response)) =
+            (exchange.request().filter(is_whole), exchange.response().filter(is_whole))
+        else {
+            return;
+        };
+        // Newer releases only add positive codes.
+        if let Some((_, error)) = response.rows_with(Field::Error).find(|(_, error)| error.int() < -1) {
+            violations.add(ERROR_CODE, response, Some(error)).with("value", error.int());
+        }
+        match response.key {
+            Some(ApiKey::PRODUCE) => {
+                self.partitions(request, response, names, violations);
+                let has_records = || request.carried.iter().all(|it| it.all.records > 0);
+                sentinels(response, &[Field::BaseOffset, Field::LogStartOffset], has_records, violations);
+                self.fetches.produce(request, response);
+            }
+            Some(ApiKey::FETCH) if response.top().get(Field::Error).is_none() => {
+                if request.top().int(Field::SessionEpoch) <= Some(0) && !response.has(Field::Throttle) {
+                    self.partitions(request, response, names, violations);
+                }
+                // Followers and readers of the metadata log get what consumers don't.
+                if !request.is_replication && !reads_metadata_log(response, names) {
+                    let fields = [Field::HighWatermark, Field::LastStableOffset, Field::LogStartOffset];
+                    sentinels(response, &fields, || true, violations);
+                    session(request, response, violations);
+                    self.fetches.exchange(request, response, ledger, violations);
+                }
+            }
+            Some(ApiKey::LIST_OFFSETS) => {
+                // A lookup by time finds nothing after the last record.
+                let is_end = |time: &Fact<'_>| matches!(time.int(), -2 | -1);
+                let are_ends = || request.rows_with(Field::Timestamp).all(|(_, time)| is_end(time));
+                sentinels(response, &[Field::Offset], are_ends, violations);
+            }
+            _ => {}
+        }
+        let Some(answer) = &response.outline else { return };
+        if let Some(question) = &request.outline {
+            subjects((request, question), (response, answer), violations);
+        }
+        for breach in answer.outline.breaches(request.outline.as_ref().map(|it| &it.outline)) {
+            let is_first = matches!(breach.requirement, Requirement::Among(_))
+                && self.unlisted.insert((response.broker, breach.value.clone()), ()).is_none();
+            if !is_first {
+                add_breach(&breach, response, answer, violations);
+            }
+        }
+    }
+
+    /// Compares the partitions of Produce or Fetch.
+    fn partitions(
+        &mut self,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        names: &Symbols,
+        violations: &mut Violations,
+    ) {
+        for (buffer, message) in self.partitions.iter_mut().zip([request, response]) {
+            buffer.clear();
+            buffer.extend(message.rows_with(Field::Partition).map(|(row, it)| named(row, it)).zip(0..));
+        }
+        let ([asked, answered], mut differs) = (&mut self.partitions, false);
+        differences(asked, answered, |_, _| differs = true);
+        if differs {
+            other_partitions(&self.partitions, [request, response], names, violations);
+        }
+    }
+}
+
+fn named(row: Row<'_, '_>, partition: &Fact<'_>) -> Named {
+    (row.name(Field::Topic), partition.int())
+}
+
+fn reads_metadata_log(response: &Observation<'_>, names: &Symbols) -> bool {
+    let topic = response.rows_with(Field::Topic).next().and_then(|(_, topic)| topic.name());
+    topic.is_some_and(|topic| names.bytes(topic) == crate::observation::METADATA_LOG)
+}
+
+/// The symbol of a topic changes when its name is learned or it is created again, so this compares what was sent.
+#[cold]
+fn other_partitions(
+    partitions: &[Vec<(Named, u32)>; 2],
+    [request, response]: [&Observation<'_>; 2],
+    names: &Symbols,
+    violations: &mut Violations,
+) -> Option<()> {
+    let sent = |((topic, partition), number): &(Named, u32)| {
+        let topic = match *topic {
+            Some(topic) if request.version >= FIRST_WITH_IDS => uuid_text(names.topic_id(topic)?).into_bytes(),
+            topic => topic.map(|topic| names.bytes(topic).to_vec()).unwrap_or_default(),
+        };
+        Some((topic, *partition, *number))
+    };
+    let [asked, answered] = partitions.each_ref().map(|all| all.iter().map(sent).collect::<Option<Vec<_>>>());
+    let (asked, answered) = (asked?, answered?);
+    let [mut asked, mut answered] =
+        [&asked, &answered].map(|all| Vec::from_iter(all.iter().map(|it| ((&it.0, it.1), it.2))));
+    let mut found = Vec::new();
+    differences(&mut asked, &mut answered, |how, number| found.push((how, number)));
+    found.sort_by_key(|(_, number)| *number);
+    let (rule, missing, surplus) = classify(&found)?;
+    let [missing, surplus] = [(request, missing), (response, surplus)]
+        .map(|(message, number)| message.rows_with(Field::Partition).nth(number? as usize));
+    let text = |(row, partition): (Row<'_, '_>, &Fact<'_>)| {
+        let topic = row.name(Field::Topic).map(|topic| names.text(topic)).unwrap_or_default();
+        format!("partition {} of topic \"{topic}\"", partition.int())
+    };
+    // A wrong topic is the mistake, rather than its partitions.
+    let is_asked = |topic: &Fact<'_>| request.rows_with(Field::Topic).any(|(_, it)| it.name() == topic.name());
+    let cited = surplus.map(|(row, partition)| row.get(Field::Topic).filter(|it| !is_asked(it)).unwrap_or(partition));
+    let cited = cited.or_else(|| Some(response.rows_with(Field::Partition).last()?.1));
+    let violation = violations.add(rule, response, cited).with("missing", missing.map(text));
+    count(violation.with("surplus", surplus.map(text)), &found, request);
+    Some(())
+}
+
+fn subjects(
+    (request, question): (&Observation<'_>, &Outlined<'_>),
+    (response, answer): (&Observation<'_>, &Outlined<'_>),
+    violations: &mut Violations,
+) {
+    let (asked, answered) = (&question.outline, &answer.outline);
+    let found = answered.compare(asked);
+    let Some((rule, missing, surplus)) = classify(&found) else { return };
+    let evidence = || surplus.map_or_else(|| answered.cite_absence(missing?, asked), |it| answered.cite(it, asked));
+    let violation = violations.add_with(rule, response, || evidence().map(cited));
+    violation.with("missing", missing.map(|entry| asked.subject(entry, &answer.topics)));
+    count(violation.with("surplus", surplus.map(|entry| answered.subject(entry, &answer.topics))), &found, request);
+}
+
+/// The rule that differences break, with the first missing subject and the first surplus result.
+fn classify(found: &[(Difference, u32)]) -> Option<(Rule, Option<u32>, Option<u32>)> {
+    let first = |wanted| found.iter().find(|(how, _)| *how == wanted).map(|(_, number)| *number);
+    Some(match [Difference::Missing, Difference::Foreign, Difference::Repeated].map(first) {
+        [missing @ Some(_), foreign @ Some(_), _] => (REPLACED, missing, foreign),
+        [missing @ Some(_), ..] => (MISSING, missing, None),
+        [_, foreign @ Some(_), _] => (FOREIGN, None, foreign),
+        [.., repeated] => (REPEATED, None, Some(repeated?)),
+    })
+}
+
+fn count(violation: &mut Violation, found: &[(Difference, u32)], request: &Observation<'_>) {
+    for (name, wanted) in [("more_missing", Difference::Missing), ("more_foreign", Difference::Foreign)] {
+        let more = found.iter().filter(|(how, _)| *how == wanted).skip(1).fold(0, |count: i64, _| count + 1);
+        violation.with(name, Some(more).filter(|more| *more > 0));
+    }
+    for (_, topic) in request.rows_with(Field::Topic) {
+        violation.affects(topic.name());
+    }
+}
+
+fn cited(evidence: Evidence) -> CitedField {
+    CitedField::new(evidence.path, evidence.span)
+}
+
+fn add_breach(breach: &Breach<'_>, response: &Observation<'_>, answer: &Outlined<'_>, violations: &mut Violations) {
+    let other = breach.requirement.other().map(|path| path.split_once('.').unwrap_or_default());
+    let rule = if other.is_some() { UNLISTED } else { SENTINEL };
+    let subject = Some(answer.outline.subject(breach.entry, &answer.topics)).filter(|it| !it.is_empty());
+    violations
+        .add_with(rule, response, || Some(cited(breach.evidence.clone())))
+        .with("field", breach.field.to_owned())
+        .with("value", breach.value.clone())
+        .with("subject", subject)
+        .with("lowest", if let Requirement::Min(lowest) = breach.requirement { Some(lowest) } else { None })
+        .with("other", other.map(|(_, field)| field.to_owned()))
+        .with("is_echo", other.is_some_and(|(message, _)| message.ends_with("Request")))
+        .with("allowed", Some(breach.allowed.join(", ")).filter(|it| !it.is_empty()));
+}
+
+/// Looks for a negative offset in a partition without an error. `applies` is only asked if there is one.
+fn sentinels(
+    response: &Observation<'_>,
+    fields: &[Field],
+    applies: impl FnOnce() -> bool,
+    violations: &mut Violations,
+) {
+    let mut negative = response.facts().filter(|(_, fact)| fact.int() < 0 && fields.contains(&fact.field));
+    let found = negative.find_map(|(row, fact)| {
+        let field = fact.schema().filter(|_| row.get(Field::Error).is_none())?;
+        Success::needs_value(&field.path, response.version).then_some((row.place()?, fact, field))
+    });
+    if let Some((place, fact, field)) = found.filter(|_| applies()) {
+        let violation = violations.add(SENTINEL, response, Some(fact)).affects(place.0).with("subject", place);
+        violation.with("field", field.name.to_string()).with("value", fact.int()).with("lowest", 0);
+    }
+}
+
+/// Only a full fetch that asks for a session gets a new one (KIP-227).
+fn session(request: &Observation<'_>, response: &Observation<'_>, violations: &mut Violations) {
+    let Some(given) = response.top().get(Field::SessionId) else { return };
+    let (epoch, asked) = (request.top().int(Field::SessionEpoch), request.top().int(Field::SessionId));
+    if epoch < Some(0) || epoch > Some(0) && asked != Some(given.int()) {
+        let violation = violations.add(SESSION, response, Some(given)).with("value", given.int());
+        violation.with("asked", asked.filter(|_| epoch > Some(0)));
+    }
+}
