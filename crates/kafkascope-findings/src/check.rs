@@ -40,6 +40,11 @@ pub struct Checked {
 
 /// The analysis must have [`Needs::FINDINGS`](kafkascope_models::observation::Needs::FINDINGS).
 pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
+    check_without(analysis, thresholds, &[])
+}
+
+/// Leaves out the rules with these names.
+pub(crate) fn check_without(analysis: &Analysis<'_>, thresholds: &Thresholds, names: &[&str]) -> Checked {
     let survey = &Survey::new(analysis.models());
     let cx = &Context {
         survey,
@@ -49,7 +54,8 @@ pub fn check(analysis: &Analysis<'_>, thresholds: &Thresholds) -> Checked {
         rule: "",
         thresholds: &|rule, name| thresholds.get(rule, name),
     };
-    let mut cases: Vec<Case> = RULES.iter().flat_map(|rule| apply(rule, cx)).collect();
+    let applied = RULES.iter().filter(|rule| !names.contains(&rule.info.name));
+    let mut cases: Vec<Case> = applied.flat_map(|rule| apply(rule, cx)).collect();
     let links = causes::link(&cases, &|case| cx.cluster_of(case));
     demote_harmless(&mut cases, &links);
     yield_to_violations(&mut cases, &links);

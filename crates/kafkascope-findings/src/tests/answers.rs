@@ -3,11 +3,11 @@
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
-use super::scenario::{Link, Scenario, Set, int, text};
+use super::scenario::{Link, Scenario, Set, check, int, text};
 use crate::Finding;
 
 const LINK: Link = Link("shop", 40_000, 1);
-const RULES: [&str; 5] =
+pub(super) const RULES: [&str; 5] =
     ["mismatched-response", "invalid-response-value", "oversized-fetch", "wrong-fetch-result", "broken-isolation"];
 const NONE: [&str; 0] = [];
 
@@ -34,7 +34,7 @@ fn exchange(api: &str, version: i16, request: &[Set<'_>], response: &[Set<'_>]) 
 }
 
 fn violations(scenario: Scenario) -> Vec<Finding> {
-    scenario.findings().into_iter().filter(|finding| RULES.contains(&finding.info.name)).collect()
+    check(scenario.capture).into_iter().filter(|finding| RULES.contains(&finding.info.name)).collect()
 }
 
 /// Summaries, without the broker.

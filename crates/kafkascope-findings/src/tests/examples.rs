@@ -117,7 +117,13 @@ fn produced(batches: &[(&'static str, u8, i64, usize)], value: &str) -> Vec<u8> 
 fn closed_early(acks: i64) -> Vec<u8> {
     let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
     let records = Datum::Records(Some(RecordBatch::new(0, 0, vec![Record::default()]).encode()));
-    scenario.exchange(link, ApiKey::METADATA, 9, &[], &[]);
+    scenario.exchange(
+        link,
+        ApiKey::METADATA,
+        9,
+        &[],
+        &[("brokers[0].host", text("10.0.0.1")), ("brokers[0].port", int(9092))],
+    );
     scenario.request(
         link,
         ApiKey::PRODUCE,

@@ -5,7 +5,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{NOT_COORDINATOR, UNKNOWN_TOPIC_OR_PARTITION};
 
 use super::scenario::{Link, Scenario, analyze, int, text};
-use crate::{Finding, Thresholds};
+use crate::Finding;
 
 /// Each client, with its host, asks for a missing topic once a second.
 fn asking(clients: &[(&'static str, u8)], times: usize) -> Vec<Finding> {
@@ -111,9 +111,7 @@ fn a_longer_burst_does_not_hide_a_selected_one() {
         scenario.wait(60_000);
     }
     for (filter, count) in [(None, 10), (Some("broker=10.0.0.1:9092"), 8)] {
-        let checked = analyze(scenario.capture.clone(), &Decoders::default(), filter, |it| {
-            crate::check(it, &Thresholds::default())
-        });
+        let checked = analyze(scenario.capture.clone(), &Decoders::default(), filter, super::check_sketch);
         assert_eq!(checked.findings[0].count, count);
     }
 }

@@ -16,7 +16,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
 
-use crate::{Finding, Thresholds, Unexamined};
+use crate::{Checked, Finding, Thresholds, Unexamined};
 
 /// Findings in a capture in `tests/data/findings`.
 pub(crate) fn check_file(name: &str) -> Vec<Finding> {
@@ -35,6 +35,11 @@ pub(crate) fn check_with(capture: Vec<u8>, decoders: &Decoders) -> (Vec<Finding>
         let checked = crate::check(analysis, &Thresholds::default());
         (checked.findings, checked.unexamined)
     })
+}
+
+/// The minimal values of a [`Scenario`] don't answer its requests, so this leaves out the rules about that.
+pub(crate) fn check_sketch(analysis: &Analysis<'_>) -> Checked {
+    crate::check::check_without(analysis, &Thresholds::default(), &super::answers::RULES)
 }
 
 pub(crate) fn analyze<T>(
@@ -193,7 +198,7 @@ impl Scenario {
     }
 
     pub(crate) fn findings(self) -> Vec<Finding> {
-        check(self.capture)
+        self.findings_with(&Decoders::default()).0
     }
 
     pub(crate) fn analyze<T>(&self, read: impl FnOnce(&Analysis<'_>) -> T) -> T {
@@ -202,7 +207,11 @@ impl Scenario {
 
     /// Also examines keys and values.
     pub(crate) fn findings_with(self, decoders: &Decoders) -> (Vec<Finding>, Unexamined) {
-        check_with(self.capture, decoders)
+        analyze(self.capture, decoders, None, |analysis| {
+            assert!(analysis.limits().is_empty());
+            let checked = check_sketch(analysis);
+            (checked.findings, checked.unexamined)
+        })
     }
 
     fn message(&mut self, link: Link, api: ApiKey, side: Side, version: i16, header: &Header, values: &[Set<'_>]) {
