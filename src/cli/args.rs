@@ -558,6 +558,11 @@ pub(crate) struct CheckArgs {
     /// direction, or half of the messages can't be decoded.
     #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity())]
     pub(crate) fail_on: Option<Severity>,
+    /// Report only these findings or families, such as protocol
+    ///
+    /// `--list` prints the names. Notes are shown in full, and --fail-on ignores all other findings.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    pub(crate) only: Vec<String>,
     /// Ignore known findings: FILE has the output of `check --format json`
     #[arg(long, value_name = "FILE")]
     pub(crate) baseline: Option<PathBuf>,

@@ -8,7 +8,7 @@ use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_config::Config;
 use kafkascope_findings::{Severity, Thresholds, infos};
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Verdict};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
 use kafkascope_report::html::Contents;
 
 use super::args::{CheckArgs, Common};
@@ -45,6 +45,7 @@ pub(super) fn run(arguments: &CheckArgs, common: &Common) -> anyhow::Result<End>
         format: arguments.format,
         thresholds,
         baseline: baseline(arguments.baseline.as_deref())?,
+        only: only(&arguments.only)?,
         all: arguments.all,
         is_described: false,
         height: common::terminal_height(common).unwrap_or(HEIGHT),
@@ -81,6 +82,10 @@ pub(super) fn judge(verdict: Option<Verdict>, level: Severity) -> anyhow::Result
 /// The thresholds in the settings file.
 pub(super) fn thresholds(common: &Common) -> anyhow::Result<Thresholds> {
     Ok(Config::load(common.config.as_deref(), |name| std::env::var_os(name))?.thresholds)
+}
+
+pub(super) fn only(names: &[String]) -> anyhow::Result<Only> {
+    Only::new(names).map_err(anyhow::Error::msg)
 }
 
 /// The findings that `--baseline` names.

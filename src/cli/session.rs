@@ -82,6 +82,7 @@ impl<'a> Session<'a> {
         let mut watching = Watching::default();
         if check {
             watching.thresholds = check::thresholds(common)?;
+            watching.only = check::only(&arguments.only)?;
             watching.baseline = check::baseline(arguments.baseline.as_deref())?;
         }
         filter::for_format(common, traits(arguments))?;

@@ -321,3 +321,35 @@ fn undecodable_records_count_once_on_any_number_of_threads() {
         assert_eq!(text.contains("[undecodable-record]"), is_reported, "{text}");
     }
 }
+
+#[test]
+fn only_selects_findings_and_families() {
+    let file = &capture("sasl-failure.pcap");
+    let names = |only| -> Vec<String> {
+        let findings = json(&["check", "--format", "json", "--only", only, file]);
+        findings.iter().map(|finding| finding.at("name").text().unwrap().to_owned()).collect()
+    };
+    assert_eq!(names("protocol,sasl-failure"), ["sasl-failure"]);
+    assert!(names("connections").contains(&"sasl-failure".to_owned()));
+    assert!(names("protocol").is_empty());
+    kafkascope(&["check", "--only", "sasl-failure", "--fail-on", "error", file]).assert().code(1);
+    for format in ["text", "markdown", "junit", "html"] {
+        let text = stdout(&["check", "--only", "protocol", "--fail-on", "note", "--format", format, file]);
+        assert!(text.contains("no findings with") && !text.contains("no problems"), "{text}");
+    }
+    for format in ["sarif", "junit"] {
+        let text = stdout(&["check", "--only", "protocol", "--format", format, file]);
+        assert!(text.contains("response-order") && !text.contains("\"sasl-failure\""), "{text}");
+    }
+    let error = crate::stderr_of_usage_error(&["check", "--only", "protocl", file]);
+    assert!(error.contains("unknown finding or family 'protocl'") && error.contains("protocol"), "{error}");
+}
+
+#[test]
+fn only_shows_notes_and_consequences_in_full() {
+    let file = &capture("fenced-member.pcap");
+    assert!(stdout(&["check", "--only", "classic-protocol", file]).starts_with("note: "));
+    let file = &project_path("tests/data/incidents/plain-to-sasl-kafkajs-client.pcap.gz");
+    let text = stdout(&["check", "--only", "no-progress", file.to_str().unwrap()]);
+    assert!(text.contains("[no-progress]") && !text.contains("as a result of"), "{text}");
+}

@@ -4,6 +4,7 @@ mod baseline;
 mod documents;
 mod html;
 mod live;
+mod only;
 mod text;
 
 use std::cell::{Cell, OnceCell};
@@ -21,6 +22,7 @@ use kafkascope_query::filter::Matcher;
 
 pub use self::baseline::Baseline;
 pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};
+pub use self::only::Only;
 pub use self::text::{explain, list};
 use super::describe;
 use super::format::FormatOptions;
@@ -49,6 +51,7 @@ pub struct CheckOptions {
     pub format: CheckFormat,
     pub thresholds: Thresholds,
     pub baseline: Baseline,
+    pub only: Only,
     /// Write all findings, instead of what fits on a screen.
     pub all: bool,
     /// Text starts with the description, as `describe` prints it.
@@ -80,6 +83,7 @@ struct Results<'c, 'p> {
     findings: Vec<Finding>,
     /// Findings of the baseline, which are left out.
     known: usize,
+    only: &'c Only,
     checked: &'c Checked,
     analysis: &'c Analysis<'p>,
     summary: &'c Summary,
@@ -103,7 +107,9 @@ impl Results<'_, '_> {
             Some("only one direction was captured")
         } else if coverage.asked > 0 && coverage.answered == 0 && !coverage.has_range() {
             Some("no request has a response")
-        } else if self.checked.unexamined.lacks_schemas {
+        } else if self.checked.unexamined.lacks_schemas
+            && self.only.infos().iter().any(|it| it.name == "undecodable-record")
+        {
             Some("the schemas of half of the keys and values or more aren't available")
         } else {
             // A short snap length leaves only the smallest messages.
@@ -116,7 +122,7 @@ impl Results<'_, '_> {
     fn highlights(&self) -> &[String] {
         self.highlights.get_or_init(|| {
             let is_quiet = self.checked.findings.iter().all(|finding| finding.severity == Severity::Note);
-            if is_quiet && self.inconclusive().is_none() {
+            if is_quiet && !self.only.is_given() && self.inconclusive().is_none() {
                 describe::highlights(self.analysis, self.summary)
             } else {
                 Vec::new()
@@ -160,8 +166,8 @@ pub(crate) const ONLY_FORWARDED: &str =
 
 /// What was examined, and what is healthy, as sentences.
 pub fn closing(analysis: &Analysis<'_>, checked: &Checked, summary: &Summary) -> Vec<String> {
-    Results { findings: checked.findings.clone(), known: 0, checked, analysis, summary, highlights: OnceCell::new() }
-        .conclusion()
+    let (findings, only) = (checked.findings.clone(), &Only::default());
+    Results { findings, known: 0, only, checked, analysis, summary, highlights: OnceCell::new() }.conclusion()
 }
 
 /// Reads messages and writes what is wrong with them.
@@ -184,10 +190,11 @@ pub fn write<'p>(
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     let checked = &kafkascope_findings::check(&analysis, &check.thresholds);
     summary.limits.extend(analysis.limits().into_iter().chain(checked.limit));
-    let findings = check.baseline.remove_from(&checked.findings);
-    let known = checked.findings.len() - findings.len();
+    let only = &check.only;
+    let findings = only.select(check.baseline.remove_from(&checked.findings));
+    let known = checked.findings.iter().filter(|finding| only.has(finding.info)).count() - findings.len();
     let results =
-        Results { findings, known, checked, analysis: &analysis, summary: &summary, highlights: OnceCell::new() };
+        Results { findings, known, only, checked, analysis: &analysis, summary: &summary, highlights: OnceCell::new() };
     check.verdict.set(Some(Verdict {
         worst: results.findings.iter().map(|finding| finding.severity).max(),
         inconclusive: results.inconclusive(),

@@ -36,8 +36,14 @@ pub(crate) struct SessionArgs {
     /// Rules look at the last 5 to 10 minutes. A problem that returns is reported again.
     #[arg(long, conflicts_with_all = ["export", "list", "exchanges"],
           default_value_if("keep_on", ArgPredicate::IsPresent, "true"),
+          default_value_if("only", ArgPredicate::IsPresent, "true"),
           default_value_if("baseline", ArgPredicate::IsPresent, "true"))]
     pub(crate) check: bool,
+    /// Report only these findings or families, such as protocol
+    ///
+    /// `check --list` prints the names. Implies --check.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', conflicts_with_all = OTHER_OUTPUTS)]
+    pub(crate) only: Vec<String>,
     /// Ignore known findings: FILE has the output of `check --format json`
     ///
     /// Implies --check.

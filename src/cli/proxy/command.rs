@@ -14,7 +14,7 @@ use kafkascope_protocol::values::Patience;
 use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Verdict};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
 use kafkascope_report::format::FormatOptions;
 use kafkascope_report::html::Contents;
 use kafkascope_traffic::capture::{Captures, Reread};
@@ -122,6 +122,7 @@ fn wait_for_broker(readiness: &mut Readiness, limit: Duration, common: &Common) 
 struct Report {
     thresholds: Thresholds,
     baseline: Baseline,
+    only: Only,
     keys: KeyLog,
 }
 
@@ -142,7 +143,7 @@ impl Report {
         let keys = input::keys(common)?;
         topics::given(common, &keys)?;
         let baseline = check::baseline(arguments.session.baseline.as_deref())?;
-        Ok(Self { thresholds: check::thresholds(common)?, baseline, keys })
+        Ok(Self { thresholds: check::thresholds(common)?, baseline, only: check::only(&arguments.session.only)?, keys })
     }
 
     /// Reads the traffic until its end, and then writes to standard error or `-o`.
@@ -151,7 +152,8 @@ impl Report {
             format: CheckFormat::Text,
             thresholds: self.thresholds,
             baseline: self.baseline,
-            all: false,
+            all: self.only.is_given(),
+            only: self.only,
             is_described: true,
             height: check::HEIGHT,
             source: PathBuf::new(),

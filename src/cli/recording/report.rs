@@ -13,7 +13,7 @@ use kafkascope_findings::Thresholds;
 use kafkascope_io::live::Kept;
 use kafkascope_io::os::files::{Output, Readers, Replace};
 use kafkascope_protocol::dissect::TopicNames;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only};
 use kafkascope_report::format::FormatOptions;
 use kafkascope_report::html::{Contents, Subject};
 use kafkascope_traffic::capture::{Captures, Reread};
@@ -115,6 +115,7 @@ impl<'r> Reporter<'r> {
             format: CheckFormat::Text,
             thresholds: self.thresholds.clone(),
             baseline: Baseline::default(),
+            only: Only::default(),
             all: false,
             is_described: true,
             height: HEIGHT,

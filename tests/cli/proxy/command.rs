@@ -275,3 +275,27 @@ fn refuses_what_it_cannot_do_before_it_starts_the_command() {
         assert!(error.contains(expected) && !error.contains("sesame"), "{error}");
     }
 }
+
+#[test]
+fn is_a_gate_for_the_protocol() {
+    let server = Broker::start(None);
+    let address = format!("127.0.0.1:{}", server.port);
+    // `pass` checks that the bytes arrive as they were sent.
+    let run = |asked: &[u8], answer: &[u8], code| {
+        let mut run = Run::start(Path::new("."), &[&[&address, "--only", "protocol", "--fail-on", "note"], &CLIENT]);
+        answer_probe(&mut server.accept());
+        let (mut client, mut broker) = (run.connect(), server.accept());
+        pass(&mut client, &mut broker, asked);
+        pass(&mut broker, &mut client, answer);
+        drop(client);
+        assert_closed(&mut broker);
+        run.send("0").end(code)
+    };
+    let login = request("SaslAuthenticate", 2, 1, &json!({}));
+    let refusal = |id| response("SaslAuthenticate", 2, id, &json!({ "errorCode": 58 }));
+    assert!(run(&login, &refusal(1), 0).contains("no findings with --only protocol"));
+    assert!(run(&login, &refusal(7), 1).contains("[response-order]"));
+    // Nothing can be judged but the violation, and the proxy would rewrite this response if it could read it.
+    let short = b"\0\0\0\x06\0\0\0\x01\0\x23";
+    assert!(run(&request("Metadata", 12, 1, &json!({})), short, 1).contains("[malformed-response]"));
+}

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use kafkascope_base::time::Time;
-use kafkascope_findings::{Finding, Severity, infos};
+use kafkascope_findings::{Finding, Severity};
 use kafkascope_models::model::{Citation, Library};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
@@ -81,7 +81,9 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
     let invocation =
         json!({ "executionSuccessful": results.inconclusive().is_none(), "toolExecutionNotifications": notifications });
     let source = escape::uri(source);
-    let rules: Vec<Value> = infos()
+    let rules: Vec<Value> = results
+        .only
+        .infos()
         .iter()
         .map(|info| {
             json!({
@@ -140,7 +142,7 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
 pub(super) fn junit(results: &Results<'_, '_>) -> String {
     let findings = &results.findings;
     let skipped = results.inconclusive().map(|reason| format!("><skipped message=\"{reason}\"/></testcase>\n"));
-    let infos = infos();
+    let infos = results.only.infos();
     let failures = |name: &str| -> Vec<&Finding> {
         let serious = findings.iter().filter(|finding| finding.severity > Severity::Note);
         serious.filter(|finding| finding.info.name == name).collect()

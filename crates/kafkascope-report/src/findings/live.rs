@@ -11,8 +11,8 @@ use kafkascope_protocol::dissect::TopicNames;
 
 use self::news::Reported;
 pub use self::news::{Alert, Key, News, QUIET};
-use super::Baseline;
 use super::text::{Advice, paragraph};
+use super::{Baseline, Only};
 use crate::colors::Colors;
 use crate::format::FormatOptions;
 
@@ -24,6 +24,7 @@ const PERIOD: i64 = 300 * Time::SECOND;
 pub struct Watching {
     pub thresholds: Thresholds,
     pub baseline: Baseline,
+    pub only: Only,
 }
 
 /// The findings that apply at a moment.
@@ -47,7 +48,7 @@ pub fn watch<'p>(
     let (mut reported, mut heading) = (Reported::new(2 * PERIOD), String::new());
     crate::watch::watch(input, Some(PERIOD), options, out, &mut |update, out| {
         let checked = check(update.analysis, &watching.thresholds);
-        let mut findings = watching.baseline.remove_from(&checked.findings);
+        let mut findings = watching.only.select(watching.baseline.remove_from(&checked.findings));
         // Records are undelivered before every retry.
         findings.retain(|it| update.is_last || it.info.name != "undelivered-records");
         let alerts = &reported.update(findings, update.now, update.turns);

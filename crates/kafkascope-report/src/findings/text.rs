@@ -23,8 +23,10 @@ pub(super) fn page(results: &Results<'_, '_>, check: &CheckOptions, options: &Fo
     let mut lines: Vec<String> = Vec::new();
     let mut left_out = Vec::new();
     let is_quiet = results.findings.iter().all(|finding| finding.severity == Severity::Note);
-    let is_shown =
-        |finding: &&Finding| finding.severity > Severity::Note || check.all || is_quiet && finding.may_be_the_problem();
+    let shows_notes = check.all || check.only.is_given();
+    let is_shown = |finding: &&Finding| {
+        finding.severity > Severity::Note || shows_notes || is_quiet && finding.may_be_the_problem()
+    };
     let (serious, notes): (Vec<&Finding>, Vec<&Finding>) = results.findings.iter().partition(is_shown);
     let is_same = |one: &&Finding, other: &&Finding| std::ptr::eq(one.info, other.info);
     for findings in serious.chunk_by(is_same) {
@@ -99,7 +101,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
             if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
         if let count @ 1.. = results.checked.connections {
             let is_certain = results.known == 0 && results.summary.streams.gaps == 0 && results.findings.is_empty();
-            let verdict = if is_certain { "no problems with" } else { "examined" };
+            let verdict = if is_certain && !results.only.is_given() { "no problems with" } else { "examined" };
             let _ = write!(text, "; {verdict} TCP and TLS of {}", units::counted(count, "connection", "connections"));
         }
         return [vec![text], results.caveats()].concat();
@@ -140,6 +142,11 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     let is_quiet = serious().next().is_none();
     if let Some(reason) = results.inconclusive() {
         text.extend(["; inconclusive: ", reason]);
+    } else if results.only.is_given() {
+        let found = if results.findings.is_empty() { "no findings" } else { "no other findings" };
+        let _ = write!(text, "; {found} with {}", results.only.option());
+    } else if is_quiet && results.findings.iter().any(|it| it.info.area == Area::Protocol && !it.may_be_the_problem()) {
+        text.push_str("; the protocol was violated without visible harm");
     } else if is_quiet {
         let is_open = results.findings.iter().any(Finding::may_be_the_problem)
             || results.checked.undelivered > 0
@@ -152,7 +159,7 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     if is_quiet && results.inconclusive().is_none() {
         lines.push(format!("This capture can't show {}", results.checked.blind_spots.join("; ")));
     }
-    if is_quiet && results.known == 0 && examined.errors > 0 {
+    if is_quiet && results.known == 0 && !results.only.is_given() && examined.errors > 0 {
         let errors = units::counted(examined.errors, "response has an error", "responses have errors");
         lines.push(format!("{errors} beyond the routine ones, which may be harmless (stats --by error)"));
     }
