@@ -5,6 +5,7 @@ mod clock;
 mod errors;
 mod faults;
 mod fetching;
+mod logins;
 mod pace;
 mod settings;
 
@@ -20,6 +21,7 @@ pub use self::clock::{Clock, State, Totals};
 pub use self::errors::{ErrorBurst, ErrorCount, Errors};
 pub use self::faults::{Faults, Malformed, Reaction};
 pub use self::fetching::{AcrossRacks, EmptyPolls, Fetching, LostSessions};
+pub use self::logins::Logins;
 pub(super) use self::pace::Served;
 pub use self::pace::{Lane, Pace};
 pub use self::settings::{SettingValue, Settings, Stated};
@@ -64,8 +66,7 @@ pub struct Activity {
     /// Successful Metadata requests, without the first one of each connection.
     pub refreshes: Bursts,
     pub throttling: Option<Box<Throttling>>,
-    /// Logins that expire, and their longest lifetime in nanoseconds.
-    pub sessions: Option<Box<(Tally, i64)>>,
+    pub sessions: Option<Box<Logins>>,
     /// Requests that Kafka 4 rejects, and their oldest version by API.
     pub removed_versions: Option<Box<(Tally, BTreeMap<ApiKey, i16>)>>,
 }
@@ -295,9 +296,7 @@ impl Activity {
             self.throttling.get_or_insert_default().add(response, throttle);
         }
         if let Some(lifetime) = response.top().get(Field::SessionLifetime).filter(|lifetime| lifetime.int() > 0) {
-            let (logins, longest) = &mut **self.sessions.get_or_insert_default();
-            logins.add(response, Some(lifetime));
-            *longest = lifetime.nanoseconds().max(*longest);
+            self.sessions.get_or_insert_default().add(response, lifetime);
         }
     }
 }
