@@ -85,6 +85,7 @@ pub struct Models {
     pub appends: Appends,
     pub violations: Violations,
     answers: violations::Answers,
+    sessions: violations::Sessions,
     pub timeline: Timeline,
     pub coverage: Coverage,
 }
@@ -129,6 +130,7 @@ impl Models {
             self.clients.message(message);
             let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
             self.appends.message(message, &known, &self.ledger.writes, &mut self.violations);
+            self.sessions.message(message, &mut self.violations);
         }
         if !message.is_request() {
             return;
@@ -171,6 +173,7 @@ impl Models {
                 activity.exchange(exchange, &served);
             }
             self.clients.exchange(exchange, &self.connections, &self.cluster, &self.names);
+            self.sessions.exchange(exchange, &self.names, &mut self.violations);
             self.producers.exchange(exchange);
             self.producers.transactions.exchange(exchange, &self.coverage, &mut self.timeline);
             self.values.exchange(exchange, &self.names);
@@ -245,6 +248,7 @@ impl Models {
 
     fn connection(&mut self, event: &ConnectionEvent, needs: Needs) {
         self.groups.connection(event);
+        self.sessions.connection(event, &self.cluster, &mut self.violations);
         self.violations.connection(event);
         self.ledger.connection(event);
         self.producers.transactions.connection(event);
@@ -272,6 +276,7 @@ impl Models {
         all.filter_map(|(is_reached, what)| is_reached.then_some(what))
             .chain(self.connections.limit())
             .chain(self.groups.limit())
+            .chain(self.sessions.limit())
             .chain(self.ledger.limit())
             .chain(self.timeline.limit())
     }

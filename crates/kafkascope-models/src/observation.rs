@@ -11,6 +11,7 @@ mod leaders;
 mod outline;
 mod reader;
 mod statements;
+mod step;
 mod symbols;
 mod validated;
 pub mod values;
@@ -36,6 +37,7 @@ pub use self::reader::ObservationReader;
 use self::statements::Logged;
 pub use self::statements::{Listener, NodeState};
 pub(crate) use self::statements::{PartitionChange, Registration, Statement};
+pub(crate) use self::step::{Data, Framing, Offer, Scram, Step, Text};
 pub use self::symbols::{Client, Instance, Symbol, Symbols};
 pub(crate) use self::symbols::{Tag, shown};
 use self::validated::Validated;
@@ -68,6 +70,9 @@ pub struct Observation<'p> {
     pub is_incomplete: bool,
     /// Bytes just before it are missing, even if it is certain itself.
     pub(crate) follows_gap: bool,
+    pub(crate) framing: Framing,
+    /// Only with [`Needs::findings`].
+    step: Option<Box<Step>>,
     /// Its layout is known, and all of its bytes were captured.
     pub is_decoded: bool,
     /// Its request was sent before the capture began, or the capture ended while it was sent.
@@ -251,6 +256,11 @@ impl<'p> Observation<'p> {
         }
     }
 
+    /// What it says in a negotiation, login or rebalance, if all of that is certain.
+    pub(crate) fn step(&self) -> Option<&Step> {
+        self.step.as_deref().filter(|_| !self.is_incomplete)
+    }
+
     pub fn sender(&self) -> Client {
         self.instance().client()
     }
@@ -419,6 +429,7 @@ impl<'p> Observation<'p> {
             + size_of_val(&*self.survivors)
             + self.validated.iter().map(Validated::size).sum::<usize>()
             + self.frame.len()
+            + self.step.as_ref().map_or(0, |step| step.size())
             + 2 * size_of_val(&*self.statements)
             + self.outline.as_ref().map_or(0, |it| it.outline.size())
             + self.leaders.as_ref().map_or(0, |list| list.size)

@@ -15,3 +15,7 @@ pub(super) use self::violation as invalid_response_value;
 pub(super) use self::violation as mismatched_response;
 pub(super) use self::violation as oversized_fetch;
 pub(super) use self::violation as wrong_fetch_result;
+pub(super) use self::violation as group_protocol;
+pub(super) use self::violation as response_order;
+pub(super) use self::violation as sasl_sequence;
+pub(super) use self::violation as version_negotiation;

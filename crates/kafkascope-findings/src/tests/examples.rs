@@ -71,6 +71,10 @@ fn examples(rule: &str) -> [Vec<u8>; 2] {
         ("stalled-receiver", _) => [1100, 900].map(closed_window),
         ("undecodable-record", _) => ["{", "{}"].map(|value| produced(&[("shop", 0, 0, 1)], value)),
         ("undelivered-records", _) => [1, 0].map(closed_early),
+        ("group-protocol", _) => [true, false].map(super::rounds::example),
+        ("response-order" | "version-negotiation" | "sasl-sequence", _) => {
+            [true, false].map(|fires| super::sessions::example(rule, fires))
+        }
         _ if let [Some(fires), Some(near)] = [true, false].map(|it| super::batches::example(rule, it)) => [fires, near],
         _ if let Some(examples) = super::answers::examples(rule) => examples,
         _ if let [Some(fires), Some(near)] = [true, false].map(|it| super::cluster::example(rule, it)) => [fires, near],

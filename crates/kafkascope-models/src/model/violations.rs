@@ -4,9 +4,15 @@ mod acknowledgments;
 mod answers;
 mod appends;
 mod batches;
+mod charge;
 mod fetches;
 mod isolation;
+mod login;
+mod negotiation;
+mod order;
+mod rounds;
 mod sequences;
+mod sessions;
 mod transactional;
 
 use std::net::SocketAddr;
@@ -19,6 +25,7 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Una
 pub(super) use self::answers::Answers;
 pub use self::appends::Appends;
 pub(super) use self::appends::Known;
+pub(super) use self::sessions::Sessions;
 use super::subject::Subject;
 use super::tally::{CitedField, Tally};
 use crate::bounded::SmallTable;
@@ -68,6 +75,7 @@ impl Sender {
 pub enum Detail {
     Missing,
     Number(i64),
+    Api(ApiKey),
     Name(Symbol),
     Place(Place),
     ErrorCode(i64),

@@ -18,6 +18,7 @@ use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
+use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
 use super::{EventType, METADATA_LOG, compacted, key_hash, outline, statements, values};
@@ -32,7 +33,10 @@ impl<'p> Observation<'p> {
     pub(crate) fn is_reusable(&self) -> bool {
         const MAX_CAPACITY: usize = 32;
         let capacity = self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity());
-        capacity.max(self.values.len()) <= MAX_CAPACITY && self.leaders.is_none() && self.statements.is_empty()
+        capacity.max(self.values.len()) <= MAX_CAPACITY
+            && self.step.is_none()
+            && self.leaders.is_none()
+            && self.statements.is_empty()
     }
 
     fn take_buffers(&mut self) -> (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>) {
@@ -123,6 +127,8 @@ impl<'p> ObservationReader<'p> {
                 || (message.inferred && (message.is_doubtful() || message.follows_gap()))
                 || message.assumed_version.is_some(),
             follows_gap: message.follows_gap(),
+            framing: Framing::of(message),
+            step: if self.needs.findings { Step::read(self.catalog, message) } else { None },
             is_decoded: message.layout.body.is_some() && message.missing == 0,
             is_at_edge: message.answers_earlier_request() || message.is_cut_by_end(),
             has_unknown_client: message.has_unknown_client(),

@@ -57,7 +57,7 @@ mod tests {
     fn recognizes_servers_with_tls() {
         let mut scenario = Scenario::new();
         let link = Link("shop", 1, 1);
-        scenario.request(link, ApiKey::API_VERSIONS, 3, &[]);
+        scenario.request(link, ApiKey::API_VERSIONS, 0, &[]);
         // Alert: unexpected message.
         scenario.segment(link, Side::Response, 0x18, &[21, 3, 3, 0, 2, 2, 10]);
         scenario.close(link, Side::Response);

@@ -107,7 +107,7 @@ mod tests {
     fn does_not_blame_a_broker_that_answers_on_other_connections() {
         let mut scenario = Scenario::new();
         for second in 0..20 {
-            scenario.exchange(Link("shop", 1, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+            scenario.exchange(Link("shop", 1, 1), ApiKey::API_VERSIONS, 0, &[], &[]);
             scenario.segment(Link("shop", 10 + second, 1), Side::Request, 0x02, &[]);
             scenario.wait(1000);
         }
@@ -131,7 +131,7 @@ mod tests {
                 scenario.segment(Link("shop", 10 + second, 1), Side::Response, 0x14, &[]);
             }
             if is_back {
-                scenario.exchange(Link("shop", 2, 1), ApiKey::API_VERSIONS, 3, &[], &[]);
+                scenario.exchange(Link("shop", 2, 1), ApiKey::API_VERSIONS, 0, &[], &[]);
                 scenario.segment(Link("shop", 3, 1), Side::Request, 0x02, &[]);
                 scenario.segment(Link("shop", 3, 1), Side::Response, 0x14, &[]);
             }

@@ -67,7 +67,8 @@ mod tests {
         scenario.wait(2000);
         let link = if is_new { Link("audit-1", 2, 1) } else { link };
         if is_new {
-            scenario.exchange(link, ApiKey::API_VERSIONS, 3, &[], &[]);
+            let versions = [("apiKeys[0].apiKey", int(1)), ("apiKeys[0].maxVersion", int(11))];
+            scenario.exchange(link, ApiKey::API_VERSIONS, 0, &[], &versions);
         }
         let batch = RecordBatch::new(0, 0, vec![Record::default()]).encode();
         for _ in 0..10 {

@@ -36,6 +36,7 @@ fn figure(cx: &Context<'_>, detail: &Detail) -> Figure {
     match detail {
         Detail::Missing => Figure::Missing,
         Detail::Number(number) => (*number).into(),
+        Detail::Api(api) => cx.api(*api).into(),
         Detail::Name(name) => (*name).into(),
         Detail::Place(place) => Subject::ALL.place(*place).name(&cx.names).into(),
         Detail::ErrorCode(code) => cx.error(*code).into(),

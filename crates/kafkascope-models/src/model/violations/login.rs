@@ -1,0 +1,242 @@
+//! The steps of a login with SASL (KIP-43, KIP-152, KIP-368), and the nonces of SCRAM (RFC 5802).
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units;
+use kafkascope_protocol::dissect::Span;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::UNSUPPORTED_SASL_MECHANISM;
+
+use super::charge::{API_KEY, Charge};
+use super::negotiation::has_header;
+use super::{Rule, Violations};
+use crate::observation::{Field, Observation, Scram, Text};
+
+const fn rule(variant: &'static str, is_tolerable: bool) -> Rule {
+    Rule { finding: "sasl-sequence", variant, is_tolerable }
+}
+
+const NO_HANDSHAKE: Rule = rule("", false);
+const WRAPPED: Rule = rule("wrapped", true);
+const BARE: Rule = rule("bare", false);
+const EARLY: Rule = rule("early", false);
+const CHANGED: Rule = rule("changed", false);
+const EXPIRED: Rule = rule("expired", false);
+const CLIENT_NONCE: Rule = rule("client-nonce", true);
+const LISTED: Rule = rule("listed", false);
+const UNLISTED: Rule = rule("unlisted", true);
+const LIFETIME: Rule = rule("lifetime", true);
+const SERVER_NONCE: Rule = rule("server-nonce", true);
+const ITERATIONS: Rule = rule("iterations", true);
+
+const MIN_ITERATIONS: i64 = 4096;
+/// Longer mechanisms and nonces aren't kept.
+const MAX_TEXT: usize = 512;
+/// How nonces start in a slice without names. They no longer contain each other.
+const REDACTED: &[u8] = b"aaaa";
+
+#[derive(Debug, Default)]
+pub(super) struct Login {
+    state: State,
+    /// The mechanism of the last login that the broker has taken a token of.
+    mechanism: Option<Text>,
+    /// The last one of the current login.
+    nonce: Option<(Scram, Text)>,
+    /// When the session began, and its lifetime in nanoseconds.
+    session: Option<(Time, i64)>,
+}
+
+#[derive(Debug, Default)]
+enum State {
+    #[default]
+    Unknown,
+    /// There was no handshake.
+    Fresh,
+    Running {
+        mechanism: Text,
+        /// Of the handshake.
+        version: i16,
+        tokens: u8,
+    },
+    /// The broker has refused a step, and closes the connection for that.
+    Failed,
+}
+
+/// How many tokens a client sends, at least and at most.
+fn tokens_of(mechanism: &[u8]) -> (u8, u8) {
+    match mechanism {
+        b"PLAIN" => (1, 1),
+        b"SCRAM-SHA-256" | b"SCRAM-SHA-512" => (2, 2),
+        // The client acknowledges an error.
+        b"OAUTHBEARER" => (1, 2),
+        _ => (1, u8::MAX),
+    }
+}
+
+impl Login {
+    pub(super) fn new(is_new: bool) -> Self {
+        Self { state: if is_new { State::Fresh } else { State::Unknown }, ..Self::default() }
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.state, State::Failed)
+    }
+
+    /// Returns what is wrong if the broker refuses the request.
+    #[inline]
+    pub(super) fn request(&mut self, request: &Observation<'_>, violations: &mut Violations) -> Option<Box<Charge>> {
+        if request.framing.is_token || request.key == Some(ApiKey::SASL_AUTHENTICATE) {
+            return self.token(request, violations);
+        }
+        let suspicion = self.interruption(request, violations);
+        if request.key == Some(ApiKey::SASL_HANDSHAKE) {
+            self.handshake(request, violations);
+        }
+        suspicion.or_else(|| self.expiry(request))
+    }
+
+    #[inline]
+    fn interruption(&mut self, request: &Observation<'_>, violations: &mut Violations) -> Option<Box<Charge>> {
+        let State::Running { mechanism, version, tokens } = &self.state else { return None };
+        if *tokens >= tokens_of(&mechanism.bytes).0 {
+            return None;
+        }
+        let (name, is_wrapped) = (mechanism.shown(), *version > 0);
+        self.state = State::Unknown;
+        if has_header(request) {
+            return Some(Box::new(Charge::new(EARLY, request).at(API_KEY).with("mechanism", name)));
+        }
+        if is_wrapped && request.framing.is_whole && !request.is_decoded {
+            // What was read as its header is a part of the token.
+            Charge::of_any_api(BARE, request).with("mechanism", name).file(violations);
+        }
+        None
+    }
+
+    #[inline]
+    fn expiry(&self, request: &Observation<'_>) -> Option<Box<Charge>> {
+        let (start, lifetime) = self.session?;
+        let age = Some(request.time.since(start)).filter(|age| *age > lifetime)?;
+        let charge = Charge::of_any_api(EXPIRED, request).with("lifetime", units::duration(lifetime));
+        Some(Box::new(charge.with("age", units::duration(age))))
+    }
+
+    fn handshake(&mut self, request: &Observation<'_>, violations: &mut Violations) {
+        let asked = request.step().and_then(|step| step.choice.as_ref()).filter(|it| it.bytes.len() <= MAX_TEXT);
+        if let Some((asked, earlier)) = asked.zip(self.mechanism.as_ref())
+            && asked.bytes != earlier.bytes
+        {
+            let violation = violations.add_at(CHANGED, request, ("mechanism", asked.span));
+            violation.with("mechanism", asked.shown()).with("earlier", earlier.shown());
+        }
+        (self.nonce, self.session) = (None, None);
+        let running =
+            |mechanism: &Text| State::Running { mechanism: mechanism.clone(), version: request.version, tokens: 0 };
+        self.state = asked.map_or(State::Unknown, running);
+    }
+
+    fn token(&mut self, request: &Observation<'_>, violations: &mut Violations) -> Option<Box<Charge>> {
+        if let Some(((Scram::ServerFirst, server), (Scram::ClientFinal, own))) = self.next_nonce(request)
+            // Older librdkafka repeats its part at the start, which `sasl-failure` explains if the broker minds.
+            && !own.bytes.ends_with(&server.bytes)
+        {
+            violations.add_at(CLIENT_NONCE, request, nonce_spot(request, own));
+        }
+        let is_surplus = match &mut self.state {
+            State::Running { mechanism, version, tokens } => {
+                if *version == 0 && !request.framing.is_token {
+                    violations.add_at(WRAPPED, request, API_KEY);
+                }
+                *tokens = tokens.saturating_add(1);
+                *tokens > tokens_of(&mechanism.bytes).1
+            }
+            State::Fresh => true,
+            State::Unknown | State::Failed => false,
+        };
+        let is_again = !matches!(self.state, State::Fresh);
+        (is_surplus && !request.framing.is_token)
+            .then(|| Box::new(Charge::new(NO_HANDSHAKE, request).at(API_KEY).with("is_again", is_again)))
+    }
+
+    /// Returns the previous nonce with that of the message.
+    fn next_nonce<'m>(&mut self, message: &'m Observation<'_>) -> Option<((Scram, Text), &'m (Scram, Text))> {
+        let own = message.step().and_then(|step| step.nonce.as_ref());
+        let own = own.filter(|(_, it)| it.bytes.len() <= MAX_TEXT && !it.bytes.starts_with(REDACTED));
+        std::mem::replace(&mut self.nonce, own.cloned()).zip(own)
+    }
+
+    #[inline]
+    pub(super) fn response(response: &Observation<'_>, violations: &mut Violations) {
+        let Some(step) = response.step() else { return };
+        if let Some(lifetime) = response.top().get(Field::SessionLifetime).filter(|lifetime| lifetime.int() < 0)
+            && !response.has(Field::Error)
+        {
+            violations.add(LIFETIME, response, Some(lifetime)).with("found", lifetime.int());
+        }
+        if let Some((count, span)) = step.iterations.filter(|(count, _)| *count < MIN_ITERATIONS) {
+            let path = format!("{}.iterations", token_field(response));
+            violations.add_at(ITERATIONS, response, (path, span)).with("found", count);
+        }
+    }
+
+    #[inline]
+    pub(super) fn exchange(
+        &mut self,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        violations: &mut Violations,
+    ) {
+        match request.key {
+            Some(ApiKey::SASL_HANDSHAKE) => self.mechanisms(request, response, violations),
+            Some(ApiKey::SASL_AUTHENTICATE) => self.challenge(response, violations),
+            None if request.framing.is_token => self.challenge(response, violations),
+            _ => return,
+        }
+        if response.has(Field::Error) {
+            *self = Self { state: State::Failed, ..Self::default() };
+        } else if response.step().is_none() {
+            *self = Self::default();
+        }
+    }
+
+    fn mechanisms(&self, request: &Observation<'_>, response: &Observation<'_>, violations: &mut Violations) {
+        let Some((asked, step)) = request.step().and_then(|step| step.choice.as_ref()).zip(response.step()) else {
+            return;
+        };
+        let is_listed = step.entries.iter().any(|entry| entry.name.bytes == asked.bytes);
+        let violation = match response.top().get(Field::Error) {
+            Some(error) if is_listed && error.int() == UNSUPPORTED_SASL_MECHANISM => {
+                violations.add(LISTED, response, Some(error))
+            }
+            None if !is_listed => match step.entries.first() {
+                Some(first) => violations.add_at(UNLISTED, response, ("mechanisms[0]", first.name.span)),
+                None => violations.add(UNLISTED, response, None),
+            },
+            _ => return,
+        };
+        let is_again = self.mechanism.as_ref().is_some_and(|earlier| earlier.bytes == asked.bytes);
+        violation.with("mechanism", asked.shown()).with("is_again", is_again);
+    }
+
+    fn challenge(&mut self, response: &Observation<'_>, violations: &mut Violations) {
+        if let Some(((Scram::ClientFirst, client), (Scram::ServerFirst, own))) = self.next_nonce(response)
+            && !own.bytes.starts_with(&client.bytes)
+        {
+            violations.add_at(SERVER_NONCE, response, nonce_spot(response, own));
+        }
+        if let State::Running { mechanism, tokens, .. } = &self.state
+            && *tokens >= tokens_of(&mechanism.bytes).0
+        {
+            self.mechanism = Some(mechanism.clone());
+        }
+        let lifetime = response.top().get(Field::SessionLifetime).filter(|lifetime| lifetime.int() > 0);
+        self.session = lifetime.map(|lifetime| (response.time, lifetime.nanoseconds()));
+    }
+}
+
+fn token_field(message: &Observation<'_>) -> &'static str {
+    if message.framing.is_token { "token" } else { "authBytes" }
+}
+
+fn nonce_spot(message: &Observation<'_>, nonce: &Text) -> (String, Span) {
+    (format!("{}.nonce", token_field(message)), nonce.span)
+}

@@ -1,0 +1,230 @@
+//! Each request gets one response with its correlation id, in the order of the requests.
+
+use std::collections::VecDeque;
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::{ILLEGAL_SASL_STATE, UNSUPPORTED_VERSION};
+
+use super::charge::{CORRELATION_ID, Charge};
+use super::{Detail, Rule, Violations};
+use crate::model::tally::Peers;
+use crate::observation::{Field, Observation};
+
+const fn rule(variant: &'static str) -> Rule {
+    // A client that goes on may have taken the response for that of another request.
+    Rule { finding: "response-order", variant, is_tolerable: false }
+}
+
+const WRONG_ID: Rule = rule("");
+const LATE: Rule = rule("late");
+const SKIPPED: Rule = rule("skipped");
+const TWICE: Rule = rule("twice");
+const UNWANTED: Rule = rule("acks");
+const UNASKED: Rule = rule("unasked");
+
+/// With more requests in flight, the capture probably lacks responses.
+const MAX_OPEN: usize = 256;
+const MAX_PAST: usize = 128;
+const MAX_OVERTAKEN: usize = 64;
+/// An id up to this far ahead can be that of a request whose packets come later, or that a slice leaves out.
+const MAX_STEP: i32 = 1 << 20;
+/// Java's client uses the ids from here on again for each login.
+const RESERVED: i32 = i32::MAX - 7;
+
+#[derive(Debug, Default)]
+pub(super) struct Order {
+    /// The requests in flight are known.
+    is_in_step: bool,
+    open: VecDeque<Open>,
+    /// The latest ids that need no further response, each with whether it has got one.
+    past: VecDeque<(i32, bool)>,
+    last_id: i32,
+    /// Brokers report errors of such a request by closing the connection.
+    has_acks_0: bool,
+    overtaken: Vec<Overtaken>,
+    /// It holds if the next request shows that none was missed.
+    unproven: Option<Box<Charge>>,
+    fatal: Option<Box<Fatal>>,
+}
+
+#[derive(Debug)]
+struct Open {
+    index: u64,
+    id: i32,
+    api: Option<ApiKey>,
+    /// It is certain that a broker has to answer.
+    is_due: bool,
+    /// What is wrong with it if the broker refuses it.
+    suspicion: Option<Box<Charge>>,
+}
+
+/// A request that has no response, although a later one has.
+#[derive(Debug)]
+struct Overtaken {
+    index: u64,
+    by: i32,
+    skipped: Charge,
+}
+
+/// The first request that was still unanswered when its connection was closed.
+#[derive(Debug)]
+pub(super) struct Fatal {
+    pub time: Time,
+    pub peers: Peers,
+    pub api: ApiKey,
+    pub version: i16,
+    /// Nothing in it or before it is a reason to close the connection.
+    pub is_harmless: bool,
+}
+
+/// No broker limits requests to less.
+const SMALL_REQUEST: u64 = 4096;
+
+impl Order {
+    pub(super) fn new(is_in_step: bool) -> Self {
+        Self { is_in_step, ..Self::default() }
+    }
+
+    #[inline]
+    pub(super) fn request(
+        &mut self,
+        request: &Observation<'_>,
+        suspicion: Option<Box<Charge>>,
+        violations: &mut Violations,
+    ) {
+        if let Some(charge) = self.unproven.take() {
+            charge.file(violations);
+        }
+        let Some(id) = request.framing.correlation.filter(|_| self.open.len() < MAX_OPEN) else {
+            return self.lose_step(request);
+        };
+        self.last_id = id;
+        if request.expects_response() {
+            let is_due = request.is_decoded && !request.is_incomplete && request.fault.is_none();
+            let is_due = is_due && (request.key != Some(ApiKey::PRODUCE) || request.has(Field::Acks));
+            self.open.push_back(Open { index: request.index, id, api: request.key, is_due, suspicion });
+        } else {
+            self.has_acks_0 = true;
+            self.remember(id, false);
+        }
+    }
+
+    #[inline]
+    pub(super) fn response(&mut self, response: &Observation<'_>, violations: &mut Violations) {
+        let Some(id) = response.framing.correlation else { return self.lose_step(response) };
+        let Some(answers) = response.answers else { return self.unmatched(response, id, violations) };
+        self.remember(id, true);
+        if answers.is_out_of_order {
+            return self.late(answers.request, id, response, violations);
+        }
+        while self.open.front().is_some_and(|open| open.index <= answers.request)
+            && let Some(open) = self.open.pop_front()
+        {
+            if open.index < answers.request {
+                self.overtake(&open, id, response);
+                continue;
+            }
+            self.is_in_step = true;
+            if let Some(charge) = open.suspicion
+                && response.error_among(&[UNSUPPORTED_VERSION, ILLEGAL_SASL_STATE]).is_some()
+            {
+                charge.file(violations).rejected += 1;
+            }
+        }
+    }
+
+    /// It has become clear that a request gets no response.
+    pub(super) fn skipped(&mut self, request: &Observation<'_>, violations: &mut Violations) {
+        if let Some(overtaken) = self.take_overtaken(request.index) {
+            overtaken.skipped.file(violations);
+        }
+    }
+
+    /// A request was unanswered when the connection was closed.
+    pub(super) fn cut_off(&mut self, request: &Observation<'_>) {
+        let first = self.open.front().filter(|open| open.index == request.index && self.is_in_step);
+        if let Some((open, api)) = first.zip(request.key) {
+            let is_harmless = open.is_due && !self.has_acks_0 && !request.is_removed && request.bytes <= SMALL_REQUEST;
+            let (time, peers, version) = (request.time, Peers::of(request), request.version);
+            self.fatal = Some(Box::new(Fatal { time, peers, api, version, is_harmless }));
+        }
+    }
+
+    pub(super) fn fatal(mut self) -> Option<(Box<Fatal>, Option<Box<Charge>>)> {
+        Some((self.fatal?, self.open.pop_front()?.suspicion))
+    }
+
+    #[inline]
+    fn remember(&mut self, id: i32, is_answered: bool) {
+        if self.past.len() == MAX_PAST {
+            self.past.pop_front();
+        }
+        self.past.push_back((id, is_answered));
+    }
+
+    #[cold]
+    fn lose_step(&mut self, message: &Observation<'_>) {
+        // Bare tokens have no ids.
+        if !message.framing.is_token {
+            *self = Self { has_acks_0: self.has_acks_0, ..Self::default() };
+        }
+    }
+
+    #[cold]
+    fn overtake(&mut self, open: &Open, by: i32, response: &Observation<'_>) {
+        if self.is_in_step && open.is_due && self.overtaken.len() < MAX_OVERTAKEN {
+            let skipped = charge(SKIPPED, response, by).with("expected", i64::from(open.id));
+            let skipped = skipped.with("request", open.api.map(Detail::Api));
+            self.overtaken.push(Overtaken { index: open.index, by, skipped });
+        }
+    }
+
+    fn take_overtaken(&mut self, index: u64) -> Option<Overtaken> {
+        Some(self.overtaken.remove(self.overtaken.iter().position(|it| it.index == index)?))
+    }
+
+    #[cold]
+    fn late(&mut self, request: u64, id: i32, response: &Observation<'_>, violations: &mut Violations) {
+        if let Some(Overtaken { by, .. }) = self.take_overtaken(request) {
+            let charge = charge(LATE, response, id).with("request", response.key.map(Detail::Api));
+            charge.with("later", i64::from(by)).file(violations);
+        }
+    }
+
+    #[cold]
+    fn unmatched(&mut self, response: &Observation<'_>, id: i32, violations: &mut Violations) {
+        if !self.is_in_step {
+            return;
+        }
+        let mut uses = self.past.iter().filter(|(past, _)| *past == id);
+        let is_answered = uses.next().map(|(_, is_answered)| *is_answered);
+        // Otherwise a request that the capture has missed may have had the same id.
+        let is_unique = uses.next().is_none() && id < RESERVED && (self.past.len() > 1 || is_answered == Some(false));
+        let is_ahead = (1..=MAX_STEP).contains(&id.wrapping_sub(self.last_id));
+        let has_wrong_id = response.framing.has_wrong_correlation && !self.open.is_empty();
+        let rule = match is_answered {
+            Some(false) => UNWANTED,
+            Some(true) => TWICE,
+            None if has_wrong_id => WRONG_ID,
+            None if self.open.is_empty() && !is_ahead => UNASKED,
+            None => return self.lose_step(response),
+        };
+        let oldest = self.open.front();
+        let charge = charge(rule, response, id).with("expected", oldest.map(|open| i64::from(open.id)));
+        let charge = charge.with("request", oldest.and_then(|open| open.api).map(Detail::Api));
+        // So that it isn't also reported as skipped.
+        if rule == WRONG_ID {
+            self.open.pop_front();
+        }
+        if has_wrong_id || is_answered.is_some() && is_unique {
+            charge.file(violations);
+        } else {
+            self.unproven.get_or_insert(Box::new(charge));
+        }
+    }
+}
+
+fn charge(rule: Rule, response: &Observation<'_>, id: i32) -> Charge {
+    Charge::of_any_api(rule, response).at(CORRELATION_ID).with("id", i64::from(id))
+}

@@ -1,0 +1,424 @@
+//! The classic protocol of groups: in each generation, the coordinator passes the members' metadata to the leader, and
+//! the leader's assignments to the members.
+
+use std::net::SocketAddr;
+
+use foldhash::HashMap;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::{ILLEGAL_GENERATION, MEMBER_ID_REQUIRED, UNKNOWN_MEMBER_ID};
+
+use super::charge::Charge;
+use super::{Rule, Violations};
+use crate::observation::{Data, Field, Observation, Step, Symbol, Text};
+
+const fn rule(variant: &'static str, is_tolerable: bool) -> Rule {
+    Rule { finding: "group-protocol", variant, is_tolerable }
+}
+
+const ASSIGNMENT: Rule = rule("", false);
+const METADATA: Rule = rule("metadata", false);
+const MEMBERS: Rule = rule("members", true);
+const LEADER: Rule = rule("leader", false);
+const PROTOCOL: Rule = rule("protocol", true);
+const RENAMED: Rule = rule("renamed", true);
+const GENERATIONS: Rule = rule("generations", false);
+const TWO_LEADERS: Rule = rule("leaders", false);
+const STAGNANT: Rule = rule("stagnant", false);
+const OVERLAP: Rule = rule("overlap", false);
+const STRANGER: Rule = rule("stranger", false);
+const STALE: Rule = rule("stale", false);
+const ANONYMOUS: Rule = rule("anonymous", false);
+const FORGETFUL: Rule = rule("forgetful", false);
+
+/// Other assignors may give a partition to several members on purpose.
+const EXCLUSIVE: [&[u8]; 5] = [b"range", b"roundrobin", b"sticky", b"cooperative-sticky", b"RoundRobinAssigner"];
+/// The members of all groups that are kept.
+const MAX_MEMBERS: usize = 1 << 16;
+/// Several members can start on one connection, so one request without an id means nothing.
+const MIN_IGNORED_IDS: u8 = 3;
+
+/// The latest generation of each group. Another coordinator can use its number again, so each has its own.
+#[derive(Debug, Default)]
+pub(super) struct Rounds {
+    all: HashMap<(Symbol, SocketAddr), Round>,
+    size: usize,
+    pub has_forgotten: bool,
+}
+
+/// Members are the hashes of their ids.
+#[derive(Debug, Default)]
+struct Round {
+    generation: i64,
+    leader: u64,
+    is_exclusive: bool,
+    /// The first JoinGroup response.
+    first: u64,
+    /// Members that got their JoinGroup responses before the leader did.
+    joined: HashMap<u64, Joined>,
+    roster: Option<Roster>,
+    plan: Plan,
+    /// Members that got their assignments before the leader's own SyncGroup succeeded.
+    synced: HashMap<u64, (Data, Charge)>,
+}
+
+#[derive(Debug)]
+struct Joined {
+    response: u64,
+    metadata: Data,
+}
+
+/// What the leader was told.
+#[derive(Debug)]
+struct Roster {
+    /// The numbers of its request and response.
+    exchange: (u64, u64),
+    time: Time,
+    members: HashMap<u64, (usize, Option<Data>)>,
+    charge: Charge,
+}
+
+#[derive(Debug, Default)]
+enum Plan {
+    #[default]
+    Awaited,
+    /// With the number of the leader's request.
+    Accepted(u64, HashMap<u64, Data>),
+    /// The leader has sent one that may or may not be in force.
+    Unknown,
+}
+
+/// An exchange about one member.
+struct Turn<'t, 'p> {
+    request: &'t Observation<'p>,
+    response: &'t Observation<'p>,
+    asked: &'t Step,
+    told: &'t Step,
+    group: Symbol,
+    generation: i64,
+    member: &'t Text,
+}
+
+impl Rounds {
+    pub(super) fn exchange<'p>(
+        &mut self,
+        request: &Observation<'p>,
+        response: &Observation<'p>,
+        violations: &mut Violations,
+    ) {
+        let Some(group) = request.top().name(Field::Group) else { return };
+        let (key, is_join) = ((group, request.broker), request.key == Some(ApiKey::JOIN_GROUP));
+        let Some(turn) = Turn::new(request, response, group) else {
+            // The coordinator may have stored assignments that it hasn't confirmed.
+            if request.key == Some(ApiKey::SYNC_GROUP)
+                && request.step().is_none_or(|step| !step.entries.is_empty())
+                && let Some(round) = self.all.get_mut(&key)
+            {
+                round.plan = Plan::Unknown;
+            }
+            return;
+        };
+        self.size -= self.all.get(&key).map_or(0, Round::size);
+        if self.size > MAX_MEMBERS {
+            (self.all, self.size, self.has_forgotten) = (HashMap::default(), 0, true);
+        }
+        let round = self.all.entry(key).or_default();
+        if is_join {
+            turn.check_join(violations);
+            round.join(&turn, violations);
+        } else if round.generation == turn.generation {
+            round.sync(&turn, violations);
+        }
+        if round.size() > MAX_MEMBERS {
+            (*round, self.has_forgotten) = (Round::default(), true);
+        }
+        self.size += round.size();
+    }
+}
+
+impl<'t, 'p> Turn<'t, 'p> {
+    /// `None` unless it is a successful JoinGroup or SyncGroup.
+    fn new(request: &'t Observation<'p>, response: &'t Observation<'p>, group: Symbol) -> Option<Self> {
+        let (asked, told) = request.step().zip(response.step()).filter(|_| !response.has(Field::Error))?;
+        let member = told.member.as_ref().or(asked.member.as_ref()).filter(|member| !member.bytes.is_empty())?;
+        let generation = response.top().int(Field::Generation).or(request.top().int(Field::Generation))?;
+        Some(Self { request, response, asked, told, group, generation, member })
+    }
+
+    /// The coordinator answers static members without a rebalance, and lets them take the place of others.
+    fn is_static(&self) -> bool {
+        self.request.has(Field::Instance)
+    }
+
+    /// A group of the new protocol (KIP-848) has none, even if it has classic members.
+    fn leader(&self) -> Option<&'t Text> {
+        self.told.leader.as_ref().filter(|leader| !leader.bytes.is_empty())
+    }
+
+    /// The rules of one JoinGroup exchange.
+    fn check_join(&self, violations: &mut Violations) {
+        let Self { response, asked, told, member, .. } = *self;
+        let mut add = |rule, (path, text): (&str, &Text), other: &Text| {
+            let violation = violations.add_at(rule, response, (path, text.span)).with("name", self.group);
+            violation.with("found", text.shown()).with("other", other.shown());
+            violation.with("members", i64::try_from(told.entries.len()).ok());
+        };
+        if let Some(own) = asked.member.as_ref().filter(|own| !own.bytes.is_empty() && own.bytes != member.bytes) {
+            add(RENAMED, ("memberId", member), own);
+        }
+        if let Some((choice, first)) = told.choice.as_ref().zip(asked.entries.first())
+            && !(self.is_static() || first.name.bytes.is_empty())
+            && asked.entries.iter().all(|entry| entry.name.bytes != choice.bytes)
+        {
+            add(PROTOCOL, ("protocolName", choice), &first.name);
+        }
+        let Some(leader) = self.leader() else { return };
+        if leader.bytes != member.bytes && !told.entries.is_empty() {
+            add(MEMBERS, ("leader", leader), member);
+        } else if leader.bytes == member.bytes && told.entries.iter().all(|entry| entry.name.bytes != member.bytes) {
+            add(LEADER, ("leader", leader), member);
+        }
+    }
+
+    /// What the member has sent for the protocol that was chosen.
+    fn metadata(&self) -> Option<Data> {
+        let choice = self.told.choice.as_ref().filter(|_| !self.is_static())?;
+        let mut offered = self.asked.entries.iter().filter(|entry| entry.name.bytes == choice.bytes);
+        offered.next().filter(|_| offered.next().is_none())?.data
+    }
+}
+
+impl Round {
+    fn size(&self) -> usize {
+        let planned = if let Plan::Accepted(_, plan) = &self.plan { plan.len() } else { 0 };
+        1 + self.joined.len() + self.synced.len() + planned + self.roster.as_ref().map_or(0, |it| it.members.len())
+    }
+
+    fn join(&mut self, turn: &Turn<'_, '_>, violations: &mut Violations) {
+        let Turn { request, response, told, group, generation, member, .. } = *turn;
+        let Some(leader) = turn.leader() else { return *self = Self::default() };
+        // Requests that wait at the same time are answered together. Otherwise a coordinator that has loaded the group
+        // again may have used the number twice.
+        let is_together = request.index < self.first && !turn.is_static();
+        if is_together && generation == self.generation && leader.id() != self.leader {
+            let violation = violations.add_at(TWO_LEADERS, response, ("leader", leader.span));
+            violation.with("name", group).with("generation", generation).with("found", leader.shown());
+        }
+        if let Some(roster) = self.roster.as_ref().filter(|_| is_together && generation != self.generation)
+            && roster.members.contains_key(&member.id())
+            && member.id() != self.leader
+            // After its SyncGroup, the leader may have started the next rebalance.
+            && matches!(self.plan, Plan::Awaited)
+            && response.time.since(roster.time) < Time::SECOND
+        {
+            let violation = violations.add(GENERATIONS, response, response.top().get(Field::Generation));
+            violation.with("name", group).with("found", generation).with("generation", self.generation);
+        }
+        if (generation, leader.id()) != (self.generation, self.leader) {
+            let is_exclusive = told.choice.as_ref().is_some_and(|choice| EXCLUSIVE.contains(&&*choice.bytes));
+            *self = Self { generation, leader: leader.id(), is_exclusive, first: response.index, ..Self::default() };
+        }
+        if leader.bytes == member.bytes {
+            self.lead(turn, violations);
+        }
+        let Some(metadata) = turn.metadata() else { return };
+        match &self.roster {
+            Some(roster) if request.index < roster.exchange.1 => roster.compare(member.id(), metadata, violations),
+            Some(_) => {}
+            None => _ = self.joined.insert(member.id(), Joined { response: response.index, metadata }),
+        }
+    }
+
+    fn lead(&mut self, turn: &Turn<'_, '_>, violations: &mut Violations) {
+        let Turn { request, response, told, group, .. } = *turn;
+        // Its first attempt may have been stored.
+        if self.roster.is_some() {
+            self.plan = Plan::Unknown;
+        }
+        let members = told.entries.iter().enumerate().map(|(element, it)| (it.name.id(), (element, it.data))).collect();
+        let charge = Charge::new(METADATA, response).with("name", group);
+        let roster = Roster { exchange: (request.index, response.index), time: response.time, members, charge };
+        let joined = std::mem::take(&mut self.joined);
+        for id in told.entries.iter().map(|entry| entry.name.id()) {
+            if let Some(joined) = joined.get(&id).filter(|joined| joined.response > roster.exchange.0) {
+                roster.compare(id, joined.metadata, violations);
+            }
+        }
+        self.roster = Some(roster);
+    }
+
+    fn sync(&mut self, turn: &Turn<'_, '_>, violations: &mut Violations) {
+        let Turn { request, response, asked, told, group, generation, member } = *turn;
+        if let Some(got) = told.assignment.filter(|_| !matches!(self.plan, Plan::Unknown)) {
+            let charge = Charge::new(ASSIGNMENT, response).at(("assignment", got.span)).with("name", group);
+            let charge = charge.with("member", member.shown()).with("generation", generation);
+            match &self.plan {
+                Plan::Accepted(source, plan) => compare((got, charge), *source, plan.get(&member.id()), violations),
+                _ => drop(self.synced.insert(member.id(), (got, charge))),
+            }
+        }
+        // The coordinator ignores the assignments of followers, and all but the first ones.
+        if member.id() != self.leader || !matches!(self.plan, Plan::Awaited) {
+            return;
+        }
+        let Some(roster) = self.roster.as_ref().filter(|roster| roster.exchange.1 < request.index) else { return };
+        self.check_plan(turn, roster, violations);
+        let plan: HashMap<_, _> = asked.entries.iter().filter_map(|it| Some((it.name.id(), it.data?))).collect();
+        let mut synced = std::mem::take(&mut self.synced);
+        for id in asked.entries.iter().map(|entry| entry.name.id()) {
+            if let Some(got) = synced.remove(&id) {
+                compare(got, request.index, plan.get(&id), violations);
+            }
+        }
+        self.plan = Plan::Accepted(request.index, plan);
+    }
+
+    fn check_plan(&self, turn: &Turn<'_, '_>, roster: &Roster, violations: &mut Violations) {
+        let Turn { request, asked, group, .. } = *turn;
+        let stranger = asked.entries.iter().enumerate().find(|(_, entry)| {
+            entry.data.is_some_and(|data| data.length > 0) && !roster.members.contains_key(&entry.name.id())
+        });
+        // Without itself in the list, the leader has to guess.
+        if let Some((element, entry)) = stranger.filter(|_| roster.members.contains_key(&self.leader)) {
+            let spot = (format!("assignments[{element}].memberId"), entry.name.span);
+            violations.add_at(STRANGER, request, spot).with("name", group).with("member", entry.name.shown());
+        }
+        if let Some(overlap) = asked.overlap.as_ref().filter(|_| self.is_exclusive)
+            && let [Some(first), Some(second)] = overlap.entries.map(|element| asked.entries.get(element))
+            && let Some(data) = second.data.filter(|_| first.name.bytes != second.name.bytes)
+        {
+            let spot = (format!("assignments[{}].assignment", overlap.entries[1]), data.span);
+            let violation = violations.add_at(OVERLAP, request, spot).with("name", group);
+            violation.with("found", overlap.partition.clone());
+            violation.with("member", first.name.shown()).with("other", second.name.shown());
+        }
+    }
+}
+
+impl Roster {
+    fn compare(&self, member: u64, sent: Data, violations: &mut Violations) {
+        if let Some((element, Some(got))) = self.members.get(&member)
+            && got.hash != sent.hash
+        {
+            let field = format!("members[{element}].metadata");
+            let charge = self.charge.clone().at((field.clone(), got.span)).with("field", field);
+            with_lengths(charge, *got, sent).file(violations);
+        }
+    }
+}
+
+fn compare((got, charge): (Data, Charge), source: u64, sent: Option<&Data>, violations: &mut Violations) {
+    if let Some(sent) = sent.filter(|sent| sent.hash != got.hash) {
+        with_lengths(charge, got, *sent).with("source", source.cast_signed()).file(violations);
+    }
+}
+
+fn with_lengths(charge: Charge, got: Data, sent: Data) -> Charge {
+    charge.with("got", i64::from(got.length)).with("sent", i64::from(sent.length)).with("is_empty", got.length == 0)
+}
+
+/// What the coordinator has last told a member on one connection.
+#[derive(Debug, Default)]
+pub(super) struct Membership {
+    given: Option<Given>,
+    /// The group, the number of its last `MEMBER_ID_REQUIRED`, and how many have come in a row.
+    required: Option<(Symbol, u64, u8)>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Given {
+    group: Symbol,
+    member: Symbol,
+    generation: i64,
+    is_leader: bool,
+    /// The number of the JoinGroup response or, once it is synced, of the SyncGroup response.
+    since: u64,
+    is_synced: bool,
+}
+
+impl Membership {
+    pub(super) fn exchange(
+        &mut self,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        violations: &mut Violations,
+    ) {
+        let Some(group) = request.top().name(Field::Group) else { return };
+        if request.is_incomplete || response.is_incomplete || response.fault.is_some() {
+            return *self = Self::default();
+        }
+        // Requests that were under way may have the previous generation.
+        let given = self.given.filter(|given| given.group == group && given.since < request.index);
+        if request.key == Some(ApiKey::JOIN_GROUP) {
+            self.ask_for_id(group, request, response, violations);
+            return self.given = Self::join(given, group, request, response, violations);
+        }
+        let Some(given) = given.filter(|_| request.fault.is_none()) else { return };
+        let (member, generation) = (request.top().name(Field::Member), request.top().get(Field::Generation));
+        let (Some(generation), is_sync) = (generation, request.key == Some(ApiKey::SYNC_GROUP)) else { return };
+        let is_own = member == Some(given.member);
+        match response.error() {
+            None if is_sync && is_own && generation.int() == given.generation => {
+                self.given = Some(Given { since: response.index, is_synced: true, ..given });
+            }
+            None => {}
+            Some(error) => {
+                // A client that gets an error forgets its generation, or may have got another one elsewhere.
+                self.given = None;
+                // Commits may have been prepared before the rebalance, but no generation is 0.
+                let is_current =
+                    request.key == Some(ApiKey::HEARTBEAT) && given.is_synced || is_sync && !given.is_synced;
+                let is_stale =
+                    (0..given.generation).contains(&generation.int()) && (is_current || generation.int() == 0);
+                if error == ILLEGAL_GENERATION && is_own && is_stale {
+                    let violation = violations.add(STALE, request, Some(generation)).with("name", group);
+                    violation.with("found", generation.int()).with("generation", given.generation);
+                } else if error == UNKNOWN_MEMBER_ID && member.is_none() && generation.int() >= 0 && is_current {
+                    violations
+                        .add(ANONYMOUS, request, Some(generation))
+                        .with("name", group)
+                        .with("member", given.member);
+                }
+            }
+        }
+    }
+
+    fn join(
+        given: Option<Given>,
+        group: Symbol,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        violations: &mut Violations,
+    ) -> Option<Given> {
+        let turn = Turn::new(request, response, group).filter(|turn| !turn.is_static())?;
+        let (member, generation) = (response.top().name(Field::Member)?, turn.generation);
+        let is_leader = turn.leader()?.bytes == turn.member.bytes;
+        // The generation was stored with the assignments. A leader that joins again always starts a rebalance.
+        if let Some(given) = given.filter(|given| given.is_synced && given.member == member)
+            && request.top().name(Field::Member) == Some(member)
+            && (generation < given.generation || generation == given.generation && given.is_leader && is_leader)
+        {
+            let violation = violations.add(STAGNANT, response, response.top().get(Field::Generation));
+            violation.with("name", group).with("found", generation).with("generation", given.generation);
+        }
+        Some(Given { group, member, generation, is_leader, since: response.index, is_synced: false })
+    }
+
+    fn ask_for_id(
+        &mut self,
+        group: Symbol,
+        request: &Observation<'_>,
+        response: &Observation<'_>,
+        violations: &mut Violations,
+    ) {
+        let earlier = self.required.take().filter(|(known, last, _)| *known == group && *last < request.index);
+        let own = request.step().and_then(|step| step.member.as_ref()).filter(|member| member.bytes.is_empty());
+        if let Some(own) = own.filter(|_| response.error() == Some(MEMBER_ID_REQUIRED) && response.has(Field::Member)) {
+            let ignored = earlier.map_or(0, |(.., count)| count);
+            if ignored >= MIN_IGNORED_IDS {
+                violations.add_at(FORGETFUL, request, ("memberId", own.span)).with("name", group);
+            }
+            self.required = Some((group, response.index, ignored.saturating_add(1)));
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Follows each connection for the rules that span several of its messages.
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
+
+use super::Violations;
+use super::login::Login;
+use super::negotiation::{Closes, Negotiation};
+use super::order::Order;
+use super::rounds::{Membership, Rounds};
+use crate::bounded::Recent;
+use crate::exchange::{Exchange, Outcome};
+use crate::model::cluster::Clusters;
+use crate::model::connections::Progress;
+use crate::observation::{Field, Observation, Symbols};
+
+const MAX_CONNECTIONS: usize = 1 << 13;
+/// Brokers close a connection at once, or after `connection.failed.authentication.delay.ms`.
+const MAX_CLOSE: i64 = 2 * Time::SECOND;
+
+#[derive(Debug, Default)]
+pub(in crate::model) struct Sessions {
+    open: Recent<u64, Box<Session>, MAX_CONNECTIONS>,
+    closes: Closes,
+    rounds: Rounds,
+}
+
+/// What is known of a connection since the last gap in it.
+#[derive(Debug, Default)]
+struct Session {
+    start: Time,
+    order: Order,
+    negotiation: Negotiation,
+    login: Login,
+    membership: Membership,
+    /// The broker has served a request that needs a login, if it requires one.
+    is_admitted: bool,
+}
+
+impl Session {
+    /// `is_new` if nothing was sent on the connection before.
+    fn new(start: Time, is_new: bool) -> Self {
+        Self { start, order: Order::new(is_new), login: Login::new(is_new), ..Self::default() }
+    }
+
+    #[inline]
+    fn message(&mut self, message: &Observation<'_>, violations: &mut Violations) {
+        if message.framing.is_adrift {
+            *self = Self::new(message.time, false);
+        }
+        if message.is_request() {
+            let of_login = self.login.request(message, violations);
+            let of_version = self.negotiation.request(message, violations);
+            self.order.request(message, of_version.or(of_login), violations);
+        } else {
+            self.order.response(message, violations);
+            self.negotiation.response(message, violations);
+            Login::response(message, violations);
+        }
+    }
+}
+
+impl Sessions {
+    pub(in crate::model) fn message(&mut self, message: &Observation<'_>, violations: &mut Violations) {
+        if let Some(session) = self.open.get_mut(&message.connection) {
+            return session.message(message, violations);
+        }
+        let mut session = Box::new(Session::new(message.time, message.is_request() && message.framing.is_first));
+        session.message(message, violations);
+        self.open.insert(message.connection, session);
+    }
+
+    pub(in crate::model) fn exchange(
+        &mut self,
+        exchange: &Exchange<Observation<'_>>,
+        names: &Symbols,
+        violations: &mut Violations,
+    ) {
+        let Some(request) = exchange.request() else { return };
+        let Some(session) = self.open.get_mut(&request.connection) else { return };
+        match (exchange.response(), exchange.outcome) {
+            (Some(response), _) => {
+                session.negotiation.exchange(request, response, &mut self.closes, violations);
+                session.login.exchange(request, response, violations);
+                if !session.is_admitted && Progress::of(request.key) > Progress::Greeted {
+                    session.is_admitted = !response.has(Field::Error);
+                }
+                let is_of_group = matches!(
+                    request.key,
+                    Some(ApiKey::JOIN_GROUP | ApiKey::SYNC_GROUP | ApiKey::HEARTBEAT | ApiKey::OFFSET_COMMIT)
+                );
+                // Names that didn't fit would all be the same.
+                if is_of_group && !names.has_overflowed {
+                    session.membership.exchange(request, response, violations);
+                    self.rounds.exchange(request, response, violations);
+                }
+            }
+            (None, Outcome::Unanswered(Unanswered::Skipped, _)) => session.order.skipped(request, violations),
+            (None, Outcome::Unanswered(Unanswered::Closed, _)) => session.order.cut_off(request),
+            _ => {}
+        }
+    }
+
+    /// Follows the outcomes of the connection's requests.
+    pub(in crate::model) fn connection(
+        &mut self,
+        event: &ConnectionEvent,
+        clusters: &Clusters,
+        violations: &mut Violations,
+    ) {
+        let (Some(connection), ConnectionEventKind::Closed { by, .. }) = (event.connection, event.kind) else { return };
+        let Some(session) = self.open.remove(&connection.0).filter(|_| by == Some(Side::Response)) else { return };
+        let Session { start, order, negotiation, login, is_admitted, .. } = *session;
+        let is_at_once = |time| (0..=MAX_CLOSE).contains(&event.time.since(time));
+        let Some((fatal, suspicion)) = order.fatal().filter(|it| is_at_once(it.0.time) && !login.has_failed()) else {
+            return;
+        };
+        if let Some(suspicion) = suspicion {
+            suspicion.file(violations).closed += 1;
+        } else {
+            self.closes.add(&fatal, start, Some(&negotiation).filter(|_| is_admitted), clusters, violations);
+        }
+    }
+
+    pub(in crate::model) fn limit(&self) -> Option<&'static str> {
+        let is_reached = self.open.has_forgotten || self.closes.has_forgotten() || self.rounds.has_forgotten;
+        is_reached.then_some("connections or groups for the rules of the protocol")
+    }
+}
