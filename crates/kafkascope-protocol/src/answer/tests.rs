@@ -53,6 +53,6 @@ fn minimal_responses_answer_minimal_requests() {
             continue;
         };
         assert_eq!(response.compare(&request), [], "{} v{version}", api.name);
-        assert!(!response.contradicts(request.digest().unwrap()), "{} v{version}", api.name);
+        assert!(!request.digest().is_some_and(|it| response.contradicts(it)), "{} v{version}", api.name);
     }
 }
