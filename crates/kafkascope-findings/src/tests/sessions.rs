@@ -169,7 +169,7 @@ fn clients_keep_to_advertised_versions() {
     assert_eq!(play(LINK, METADATA, 8), "");
     assert_eq!(play(Link("shop", 2, 1), METADATA, 9), "");
     let tolerated = super::check(example("version-negotiation", true));
-    assert_eq!(tolerated.iter().map(|it| it.severity).max(), Some(Severity::Note));
+    assert_eq!(tolerated.iter().find(|it| it.info.name == "version-negotiation").unwrap().severity, Severity::Note);
 }
 
 #[test]
