@@ -61,6 +61,7 @@ pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Top
 pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
+pub(crate) use walk::format_path;
 pub use walk::{DecodeOutcome, MessageLayout};
 
 use crate::values::framing::Marker;

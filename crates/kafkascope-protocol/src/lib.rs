@@ -12,6 +12,7 @@ pub mod other_protocols;
 pub mod paste;
 pub mod protocol;
 pub mod render;
+pub mod repair;
 pub mod select;
 pub mod values;
 pub mod wire;

@@ -760,7 +760,7 @@ fn describe(member: Member<'_>) -> (String, String) {
 }
 
 #[cold]
-pub(super) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
+pub(crate) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
     let mut text = String::new();
     for member in path {
         match member {

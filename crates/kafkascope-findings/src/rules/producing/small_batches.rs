@@ -30,11 +30,11 @@ pub(super) fn find_among(cx: &Context<'_>, cases: &mut Cases, are_single: bool) 
     }
 }
 
-/// Whether its batches queue up, or it spends most of its time waiting for the response to one record after the other.
+/// Whether it spends most of its time waiting for the response to one record after the other. The ages of its records
+/// would depend on the clock of the capture.
 fn is_held_back(producer: &Role<'_>) -> bool {
     let data = &producer.pace.data;
-    producer.pace.ages.are_queued()
-        || data.has_singles() && data.is_sequential() && data.gaps.median() < data.latencies.median()
+    data.has_singles() && data.is_sequential() && data.gaps.median() < data.latencies.median()
 }
 
 #[cfg(test)]

@@ -1,0 +1,115 @@
+//! Mistakes from real implementations, and the exact words for them.
+
+use kafkascope_testing::hex;
+
+use crate::dissect::{DecodeOptions, MessageLayout, fit_request, fit_response};
+use crate::protocol::{ApiKey, Catalog};
+use crate::repair::{Diagnosis, Region, Repairer};
+
+fn framed(message: &str) -> Vec<u8> {
+    let message = hex(&message.replace(' ', ""));
+    [&(message.len() as u32).to_be_bytes(), &*message].concat()
+}
+
+fn diagnose(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> Diagnosis {
+    Repairer::default().diagnose(DecodeOptions::new(catalog), layout, frame).unwrap()
+}
+
+fn response(key: ApiKey, version: i16, message: &str) -> (Diagnosis, Vec<u8>) {
+    let (catalog, frame) = (Catalog::builtin(), framed(message));
+    (diagnose(&catalog, &fit_response(&catalog, key, version, &frame, true, 0).layout, &frame), frame)
+}
+
+fn request(message: &str) -> (Diagnosis, Vec<u8>) {
+    let (catalog, frame) = (Catalog::builtin(), framed(message));
+    let (key, version) = (ApiKey(frame[5].into()), frame[7].into());
+    (diagnose(&catalog, &fit_request(&catalog, key, version, &frame, true, 0).layout, &frame), frame)
+}
+
+#[test]
+fn compact_array_without_plus_one() {
+    let message = "00000001 0000 03 0001 0000 0010 00 0012 0000 0004 00 004b 0000 0000 00 00000000 00";
+    let (diagnosis, frame) = response(ApiKey::API_VERSIONS, 4, message);
+    let expected = [
+        "mistake: the compact length of apiKeys is N instead of N + 1, and 3 elements follow",
+        "  0000  00 00 00 21 00 00 00 01 00 00 03 00 01 00 00 00",
+        "                                      ^^ expected 04",
+        "With that corrected, the message fits exactly.",
+    ];
+    assert_eq!(diagnosis.lines(&frame), expected);
+    assert_eq!(diagnosis.misread_from, Some(10));
+}
+
+#[test]
+fn refusal_in_the_version_that_was_asked_for() {
+    let (diagnosis, _) = response(ApiKey::API_VERSIONS, 4, "00000001 0023 02 0012 0000 0003 00 00000000 00");
+    let text = diagnosis.text();
+    assert!(text.contains("layout of v3") && text.ends_with("UNSUPPORTED_VERSION must always be sent as v0"), "{text}");
+    assert_eq!(diagnosis.misread_from, Some(10));
+}
+
+/// As the mock of librdkafka 2.16 writes it.
+#[test]
+fn two_mistakes_in_one_message() {
+    let (diagnosis, _) = response(ApiKey::API_VERSIONS, 3, "00000001 0023 01 0012 0000 0002 00000000");
+    let text = diagnosis.repairs[0].text();
+    assert!(text.contains("the length of apiKeys is an unsigned varint instead of an int32"), "{text}");
+    assert_eq!(diagnosis.repairs[0].mistakes.len(), 2);
+}
+
+#[test]
+fn a_body_that_is_too_short_for_any_repair() {
+    let (diagnosis, _) = response(ApiKey::PRODUCE, 9, "00000003 0000");
+    assert!(
+        diagnosis.text().starts_with("the body has only 1 byte, but the shortest one has 6;"),
+        "{}",
+        diagnosis.text()
+    );
+}
+
+#[test]
+fn surplus_bytes_at_the_end_leave_all_values_right() {
+    let (diagnosis, _) = response(ApiKey::HEARTBEAT, 1, "00000003 00000000 001b 1234");
+    assert_eq!((&*diagnosis.text(), diagnosis.misread_from), ("2 bytes after errorCode are surplus", None));
+}
+
+#[test]
+fn says_if_several_repairs_fit() {
+    let (diagnosis, _) = response(ApiKey::HEARTBEAT, 4, "00000003 00 00000000 0000");
+    assert!(diagnosis.text().starts_with("several repairs fit: the header lacks"), "{}", diagnosis.text());
+    assert!(diagnosis.text().contains("; or the body lacks the tagged-fields byte"), "{}", diagnosis.text());
+}
+
+#[test]
+fn subscription_with_the_wrong_version() {
+    // JoinGroup v0: group "g", protocol "range", and topic "t" without owned partitions.
+    let join = "000b 0000 00000001 0001 63 0001 67 00007530 0000 0008 636f6e73756d6572 00000001 0005 72616e6765";
+    let (diagnosis, _) = request(&format!("{join} 0000000d 0001 00000001 0001 74 ffffffff"));
+    let expected =
+        "protocols[0].metadata has the layout of v0, but says that it is v1, which differs at ownedPartitions";
+    assert_eq!((&*diagnosis.text(), diagnosis.region, diagnosis.misread_from), (expected, Region::MemberData, None));
+}
+
+#[test]
+fn sizes_that_count_themselves() {
+    let catalog = Catalog::builtin();
+    let frame = hex("0000000e0000000300000000001b");
+    let at_the_end = fit_response(&catalog, ApiKey::HEARTBEAT, 1, &frame, true, 4).layout;
+    assert_eq!(diagnose(&catalog, &at_the_end, &frame).text(), "the size counts its own four bytes");
+    let (before_another, _) = response(ApiKey::HEARTBEAT, 1, "00000003 00000000 001b 0000000e");
+    assert_eq!(before_another.first().text, "the size counts its own four bytes");
+    let cut = fit_response(&catalog, ApiKey::HEARTBEAT, 1, &frame[..12], true, 6).layout;
+    assert!(Repairer::default().diagnose(DecodeOptions::new(&catalog), &cut, &frame[..12]).is_none());
+}
+
+#[test]
+fn secrets_stay_withheld() {
+    // SaslAuthenticate v1 with PLAIN, and a length that is one too low.
+    let (diagnosis, frame) = request("0024 0001 00000001 0001 63 0000000a 00 6162 00 68756e74657232");
+    let text = diagnosis.lines(&frame).join("\n");
+    assert!(diagnosis.has_withheld && text.contains("one too low") && text.contains("** ** **"), "{text}");
+    assert!(!["68", "75", "6e", "32", "0b", "11 bytes"].iter().any(|part| text.contains(part)), "{text}");
+    assert!(
+        diagnosis.repairs.iter().flat_map(|it| &it.mistakes).all(|it| it.expected.as_ref().is_none_or(Vec::is_empty))
+    );
+}

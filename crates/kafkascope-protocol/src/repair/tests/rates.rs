@@ -1,0 +1,132 @@
+//! How often mistakes are named, in messages of all APIs.
+
+use fastrand::Rng;
+use kafkascope_base::work;
+
+use super::mutations::{Mutant, mutant};
+use crate::dissect::{DecodeOptions, MessageLayout};
+use crate::encode::{RandomOptions, random_frame};
+use crate::protocol::{ApiKey, Catalog, Side};
+use crate::repair::{FIRST_STEPS, Kind, Repair, Repairer, STEPS_PER_BYTE, STEPS_PER_MESSAGE, fits};
+
+const KINDS: [Kind; 11] = [
+    Kind::Version,
+    Kind::Header,
+    Kind::Size,
+    Kind::OffByOne,
+    Kind::Notation,
+    Kind::MissingTags,
+    Kind::SurplusTags,
+    Kind::MissingField,
+    Kind::SurplusField,
+    Kind::Width,
+    Kind::Varint,
+];
+
+/// Whether a repair restores the bytes that the sender meant, or names the mistake and its field.
+fn is_right(catalog: &Catalog, mutant: &Mutant<'_>, kind: Kind, repair: &Repair) -> bool {
+    let [mistake] = repair.mistakes.as_slice() else { return false };
+    let (_, frame) = repair.apply(catalog, &mutant.layout, &mutant.frame).unwrap();
+    match mistake.kind {
+        // A field that isn't in other versions can be missing.
+        Kind::Version => {
+            kind == Kind::Version
+                || kind == Kind::MissingField && mutant.path.ends_with(mistake.text.rsplit(' ').next().unwrap())
+        }
+        _ => frame == mutant.original && kind != Kind::Version || mistake.kind == kind && mistake.path == mutant.path,
+    }
+}
+
+#[test]
+fn names_nine_in_ten_mistakes_and_is_rarely_wrong() {
+    let (catalog, mut dice) = (Catalog::builtin(), Rng::with_seed(59_481));
+    let options = DecodeOptions { show_secrets: true, ..DecodeOptions::new(&catalog) };
+    let mut totals = [0; 4];
+    for kind in KINDS {
+        // All, named, named first, and with a single wrong explanation.
+        let mut counts = [0; 4];
+        for (api, side) in catalog.apis().iter().flat_map(|api| [(api, Side::Request), (api, Side::Response)]) {
+            for _ in 0..2 * kafkascope_testing::thoroughness() {
+                let known = catalog.api_versions(api.key, side);
+                let plan = catalog.api_plan(api.key, side, dice.i16(known.first..=known.last));
+                let Some(mutant) = plan.and_then(|plan| mutant(&catalog, plan, side, kind, &mut dice)) else {
+                    continue;
+                };
+                let diagnosis = Repairer::default().diagnose(options, &mutant.layout, &mutant.frame).unwrap();
+                let place = diagnosis.repairs.iter().position(|repair| is_right(&catalog, &mutant, kind, repair));
+                let is_wrong = place.is_none() && diagnosis.repairs.len() == 1;
+                for (count, is_so) in counts.iter_mut().zip([true, place.is_some(), place == Some(0), is_wrong]) {
+                    *count += u32::from(is_so);
+                }
+                if place.is_none() {
+                    let plan = plan.unwrap();
+                    println!(
+                        "{} {kind:?} at {} of {} v{}: {}",
+                        if is_wrong { "wrong" } else { "missed" },
+                        mutant.path,
+                        plan.name,
+                        plan.version,
+                        diagnosis.text()
+                    );
+                }
+            }
+        }
+        println!("{kind:?}: {counts:?}");
+        assert!(counts[0] >= 50, "{kind:?}");
+        totals.iter_mut().zip(counts).for_each(|(total, count)| *total += count);
+    }
+    let [all, named, _, wrong] = totals;
+    println!("all: {totals:?}");
+    assert!(named * 10 >= all * 9 && wrong * 100 < all, "{totals:?}");
+}
+
+#[test]
+fn repairs_of_random_damage_fit_and_are_printable() {
+    let (catalog, mut dice) = (Catalog::builtin(), Rng::with_seed(7));
+    let mut repaired = 0;
+    for (api, side) in catalog.apis().iter().flat_map(|api| [(api, Side::Request), (api, Side::Response)]) {
+        let version = catalog.api_versions(api.key, side).last;
+        let random = RandomOptions { elements: 2, length: 8, unknown_tags: true };
+        let Some(mut frame) = random_frame(&catalog, api.key, side, version, &mut || dice.u64(..), &random) else {
+            continue;
+        };
+        let at = dice.usize(..frame.len());
+        frame.splice(at..frame.len().min(at + dice.usize(..3)), (0..dice.usize(..3)).map(|_| dice.u8(..3)));
+        let layout = MessageLayout::new(&catalog, catalog.api_plan(api.key, side, version).unwrap(), side);
+        let layout = MessageLayout { has_size: false, ..layout };
+        let frame = frame.get(4..).unwrap_or_default();
+        let Some(diagnosis) = Repairer::default().diagnose(DecodeOptions::new(&catalog), &layout, frame) else {
+            continue;
+        };
+        assert!(diagnosis.lines(frame).iter().all(|line| kafkascope_base::text::is_printable_ascii(line)));
+        for repair in &diagnosis.repairs {
+            let (layout, frame) = repair.apply(&catalog, &layout, frame).unwrap();
+            assert!(fits(&layout, &frame), "{}", repair.text());
+            repaired += 1;
+        }
+    }
+    assert!(repaired > 20, "{repaired}");
+}
+
+#[test]
+fn work_is_linear_and_known_habits_are_still_named() {
+    let (catalog, mut dice) = (Catalog::builtin(), Rng::with_seed(3));
+    let plan = catalog.api_plan(ApiKey::METADATA, Side::Response, 12).unwrap();
+    let mutant = mutant(&catalog, plan, Side::Response, Kind::Notation, &mut dice).unwrap();
+    let mut repairer = Repairer::default();
+    let diagnose = |repairer: &mut Repairer| {
+        repairer.diagnose(DecodeOptions::new(&catalog), &mutant.layout, &mutant.frame).unwrap()
+    };
+    let first = diagnose(&mut repairer);
+    assert!(repairer.steps < FIRST_STEPS && !first.repairs.is_empty());
+    repairer.steps = 0;
+    work::take();
+    for _ in 0..100 {
+        let later = diagnose(&mut repairer);
+        assert_eq!((&later.first().text, later.misread_from), (&first.first().text, first.misread_from));
+    }
+    assert!(work::take() as u64 <= 100 * (STEPS_PER_MESSAGE + STEPS_PER_BYTE * mutant.frame.len() as u64));
+    // Without a search, nothing after the header can be trusted.
+    repairer.habits.clear();
+    assert_eq!(diagnose(&mut repairer).misread_from, Some(9));
+}
