@@ -2,7 +2,7 @@
 //!
 //! The lists have the names that were released. Don't extend them: new items belong in `api`.
 
-pub use kafkascope_protocol::{encode, paste, protocol, wire};
+pub use kafkascope_protocol::{encode, paste, protocol, repair, wire};
 pub use kafkascope_traffic::{conversation, stream};
 
 /// An index of all messages in a capture.

@@ -5,6 +5,7 @@ pub mod filter;
 pub mod frame;
 pub mod paste;
 pub mod proxy;
+pub mod repair;
 pub mod schema;
 pub mod stream;
 pub mod topics;

@@ -1,6 +1,7 @@
 //! `kafkascope explain`: decodes pasted bytes.
 
 mod printer;
+mod rules;
 mod traffic;
 mod value;
 
@@ -9,22 +10,26 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_io::os::files::Output;
-use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, Tree, dissect, dissect_payload, dissect_records};
-use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, LayoutMatch, TopicNames, Tree, dissect, dissect_payload, dissect_records,
+};
+use kafkascope_protocol::explain::{Candidate, Explained, Finding, Hint, api_and_version, explain, explain_response};
 use kafkascope_protocol::paste::{self, PasteFormat, PastedBytes, PastedLog, Traffic, parse_log, parse_traffic};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
+use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_query::log_messages;
 use kafkascope_report::ndjson::{self, PastedMessage};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;
 
 use self::printer::Printer;
+use self::rules::Conversation;
 use self::value::TextReading;
 use super::args::{Common, ExplainArgs, ExplainFormat};
 use super::common::{self, End};
-use super::requests::Requests;
+use super::requests::{Paired, Requests};
 use super::values;
 
 pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
@@ -124,20 +129,24 @@ fn write_parts(
     common::handle_signals(None)?;
     let mut out = common::output(common, false)?;
     let mut unknown = Vec::new();
-    let mut requests = Requests::default();
+    let (mut requests, mut conversation) = (Requests::default(), Conversation::default());
     for (number, (description, all)) in (1..).zip(parts) {
         let part = if parts.len() > 1 { format!("part {number}: ") } else { String::new() };
         common::note(&format!("{part}{description}"), common);
         let segments = match hint {
             Hint::None => requests.split(catalog, all),
-            _ => vec![(0..all.len(), hint.clone())],
+            _ => vec![(0..all.len(), None)],
         };
-        for (range, segment_hint) in segments {
+        for (range, paired) in segments {
             let bytes = all.get(range.clone()).unwrap_or_default();
-            let part = Part { name: &part, description, bytes, start: range.start, is_whole: bytes.len() == all.len() };
-            part.write(&mut out, &segment_hint, arguments, &mut printer, &mut unknown)?;
+            let is_whole = bytes.len() == all.len();
+            let part = Part { name: &part, description, bytes, start: range.start, is_whole, paired };
+            let hint =
+                paired.map_or_else(|| hint.clone(), |Paired { call, .. }| Hint::ResponseOf(call.0, Some(call.1)));
+            part.write(&mut out, &hint, arguments, &mut printer, (&mut unknown, &mut conversation))?;
         }
     }
+    printer.violations(&mut out, &conversation.violations(values::decoding(common)?, &TopicNames::default())?)?;
     if unknown.is_empty() || printer.has_messages() || printer.format != ExplainFormat::Html {
         for text in &unknown {
             printer.note_in_page(text);
@@ -189,6 +198,7 @@ struct Part<'a> {
     start: usize,
     /// Whether this is the whole dump.
     is_whole: bool,
+    paired: Option<Paired>,
 }
 
 impl Part<'_> {
@@ -198,7 +208,7 @@ impl Part<'_> {
         hint: &Hint,
         arguments: &ExplainArgs,
         printer: &mut Printer<'_>,
-        unknown: &mut Vec<String>,
+        (unknown, conversation): (&mut Vec<String>, &mut Conversation<'static>),
     ) -> anyhow::Result<()> {
         let common = printer.common;
         let catalog = common::catalog(common)?;
@@ -207,7 +217,9 @@ impl Part<'_> {
         if origin.is_certain || matches!(hint, Hint::Payload(name, _) if name == origin.part.name()) {
             return origin.write(out, (self.bytes, self.description), decoding, printer).map(drop);
         }
-        let mut findings = explain(catalog, self.bytes, hint)?.peekable();
+        let response = self.paired.map(|it| explain_response(catalog, self.bytes, it.call, it.has_size));
+        let others = response.is_none().then(|| explain(catalog, self.bytes, hint)).transpose()?;
+        let mut findings = response.into_iter().chain(others.into_iter().flatten()).peekable();
         // A guess is less likely than a value that the user has schemas for.
         let is_open = |explained: &Explained<'_>| explained.guessed || matches!(explained.finding, Finding::Unknown);
         let may_be_value = *hint == Hint::None && self.is_whole && findings.peek().is_none_or(is_open);
@@ -233,12 +245,23 @@ impl Part<'_> {
             for remark in &explained.remarks {
                 common::note(&format!("{place}{remark}"), common);
             }
+            let layout = match &explained.finding {
+                Finding::Message { key, version, fit } if !explained.guessed || self.paired.is_some() => {
+                    conversation.add_pasted((*key, *version), fit, bytes);
+                    Some(fit.layout)
+                }
+                _ => None,
+            };
+            let layout = explained.stated.or(layout.filter(|layout| layout.has_size));
+            let diagnosis = layout.and_then(|layout| printer.repairer.diagnose(decoding, &layout, bytes));
             if printer.format == ExplainFormat::Json {
-                out.write_all(&json(&explained, decoding, bytes))?;
+                out.write_all(&with_repairs(json(&explained, decoding, bytes), diagnosis.as_ref()))?;
                 continue;
             }
-            let heading = format!("{place}{}", self.description);
-            with_formatter(&explained, decoding, bytes, |tree| printer.tree(out, tree, &heading, &explained.remarks))?;
+            let (heading, notes) = (format!("{place}{}", self.description), &explained.remarks);
+            with_formatter(&explained, decoding, bytes, |tree| {
+                printer.tree(out, tree, (&heading, notes), diagnosis.as_ref())
+            })?;
         }
         Ok(())
     }
@@ -348,6 +371,15 @@ fn json(explained: &Explained<'_>, decoding: DecodeOptions<'_>, bytes: &[u8]) ->
     }
     ndjson::write_faults(&mut line, &faults);
     write_candidates(&mut line, &explained.candidates);
+    line
+}
+
+/// Adds the repairs of a malformed message to its line of JSON.
+fn with_repairs(mut line: Vec<u8>, diagnosis: Option<&Diagnosis>) -> Vec<u8> {
+    if let Some(diagnosis) = diagnosis.filter(|diagnosis| !diagnosis.repairs.is_empty()) {
+        line.truncate(line.len().saturating_sub("}\n".len()));
+        line.extend(format!(",\"repairs\":{}}}\n", diagnosis.json()).into_bytes());
+    }
     line
 }
 

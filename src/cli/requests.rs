@@ -3,71 +3,89 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use kafkascope_protocol::dissect::{NullVisitor, RequestHead, dissect, fit_request, is_convincing};
-use kafkascope_protocol::explain::Hint;
+use kafkascope_protocol::dissect::{
+    MessageLayout, NullVisitor, RequestHead, Visitor, dissect, fit_request, fit_response, is_convincing,
+};
 use kafkascope_protocol::paste::{frame_length, is_chain};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire;
 
-/// Requests without a response, by correlation id.
+/// Requests without a response, by correlation id, and the id of the latest.
 #[derive(Debug, Default)]
-pub(super) struct Requests(HashMap<i32, (ApiKey, i16)>);
+pub(super) struct Requests(HashMap<i32, (ApiKey, i16)>, Option<i32>);
+
+/// The API and version of a response to an earlier request.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Paired {
+    pub(super) call: (ApiKey, i16),
+    pub(super) has_size: bool,
+}
 
 impl Requests {
     /// Splits a dump at responses to earlier requests, and returns the parts with what is known of them.
-    pub(super) fn split(&mut self, catalog: &Catalog, bytes: &[u8]) -> Vec<(Range<usize>, Hint)> {
+    pub(super) fn split(&mut self, catalog: &Catalog, bytes: &[u8]) -> Vec<(Range<usize>, Option<Paired>)> {
         let mut parts = Vec::new();
         let is_chain = is_chain(bytes);
         let (mut start, mut at) = (0, 0);
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
             let length = frame_length(rest).filter(|_| is_chain).unwrap_or(rest.len());
             let end = at + length;
-            if let Some((key, version)) = self.add(catalog, rest.get(..length).unwrap_or(rest)) {
+            if let paired @ Some(_) = self.add(catalog, rest.get(..length).unwrap_or(rest)) {
                 if start < at {
-                    parts.push((start..at, Hint::None));
+                    parts.push((start..at, None));
                 }
-                parts.push((at..end, Hint::ResponseOf(key, Some(version))));
+                parts.push((at..end, paired));
                 start = end;
             }
             at = end;
         }
         if start < bytes.len() {
-            parts.push((start..bytes.len(), Hint::None));
+            parts.push((start..bytes.len(), None));
         }
         parts
     }
 
-    /// Remembers a request. Returns the API and version of a response to an earlier one.
-    fn add(&mut self, catalog: &Catalog, frame: &[u8]) -> Option<(ApiKey, i16)> {
+    /// Remembers a request, or finds the request of a response.
+    fn add(&mut self, catalog: &Catalog, frame: &[u8]) -> Option<Paired> {
         let is_sized = frame_length(frame).is_some_and(|length| length >= frame.len());
         // The size may be missing.
         let starts: &[usize] = if is_sized { &[4, 0] } else { &[0] };
-        for &start in starts {
-            if let Some(head) = request(catalog, frame, start) {
-                self.0.insert(head.correlation, (head.key, head.version));
-                return None;
-            }
-        }
-        if self.0.is_empty() {
+        let answered = starts.iter().find_map(|start| {
+            let id = wire::read(frame.get(*start..)?, wire::int32)?;
+            Some((id, Paired { call: *self.0.get(&id)?, has_size: *start > 0 }))
+        });
+        let fits = |Paired { call: (key, version), has_size }: Paired| {
+            is_exact(key, &fit_response(catalog, key, version, frame, has_size, 0).layout, frame)
+        };
+        // A response with a small correlation id can also be a valid Produce request.
+        if !answered.is_some_and(|(_, paired)| fits(paired))
+            && let Some(head) = starts.iter().find_map(|start| request(catalog, frame, *start, answered.is_some()))
+        {
+            self.0.insert(head.correlation, (head.key, head.version));
+            self.1 = Some(head.correlation);
             return None;
         }
-        starts.iter().find_map(|start| self.0.remove(&wire::read(frame.get(*start..)?, wire::int32)?))
+        // With a wrong correlation id, only the bytes show that it is the response.
+        let latest = self.1.take().and_then(|id| Some((id, Paired { call: *self.0.get(&id)?, has_size: is_sized })));
+        let (id, paired) = answered.or(latest.filter(|(_, paired)| is_sized && fits(*paired)))?;
+        self.0.remove(&id);
+        Some(paired)
     }
 }
 
-/// Reads the header of a request that starts here, if it certainly is one. It may be truncated.
-fn request<'b>(catalog: &Catalog, frame: &'b [u8], start: usize) -> Option<RequestHead<'b>> {
+fn is_exact(key: ApiKey, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
+    is_convincing(key, dissect::<dyn Visitor>(layout, frame, &mut NullVisitor))
+}
+
+/// Reads the header of a request that starts here, if it certainly is one. It may be truncated or malformed.
+fn request<'b>(catalog: &Catalog, frame: &'b [u8], start: usize, may_be_response: bool) -> Option<RequestHead<'b>> {
     let head = RequestHead::read(frame.get(start..)?)?;
     catalog.api_plan(head.key, Side::Request, head.version)?;
     if !head.has_text_client_id() || head.correlation < 0 {
         return None;
     }
     let fit = fit_request(catalog, head.key, head.version, frame, start > 0, 0);
-    let is_exact = is_convincing(
-        head.key,
-        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&fit.layout, frame, &mut NullVisitor),
-    );
-    // Responses with a small correlation id look like truncated requests with API key 0.
-    let is_truncated = start > 0 && frame_length(frame) > Some(frame.len());
-    (is_exact || is_truncated && head.key.0 > 0).then_some(head)
+    // Responses with a small correlation id start like requests with API key 0.
+    let is_named = head.client_id.is_some_and(|id| !id.is_empty()) && !may_be_response;
+    (start > 0 && (head.key.0 > 0 || is_named) || is_exact(head.key, &fit.layout, frame)).then_some(head)
 }

@@ -11,6 +11,7 @@ type Target = fn(&[u8]);
 pub(crate) fn tests() -> Vec<Trial> {
     let targets: [(&str, Target); _] = [
         ("frame", targets::frame::run),
+        ("repair", targets::repair::run),
         ("capture", targets::capture::run),
         ("paste", targets::paste::run),
         ("schema", targets::schema::run),

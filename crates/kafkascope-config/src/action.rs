@@ -43,6 +43,7 @@ pub enum Action {
     Shorter,
     Detail,
     NextBuffer,
+    Repair,
     HexWidth,
     Offsets,
     TimeFormat,
@@ -63,7 +64,10 @@ pub enum Action {
 impl Action {
     /// Whether the action is newer than the first settings files, which may have bound its default keys to others.
     pub(crate) fn yields_keys(self) -> bool {
-        matches!(self, Self::SelectRange | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events))
+        matches!(
+            self,
+            Self::SelectRange | Self::Repair | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events)
+        )
     }
 
     /// Whether the action is about the selected message or the panes that show it.
@@ -253,6 +257,7 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
             entry(Action::SelectRange, "select-range", &["V"], "Select a range of bytes, or of time in the traffic"),
             entry(Action::NextBuffer, "next-buffer", &["b"], "Switch between the frame and decompressed data"),
+            entry(Action::Repair, "repair", &["R"], "Show a malformed message repaired, or as it was sent"),
         ],
     ),
     (

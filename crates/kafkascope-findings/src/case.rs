@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::time::Time;
 use kafkascope_models::model::{Subject, Tally};
-use kafkascope_models::observation::{Client, Symbol};
+use kafkascope_models::observation::{Client, Misfit, Symbol};
 use kafkascope_protocol::protocol::Side;
 
 use crate::info::{Inference, Info, Severity};
@@ -35,6 +35,7 @@ pub(crate) struct Case {
     pub ruled_out: Option<&'static str>,
     /// Who broke the protocol.
     pub side: Option<Side>,
+    pub misfit: Option<Misfit>,
     /// Its cause is a violation of the protocol. Inferences and advice assume that both sides are correct.
     pub follows_violation: bool,
     pub inference: Option<&'static Inference>,
@@ -76,6 +77,7 @@ impl Cases {
             latest: None,
             ruled_out: None,
             side: None,
+            misfit: None,
             follows_violation: false,
             inference: None,
             count: tally.count,

@@ -5,6 +5,7 @@ use indexmap::IndexSet;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_models::model::{Citation, Library, Subject};
+use kafkascope_models::observation::Misfit;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 
@@ -25,6 +26,8 @@ pub struct Finding {
     pub basis: Basis,
     /// Who broke the protocol.
     pub side: Option<Side>,
+    /// What is wrong with the bytes of the first message.
+    pub misfit: Option<Misfit>,
     /// What to do in this case, as sentences.
     pub advice: Vec<String>,
     /// The advice has Java's names of settings, because the client's library isn't known.
@@ -163,6 +166,7 @@ impl Finding {
             summary,
             basis: if case.inference.is_some() { Basis::Inferred } else { Basis::Observed },
             side: case.side,
+            misfit: case.misfit.clone(),
             advice: if case.follows_violation {
                 vec!["See whether this remains once the violation of the protocol is corrected.".to_owned()]
             } else if is_broker && advice.settings().next().is_some() {

@@ -115,6 +115,8 @@ pub struct Info {
     pub source: &'static str,
     /// Thresholds that users can change.
     pub thresholds: Vec<Threshold>,
+    /// It compares a message with all earlier traffic.
+    pub needs_history: bool,
     /// Even a note may be what the user is looking for.
     pub(crate) is_prominent: bool,
     /// A note is only reported if it has no cause.
@@ -189,6 +191,7 @@ impl Info {
             why: String::new(),
             source: "",
             thresholds: Vec::new(),
+            needs_history: false,
             is_prominent: false,
             is_symptom: false,
             summaries: Vec::new(),

@@ -26,6 +26,7 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
             Some(("- Severity", name)) => info.severity = Severity::from_name(name)?,
             Some(("- As a note", "shown in full if nothing is worse")) => info.is_prominent = true,
             Some(("- As a note with a cause", "left out")) => info.is_symptom = true,
+            Some(("- In pasted bytes", "not examined")) => info.needs_history = true,
             Some(("- More advice", rule)) => info.more_advice = link_text(rule)?,
             Some(("- Source", url)) => info.source = url.strip_prefix('<')?.strip_suffix('>')?,
             _ => (info.name, info.title) = line.strip_prefix("# ")?.split_once(": ")?,

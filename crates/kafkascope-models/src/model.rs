@@ -57,7 +57,7 @@ pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
 pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};
 use self::violations::Known;
-pub use self::violations::{Appends, Detail, Rule, Sender, Violation, Violations};
+pub use self::violations::{Appends, Detail, MemberData, Rule, Sender, Violation, Violations};
 use crate::bounded::{Names, SmallTable};
 use crate::exchange::{Exchange, Exchanges, Half, Link};
 use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
@@ -86,6 +86,7 @@ pub struct Models {
     pub violations: Violations,
     answers: violations::Answers,
     sessions: violations::Sessions,
+    pub member_data: MemberData,
     pub timeline: Timeline,
     pub coverage: Coverage,
 }
@@ -143,6 +144,7 @@ impl Models {
         }
         if needs.findings {
             self.violations.request(message);
+            self.member_data.request(message);
             self.ledger.client_request(message);
             self.producers.transactions.request(message, &self.coverage);
             if message.key == Some(ApiKey::PRODUCE) {
@@ -180,6 +182,7 @@ impl Models {
             let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
             self.appends.exchange(exchange, &known, &mut self.ledger.writes, &mut self.violations);
             self.answers.exchange(exchange, (&self.names, &self.ledger), &mut self.violations);
+            self.member_data.exchange(exchange, &mut self.violations);
             self.violations.exchange(exchange);
         }
         if let Some(last) = exchange.response().or(exchange.request()).filter(|_| needs.partitions) {
@@ -250,6 +253,7 @@ impl Models {
         self.groups.connection(event);
         self.sessions.connection(event, &self.cluster, &mut self.violations);
         self.violations.connection(event);
+        self.member_data.connection(event);
         self.ledger.connection(event);
         self.producers.transactions.connection(event);
         if needs.connections {

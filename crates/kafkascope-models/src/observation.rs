@@ -8,6 +8,7 @@ mod enclosed;
 mod event_type;
 mod fields;
 mod leaders;
+mod misfit;
 mod outline;
 mod reader;
 mod statements;
@@ -32,6 +33,7 @@ pub use self::event_type::EventType;
 pub use self::fields::{Field, Needs};
 use self::leaders::LeaderList;
 pub(crate) use self::leaders::Led;
+pub use self::misfit::Misfit;
 pub(crate) use self::outline::Outlined;
 pub use self::reader::ObservationReader;
 use self::statements::Logged;
@@ -86,6 +88,10 @@ pub struct Observation<'p> {
     pub answers: Option<AnsweredRequest>,
     /// The first fault that isn't due to missing bytes.
     pub fault: Option<Box<Fault>>,
+    /// With [`Needs::findings`], why its bytes don't fit. It has no values after the mistake, and is incomplete then.
+    pub misfit: Option<Box<Misfit>>,
+    /// Its bytes may not fit.
+    is_suspect: bool,
     /// It matches the filter. Models also learn from others, but don't count them.
     pub is_match: bool,
     rows: Vec<RowData>,

@@ -19,10 +19,13 @@ use self::readings::{
 };
 pub use self::remarks::Candidate;
 use self::score::{Score, score};
-use crate::dissect::{LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version};
+use crate::dissect::{
+    DecodeOptions, LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version,
+};
 use crate::other_protocols::{self, OtherProtocol};
 use crate::paste::{frame_length, is_chain};
 use crate::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
+use crate::repair::{Kind, Mistake, Repairer};
 
 /// The user's hint about the bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,11 +77,13 @@ pub struct Explained<'p> {
     pub candidates: Vec<Candidate>,
     /// Further remarks, each a complete sentence.
     pub remarks: Vec<String>,
+    /// The layout that the message or the hint states, if the bytes don't fit it.
+    pub stated: Option<MessageLayout<'p>>,
 }
 
 impl<'p> Explained<'p> {
     fn whole(bytes: &[u8], finding: Finding<'p>, remarks: Vec<String>) -> Self {
-        Self { start: 0, end: bytes.len(), finding, guessed: false, candidates: Vec::new(), remarks }
+        Self { start: 0, end: bytes.len(), finding, guessed: false, candidates: Vec::new(), remarks, stated: None }
     }
 
     fn is_unknown(&self) -> bool {
@@ -146,6 +151,18 @@ pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) ->
         messages.at = bytes.len();
     }
     Ok(messages)
+}
+
+/// Explains one response to a known request. Its correlation id has shown whether it starts with its size.
+pub fn explain_response<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    (key, version): (ApiKey, i16),
+    has_size: bool,
+) -> Explained<'p> {
+    let mut framings = framings(bytes);
+    framings.retain(|framing| framing.starts_with_size() == has_size);
+    identify_among(&ResponseLayouts::new(catalog), bytes, &Hint::ResponseOf(key, Some(version)), &framings)
 }
 
 /// Iterator over the messages of the input.
@@ -233,8 +250,11 @@ fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item
 }
 
 fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Explained<'p> {
+    identify_among(layouts, bytes, hint, &framings(bytes))
+}
+
+fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
     let catalog = layouts.catalog();
-    let framings = framings(bytes);
     let known: Vec<Reading<'_>> = match hint {
         Hint::ResponseOf(key, version) => {
             framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()
@@ -244,13 +264,59 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
     let mut ranked = rank(catalog, bytes, known.iter().copied());
     // Assume a wrong header version only if the body fits exactly.
     ranked.retain(|(reading, score)| score.is_exact || !reading.has_wrong_header(catalog));
+    let stated = stated(catalog, bytes, hint, &known, &ranked);
     if *hint == Hint::None && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
         if let Some(explained) = other_data(layouts, bytes) {
             return explained;
         }
-        ranked = search(layouts, bytes, &framings, known);
+        ranked = search(layouts, bytes, framings, known);
     }
-    conclude(catalog, bytes, hint, &ranked)
+    let is_same = |one: &Reading<'_>, other: &Reading<'_>| match (one.finding, other.finding) {
+        (Finding::Message { key, .. }, Finding::Message { key: other_key, .. }) => {
+            (key, one.is_request(), one.form, one.start) == (other_key, other.is_request(), other.form, other.start)
+        }
+        _ => false,
+    };
+    let Some((stated, layout)) = stated.filter(|(it, _)| ranked.first().is_some_and(|(best, _)| is_same(best, it)))
+    else {
+        return conclude(catalog, bytes, hint, &ranked);
+    };
+    // Another version or header is only one of the possible mistakes.
+    let frame = bytes.get(stated.start..).unwrap_or_default();
+    let diagnosis = Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, frame);
+    let mistakes = diagnosis.as_ref().and_then(|it| it.repairs.first()).map(|repair| repair.mistakes.as_slice());
+    let is_other_layout = match mistakes {
+        Some(mistakes) => matches!(mistakes, [Mistake { kind: Kind::Version | Kind::Header, .. }]),
+        None => stated.form != Form::Complete || ranked.first().is_some_and(|(_, best)| best.is_exact),
+    };
+    if !is_other_layout {
+        ranked = rank(catalog, bytes, [stated]);
+    }
+    Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) }
+}
+
+/// The reading that the header or the hint calls for, if the bytes contradict it. One that just ends early doesn't.
+fn stated<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hint: &Hint,
+    known: &[Reading<'p>],
+    ranked: &[Ranked<'p>],
+) -> Option<(Reading<'p>, MessageLayout<'p>)> {
+    let (best, _) = ranked.first().filter(|_| !matches!(hint, Hint::ResponseOf(_, None)))?;
+    // For each framing, the stated layout comes first.
+    let reading = known.iter().find(|it| (it.form, it.start) == (best.form, best.start))?;
+    let Finding::Message { fit: LayoutMatch { layout, assumed_version: None }, .. } = reading.finding else {
+        return None;
+    };
+    let score = score(catalog, reading, bytes);
+    let is_contradicted = match reading.form {
+        Form::Complete => !score.is_exact,
+        Form::Unsized => !score.is_sound,
+        Form::Truncated(_) | Form::WrongSize => true,
+        Form::DoubledSize | Form::Misread(_) => false,
+    };
+    (is_contradicted && layout.body.is_some()).then_some((*reading, layout))
 }
 
 /// Compares the bytes with all schemas, and ranks the readings that there is evidence for.
@@ -436,7 +502,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
         let is_probable = !is_inferred || score.is_exact || score.names > 1;
         remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_)), is_probable));
     }
-    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks }
+    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None }
 }
 
 /// Parses `API` or `API:VERSION`.

@@ -23,6 +23,7 @@ use foldhash::HashMap;
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
+use serde_json::{Value, json};
 
 use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
@@ -30,7 +31,8 @@ use self::search::{Attempt, search};
 use self::slip::{Content, Habit};
 use self::walk::{Target, walk, write_int, write_length};
 use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, MessageLayout, NullVisitor, Span, Visitor, dissect, dissect_payload,
+    DecodeOptions, Fault, FaultKind, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor, dissect,
+    dissect_payload,
 };
 use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
 use crate::wire::{self, WireErrorKind};
@@ -59,6 +61,8 @@ pub struct Diagnosis {
     pub region: Region,
     /// Whether the message has bytes that mustn't be shown. A repair could move them into a field that is shown.
     pub has_withheld: bool,
+    /// All small changes to the message were tried.
+    is_searched: bool,
     /// What is known without a repair.
     symptom: Mistake,
     withheld: Vec<Range<u32>>,
@@ -169,7 +173,7 @@ impl Default for Repairer {
 }
 
 impl Repairer {
-    /// `None` if the message fits, as far as it was captured, or has no layout.
+    /// `None` if the message fits, as far as it was captured.
     #[cold]
     pub fn diagnose<'p>(
         &mut self,
@@ -177,54 +181,76 @@ impl Repairer {
         layout: &MessageLayout<'p>,
         frame: &[u8],
     ) -> Option<Diagnosis> {
-        let (catalog, body) = (options.catalog, layout.body?);
         let Inspection { problem, withheld, records, body_start, .. } = Inspection::new(options, layout, frame);
         let problem = problem?;
-        let earned = STEPS_PER_MESSAGE + STEPS_PER_BYTE * frame.len() as u64;
-        let allowed = self.steps.min(MESSAGE_STEPS) + earned;
-        let mut fuel = allowed;
-        let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
-        let target = Target { bytes: frame, start: start.min(frame.len()), header: layout.header, body, is_request };
-        let naming = Naming { target, steps: &[], path: "", withheld: &withheld, reason: "" };
+        let kind = problem.fault.as_ref().map(|fault| fault.kind);
         // The body of a request with a secret and a wrong API key is withheld as a whole.
-        let is_sealed = problem.fault.as_ref().is_some_and(|it| it.kind == FaultKind::Wire(WireErrorKind::Other));
-        let is_whole = (!is_sealed || body.has_secrets()) && body.kind != SchemaKind::Token;
-        let has_size = layout.truncated == 0 && (!layout.has_size || size(frame) == Some(frame.len() as i64 - 4));
-        let is_misfit = is_whole && !fits(layout, frame);
-        let found = match &problem.payload {
-            _ if is_misfit && has_size => self.in_message(catalog, layout, naming, &mut fuel),
-            _ if is_misfit => Some(Vec::from_iter(wrong_size(layout, frame, frame.len()))),
-            Some(payload) if is_whole && !problem.in_records => self.in_payload(catalog, payload, naming, &mut fuel),
+        let is_sealed = |body: &Plan| kind == Some(FaultKind::Wire(WireErrorKind::Other)) && !body.has_secrets();
+        let body = layout.body.filter(|body| body.kind != SchemaKind::Token && !is_sealed(body));
+        let is_complete = layout.truncated == 0 && (!layout.has_size || size(frame) == Some(frame.len() as i64 - 4));
+        let is_misfit = body.is_some() && !fits(layout, frame);
+        let found = match (body, problem.payload.as_ref().filter(|_| !is_misfit && !problem.in_records)) {
+            (Some(_), _) if is_misfit && !is_complete => Some(Vec::from_iter(wrong_size(layout, frame, frame.len()))),
+            (Some(body), payload) if is_misfit || payload.is_some() => {
+                let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
+                let target = Target { bytes: frame, start, header: layout.header, body, is_request };
+                let naming = Naming { target, steps: &[], path: "", withheld: &withheld, reason: "" };
+                self.within_limits(frame.len(), |repairer, fuel| match payload {
+                    Some(payload) => repairer.in_payload(options.catalog, payload, naming, fuel),
+                    None => repairer.in_message(options.catalog, layout, naming, fuel),
+                })
+            }
             _ => Some(Vec::new()),
         };
-        self.steps = (self.steps + earned).saturating_sub(allowed - fuel);
-        work::add((allowed - fuel) as usize);
-        let is_cut = problem.fault.as_ref().is_some_and(|fault| matches!(fault.kind, FaultKind::Truncated { .. }));
-        let misread_from = match &found {
-            Some(repairs) => repairs.iter().filter_map(|repair| repair.misread_from(frame)).min(),
-            None => Some(body_start),
-        };
+        let misread_from = found
+            .as_ref()
+            .map_or(Some(body_start), |repairs| repairs.iter().filter_map(|repair| repair.misread_from(frame)).min());
+        let is_searched = is_misfit && is_complete && found.is_some();
         let mut repairs = found.unwrap_or_default();
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
-        let is_of_member = problem.payload.as_ref().is_some_and(|payload| payload.plan.kind == SchemaKind::Data);
-        let region = match () {
-            () if is_misfit && has_size => Region::Message,
-            () if problem.in_records => Region::Records,
-            () if is_of_member => Region::MemberData,
-            () => Region::Message,
+        let region = match &problem.payload {
+            _ if is_misfit && is_complete => Region::Message,
+            _ if problem.in_records => Region::Records,
+            Some(payload) if payload.plan.kind == SchemaKind::Data => Region::MemberData,
+            _ => Region::Message,
         };
-        (!is_cut || !repairs.is_empty()).then(|| Diagnosis {
-            symptom: symptom(&problem, body, (frame.len() as u32).checked_sub(body_start).filter(|_| has_size)),
+        let body_size = (frame.len() as u32).checked_sub(body_start).filter(|_| is_complete && body_start > 0);
+        (!matches!(kind, Some(FaultKind::Truncated { .. })) || !repairs.is_empty()).then(|| Diagnosis {
+            symptom: symptom(&problem, body_size.zip(body)),
             fault: problem.fault,
             repairs,
             more,
             misread_from: misread_from.filter(|_| is_misfit),
             region,
             has_withheld: !withheld.is_empty(),
+            is_searched,
             withheld,
             records,
         })
+    }
+
+    /// Like [`Repairer::diagnose`], at no cost for a message whose tree shows that it fits.
+    pub fn diagnose_tree<'p>(
+        &mut self,
+        tree: &Tree<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Option<Diagnosis> {
+        let is_surplus = |node: &Node<'_>| matches!(node.kind, NodeKind::Part(Part::Trailing(_)));
+        let is_suspect = tree.faults().iter().any(is_suspect) || tree.nodes().iter().any(is_surplus);
+        self.diagnose(tree.decode_options().filter(|_| is_suspect)?, layout, frame)
+    }
+
+    /// Runs a search in a message of this size.
+    fn within_limits<T>(&mut self, size: usize, search: impl FnOnce(&mut Self, &mut u64) -> T) -> T {
+        let earned = STEPS_PER_MESSAGE + STEPS_PER_BYTE * size as u64;
+        let allowed = self.steps.min(MESSAGE_STEPS) + earned;
+        let mut fuel = allowed;
+        let found = search(self, &mut fuel);
+        self.steps = (self.steps + earned).saturating_sub(allowed - fuel);
+        work::add((allowed - fuel) as usize);
+        found
     }
 
     fn in_message<'p>(
@@ -338,8 +364,8 @@ fn wrong_size(layout: &MessageLayout<'_>, frame: &[u8], end: usize) -> Option<Re
     is_fit.then(|| Repair { mistakes, edits: vec![(end..frame.len(), Vec::new())], versions: None })
 }
 
-/// Describes a problem as the decoder sees it. `body_size` is known if the frame is complete.
-fn symptom(problem: &Problem<'_>, body: &Plan, body_size: Option<u32>) -> Mistake {
+/// Describes a problem as the decoder sees it. `body` has the size of a complete body, and its layout.
+fn symptom(problem: &Problem<'_>, body: Option<(u32, &Plan)>) -> Mistake {
     let payload = problem.payload.as_ref().map(|payload| payload.path.clone());
     let (path, mut text) = if let Some(fault) = &problem.fault {
         let field = escaped(if fault.path.is_empty() { &fault.name } else { &fault.path });
@@ -349,8 +375,7 @@ fn symptom(problem: &Problem<'_>, body: &Plan, body_size: Option<u32>) -> Mistak
         let text = format!("{left} left after the last field of {}", payload.as_deref().unwrap_or("the body"));
         (payload.unwrap_or_default(), text)
     };
-    let shortest = body.top().min_size;
-    if let Some(size) = body_size.filter(|size| *size < shortest && body.kind != SchemaKind::Token) {
+    if let Some((size, shortest)) = body.map(|(size, plan)| (size, plan.top().min_size)).filter(|it| it.0 < it.1) {
         text = format!("the body has only {}, but the shortest one has {shortest}; {text}", byte_count(size));
     }
     Mistake { kind: Kind::Unexplained, path, span: problem.span, expected: None, text, label: String::new() }
@@ -448,14 +473,31 @@ impl Diagnosis {
             lines.push(format!("{heading} {}", repair.text()));
             lines.extend(self.excerpt(Some(repair), (frame, false), true).iter().map(|line| format!("  {line}")));
         }
+        if self.repairs.is_empty() && self.is_searched {
+            lines.push(format!("mistake: {}", self.symptom.text));
+        }
+        lines.extend(self.conclusion());
+        lines
+    }
+
+    /// A sentence about what the search has shown.
+    pub fn conclusion(&self) -> Option<String> {
         let what = if self.region == Region::Message { "the message" } else { "that part" };
         match self.repairs.len() {
-            0 if self.region == Region::Message => lines.push(format!("no small repair fits: {}", self.symptom.text)),
-            0 => {}
-            1 => lines.push(format!("With that corrected, {what} fits exactly.")),
-            _ => lines.push(format!("With any of them corrected, {what} fits exactly.")),
+            0 => self.is_searched.then(|| "No small repair was found that makes the message fit.".to_owned()),
+            1 => Some(format!("With that corrected, {what} fits exactly.")),
+            _ => Some(format!("With any of these repairs, {what} fits exactly.")),
         }
-        lines
+    }
+
+    /// The repairs as a JSON array. Each is an array of its mistakes.
+    pub fn json(&self) -> Value {
+        let mistake = |it: &Mistake| {
+            let expected = it.expected.as_deref().map(|bytes| excerpt::hex(bytes).replace(' ', ""));
+            let (kind, Span { start, len, .. }) = (it.kind.name(), it.span);
+            json!({ "kind": kind, "path": it.path, "offset": start, "length": len, "expected": expected, "text": it.text })
+        };
+        self.repairs.iter().map(|repair| repair.mistakes.iter().map(mistake).collect::<Value>()).collect()
     }
 
     /// The layout and the bytes of the message up to where the decoder would misread it, as if the rest weren't captured.

@@ -16,11 +16,12 @@ use std::sync::LazyLock;
 
 use foldhash::HashMap;
 use kafkascope_base::units::{self, byte_count};
-use kafkascope_protocol::dissect::{Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::{PlanMap, Selector};
 use kafkascope_protocol::wire::WireErrorKind;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Envelope, Message};
 
 use collector::payload::PayloadSummarizer;
 use collector::{Anomalies, Collected, Collector, PayloadStyle};
@@ -43,6 +44,7 @@ pub struct Summarizer<'p> {
     programs: PlanMap<'p, Program<'p>>,
     collected: Collected,
     payloads: PayloadSummarizer<'p>,
+    repairer: Repairer,
     errors: String,
     text: String,
     notes: String,
@@ -72,6 +74,7 @@ impl<'p> Summarizer<'p> {
             programs: PlanMap::default(),
             collected: Collected::default(),
             payloads: PayloadSummarizer::default(),
+            repairer: Repairer::default(),
             errors: String::new(),
             text: String::new(),
             notes: String::new(),
@@ -102,11 +105,29 @@ impl<'p> Summarizer<'p> {
             Some(plan) => self.summarize_body(message, plan),
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
         }
-        truncate(&mut self.text, MAX_SUMMARY);
-        remarks(&mut self.text, message);
         let anomalies = &self.collected.anomalies;
         notes(&mut self.notes, message, anomalies);
-        Summary { errors: &self.errors, text: &self.text, notes: &self.notes, is_faulty: anomalies.faults > 0 }
+        let is_faulty = anomalies.faults > 0;
+        if is_faulty || anomalies.trailing > 0 {
+            self.leave_out_misread(message);
+        }
+        truncate(&mut self.text, MAX_SUMMARY);
+        remarks(&mut self.text, message);
+        Summary { errors: &self.errors, text: &self.text, notes: &self.notes, is_faulty }
+    }
+
+    /// Summarizes a message again, without the values after a mistake.
+    #[cold]
+    fn leave_out_misread(&mut self, message: &Message<'_, 'p>) {
+        let diagnosis = self.repairer.diagnose(DecodeOptions::new(self.catalog), &message.layout, message.frame);
+        let trusted = diagnosis.and_then(|diagnosis| diagnosis.trusted(&message.layout, message.frame));
+        let (Some((layout, frame)), Some(plan)) = (trusted, message.layout.body) else { return };
+        self.errors.clear();
+        self.text.clear();
+        self.collected.clear();
+        self.summarize_body(&Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message }, plan);
+        // Writing into a string can't fail.
+        let _ = write!(self.notes, ", unreadable from 0x{:04x}", frame.len());
     }
 
     fn summarize_body(&mut self, message: &Message<'_, 'p>, plan: &'p Plan) {

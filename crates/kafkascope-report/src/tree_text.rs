@@ -9,6 +9,7 @@ use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
@@ -19,12 +20,13 @@ use crate::format::{Format, FormatOptions, write_text};
 pub static FORMAT: Format = Format {
     name: "text",
     about: "An annotated tree for each message",
-    write: |input, options, out| write_text(input, || TreeRenderer { options }, out),
+    write: |input, options, out| write_text(input, || TreeRenderer { options, repairer: Repairer::default() }, out),
     has_exchanges: false,
 };
 
 struct TreeRenderer<'s, 'p> {
     options: &'s FormatOptions<'p>,
+    repairer: Repairer,
 }
 
 impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
@@ -50,6 +52,8 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
                     flush(part);
                 }
             });
+            let diagnosis = self.repairer.diagnose_tree(formatter.tree, &message.layout, message.frame);
+            text.extend(diagnosis.iter().flat_map(|it| it.lines(message.frame)).map(|line| line + "\n"));
         });
         text.push('\n');
         part.extend_from_slice(text.as_bytes());

@@ -57,6 +57,7 @@ pub(crate) mod rate;
 mod reading;
 mod records;
 mod renaming;
+mod repairing;
 mod searching;
 mod sorting;
 mod status_bar;
@@ -411,6 +412,7 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Shorter => self.report(|app| app.panes.heighten_list(-50)),
             Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
             Action::NextBuffer => self.next_buffer(),
+            Action::Repair => self.next_repair(),
             Action::HexWidth => {
                 self.message.hex.width = self.message.hex.width.next();
                 self.resize(self.panes.areas.window());
@@ -764,6 +766,7 @@ impl<'b, 'p> App<'b, 'p> {
                         self.fail(failure.reason.to_string());
                     }
                     self.message.show(*message, self.panes.areas.tree.height);
+                    self.name_mistake();
                 }
                 Err(error) => {
                     self.message.view = None;

@@ -6,6 +6,7 @@ use kafkascope_analysis::pipeline::LARGE;
 use kafkascope_io::os::files::Output;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_report::html::Focus;
 use kafkascope_report::html::messages::{MessagePage, Section};
 use kafkascope_report::tree_json;
@@ -17,12 +18,13 @@ use crate::cli::common;
 pub(super) struct Printer<'c> {
     pub(super) format: ExplainFormat,
     pub(super) common: &'c Common,
+    pub(super) repairer: Repairer,
     page: MessagePage,
 }
 
 impl<'c> Printer<'c> {
     pub(super) fn new(format: ExplainFormat, common: &'c Common) -> Self {
-        Self { format, common, page: MessagePage::default() }
+        Self { format, common, repairer: Repairer::default(), page: MessagePage::default() }
     }
 
     /// Reports something on standard error, and in a web page, which is read without that.
@@ -40,18 +42,31 @@ impl<'c> Printer<'c> {
         &mut self,
         out: &mut Output,
         formatter: &TreeFormatter<'_, '_>,
-        heading: &str,
-        notes: &[String],
+        (heading, notes): (&str, &[String]),
+        diagnosis: Option<&Diagnosis>,
     ) -> io::Result<()> {
+        let mistake = diagnosis.map(|diagnosis| diagnosis.lines(formatter.frame)).unwrap_or_default();
         match self.format {
-            ExplainFormat::Text => write_formatted(out, formatter, Some(common::tree_options(self.common))),
+            ExplainFormat::Text => {
+                write_formatted(out, formatter, Some(common::tree_options(self.common)))?;
+                mistake.iter().try_for_each(|line| writeln!(out, "{line}"))
+            }
             ExplainFormat::Json | ExplainFormat::Tree => write_formatted(out, formatter, None),
             ExplainFormat::Html => {
                 let number = self.page.count() + 1;
-                self.page.add(|| Some(Section::new(formatter, ("", number), Focus::WHOLE).described(heading, notes)));
+                let section = || Section::new(formatter, ("", number), Focus::WHOLE).described(heading, notes);
+                self.page.add(|| Some(section().with_mistake(&mistake)));
                 Ok(())
             }
         }
+    }
+
+    /// Writes the rules that the messages break: below the trees, or as notes.
+    pub(super) fn violations(&mut self, out: &mut Output, lines: &[String]) -> io::Result<()> {
+        for line in lines {
+            if self.format == ExplainFormat::Text { writeln!(out, "\n{line}")? } else { self.note(line) }
+        }
+        Ok(())
     }
 
     /// Whether a web page would have a message.

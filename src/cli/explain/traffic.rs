@@ -14,7 +14,8 @@ use kafkascope_traffic::dumps::{Conversations, DumpedMessage};
 use serde_json::{Value, json};
 
 use super::printer::Printer;
-use super::write_parts;
+use super::rules::Conversation;
+use super::{with_repairs, write_parts};
 use crate::cli::args::{ExplainArgs, ExplainFormat};
 use crate::cli::common::{self, End};
 use crate::cli::values;
@@ -38,14 +39,17 @@ pub(super) fn write(
     let mut out = common::output(common, false)?;
     let catalog = common::catalog(common)?;
     let decoding = values::decoding(common)?.with_topics(&found.topics);
+    let mut conversation = Conversation::default();
     for (number, DumpedMessage { envelope, frame, .. }) in (1..).zip(&found.messages) {
         let guess =
             envelope.inferred.then(|| "its start or API is guessed, because earlier data is missing".to_owned());
         if let Some(guess) = &guess {
             common::note(&format!("message {number}: {guess}"), common);
         }
+        conversation.add(*envelope, frame.clone());
+        let diagnosis = guess.is_none().then(|| printer.repairer.diagnose(decoding, &envelope.layout, frame)).flatten();
         if arguments.format == ExplainFormat::Json {
-            out.write_all(&json_line(decoding, envelope, frame))?;
+            out.write_all(&with_repairs(json_line(decoding, envelope, frame), diagnosis.as_ref()))?;
             continue;
         }
         let ends = known(envelope.client).zip(known(envelope.broker));
@@ -62,8 +66,9 @@ pub(super) fn write(
         };
         let (title, topics) = ((name.as_str(), ty.as_str()), Some(&found.topics));
         let formatter = TreeFormatter { catalog, tree: &tree, frame, title, sample: false, topics, is_brief: false };
-        printer.tree(&mut out, &formatter, &heading, guess.as_slice())?;
+        printer.tree(&mut out, &formatter, (&heading, guess.as_slice()), diagnosis.as_ref())?;
     }
+    printer.violations(&mut out, &conversation.violations(values::decoding(common)?, &found.topics)?)?;
     printer.finish(&mut out)?;
     out.publish()?;
     Ok(End::Done)

@@ -107,7 +107,7 @@ impl<'a> Origin<'a> {
             topics: None,
             is_brief: false,
         };
-        printer.tree(out, &formatter, heading, &[])?;
+        printer.tree(out, &formatter, (heading, &[]), None)?;
         Ok(true)
     }
 }

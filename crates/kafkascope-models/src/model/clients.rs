@@ -3,7 +3,6 @@
 mod ages;
 mod clock;
 mod errors;
-mod faults;
 mod fetching;
 mod logins;
 mod pace;
@@ -19,7 +18,6 @@ use self::ages::FetchedTimestamps;
 pub use self::ages::{Ages, Implausible, Timestamp};
 pub use self::clock::{Clock, State, Totals};
 pub use self::errors::{ErrorBurst, ErrorCount, Errors};
-pub use self::faults::{Faults, Malformed, Reaction};
 pub use self::fetching::{AcrossRacks, EmptyPolls, Fetching, LostSessions};
 pub use self::logins::Logins;
 pub(super) use self::pace::Served;
@@ -39,7 +37,6 @@ pub struct Clients {
     pub instances: Table<Instance, Activity>,
     pub directions: SmallTable<Peers, Directions>,
     pub errors: Errors,
-    pub faults: Faults,
     pub fetching: Fetching,
     fetched: FetchedTimestamps,
 }
@@ -128,7 +125,7 @@ impl Clients {
                 self.instances.has_overflowed() || self.directions.has_overflowed() || self.fetching.has_overflowed(),
                 "clients",
             ),
-            (self.errors.counts.has_overflowed() || self.faults.has_overflowed(), "different errors"),
+            (self.errors.counts.has_overflowed(), "different errors"),
         ]
     }
 
@@ -153,7 +150,6 @@ impl Clients {
         cluster: &Clusters,
         names: &Symbols,
     ) {
-        self.faults.exchange(exchange);
         let (request, Some(response)) = (exchange.request(), exchange.response()) else { return };
         if response.key == Some(ApiKey::FETCH) {
             self.fetching.response(request, response, cluster, names);

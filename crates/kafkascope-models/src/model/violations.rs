@@ -5,6 +5,7 @@ mod answers;
 mod appends;
 mod batches;
 mod charge;
+mod encoding;
 mod fetches;
 mod isolation;
 mod login;
@@ -25,12 +26,13 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Una
 pub(super) use self::answers::Answers;
 pub use self::appends::Appends;
 pub(super) use self::appends::Known;
+pub use self::encoding::MemberData;
 pub(super) use self::sessions::Sessions;
 use super::subject::Subject;
 use super::tally::{CitedField, Tally};
 use crate::bounded::SmallTable;
 use crate::exchange::{Exchange, Outcome};
-use crate::observation::{Fact, Field, Instance, Observation, Place, Symbol};
+use crate::observation::{Fact, Field, Instance, Misfit, Observation, Place, Symbol};
 
 /// Violations whose outcome is awaited, and topics that one violation is linked by.
 const MAX_AWAITED: usize = 1 << 16;
@@ -90,6 +92,7 @@ pub struct Violation {
     /// The version and the figures of the first message.
     pub version: i16,
     pub details: Vec<(&'static str, Detail)>,
+    pub misfit: Option<Box<Misfit>>,
     /// What they affect, for finding their consequences.
     pub topics: Vec<Symbol>,
     /// How often the other side went on: a broker answered without an error, or a client sent another request.

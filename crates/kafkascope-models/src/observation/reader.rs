@@ -7,12 +7,13 @@ use kafkascope_protocol::dissect::{
     Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
+use kafkascope_protocol::repair::{Repairer, is_suspect};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
 use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_query::summary::Summarizer;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Envelope, Message};
 
 use super::BatchIdentity;
 use super::enclosed::{self, Found};
@@ -20,7 +21,7 @@ use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
-use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, NONE, Needs, Observation, RowData, Symbol};
+use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, Misfit, NONE, Needs, Observation, RowData, Symbol};
 use super::{EventType, METADATA_LOG, compacted, key_hash, outline, statements, values};
 use crate::bounded::Names;
 
@@ -67,6 +68,7 @@ pub struct ObservationReader<'p> {
     summarizer: Option<Box<Summarizer<'p>>>,
     leaders: LeaderReader,
     outliner: Outliner<'p>,
+    repairer: Repairer,
     /// The oldest versions in Kafka 4, by API key.
     oldest: Vec<i16>,
     /// How keys and values are decoded, if they are verified.
@@ -86,6 +88,7 @@ impl<'p> ObservationReader<'p> {
             selections: PlanMap::default(),
             leaders: LeaderReader::default(),
             outliner: Outliner::new(catalog),
+            repairer: Repairer::default(),
             oldest,
             verifying: None,
             clusters: Default::default(),
@@ -100,6 +103,38 @@ impl<'p> ObservationReader<'p> {
 
     /// Reads a message. Its names are added to `names`. Takes the buffers of a `spare` observation.
     pub fn read(
+        &mut self,
+        message: &Message<'_, 'p>,
+        names: &mut Names,
+        spare: Option<&mut Observation<'p>>,
+    ) -> Observation<'p> {
+        let mut observation = self.read_as_captured(message, names, spare);
+        if observation.is_suspect {
+            self.diagnose(message, names, &mut observation);
+        }
+        observation
+    }
+
+    /// Looks for the mistake in a message, and forgets the values after it.
+    #[cold]
+    fn diagnose(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
+        let options = DecodeOptions { show_secrets: self.show_secrets, ..DecodeOptions::new(self.catalog) };
+        let Some(diagnosis) = self.repairer.diagnose(options, &message.layout, message.frame) else { return };
+        // A size that is too high makes a complete message look incomplete.
+        let is_certain = !observation.is_incomplete
+            || !diagnosis.repairs.is_empty() && !message.inferred && message.assumed_version.is_none();
+        if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {
+            let trusted = Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message };
+            let fault = observation.fault.take();
+            let trusted = self.read_as_captured(&trusted, names, Some(observation));
+            *observation = Observation { fault, is_incomplete: true, ..trusted };
+        }
+        if is_certain && self.needs.findings {
+            observation.misfit = Some(Box::new(Misfit::new(diagnosis, &message.layout, message.frame)));
+        }
+    }
+
+    fn read_as_captured(
         &mut self,
         message: &Message<'_, 'p>,
         names: &mut Names,
@@ -139,6 +174,8 @@ impl<'p> ObservationReader<'p> {
             fields: 0,
             answers: message.request,
             fault: None,
+            misfit: None,
+            is_suspect: false,
             is_match: true,
             rows,
             facts,
@@ -164,8 +201,9 @@ impl<'p> ObservationReader<'p> {
                         command: command(&plan.name).filter(|_| self.needs.findings),
                     });
                 let mut selector = Selector::new(selection, message.frame, collector);
-                dissect(&message.layout, message.frame, &mut selector);
+                let outcome = dissect(&message.layout, message.frame, &mut selector);
                 collector = selector.consumer;
+                collector.observation.is_suspect |= outcome.trailing > 0;
                 if plan.has_records() && collector.observation.fault.is_some() {
                     collector.forget_invalid_topics();
                 }
@@ -344,6 +382,7 @@ impl<'p> Collector<'_, '_, 'p> {
         {
             let topics =
                 observation.top().get(Field::Topics).filter(|_| observation.fault.is_none() && observation.is_decoded);
+            let topics = topics.filter(|_| message.layout.truncated == 0);
             let topics = topics.and_then(|topics| message.frame.get(topics.span.start as usize..));
             observation.leaders = Some(reader.read(message, observation.cluster, validity, topics));
         }
@@ -529,6 +568,7 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
     }
 
     fn fault(&mut self, fault: &Fault) {
+        self.observation.is_suspect |= is_suspect(fault);
         if !matches!(fault.kind, FaultKind::Truncated { .. }) {
             self.observation.fault.get_or_insert_with(|| Box::new(fault.clone()));
         }

@@ -107,6 +107,10 @@ impl Framing {
         Self { start, has_size, form }
     }
 
+    pub(super) fn starts_with_size(self) -> bool {
+        self.has_size && self.start == 0
+    }
+
     /// Returns the bytes from the start of the message, with its size if it has one.
     fn frame(self, bytes: &[u8]) -> &[u8] {
         bytes.get(self.start..).unwrap_or_default()

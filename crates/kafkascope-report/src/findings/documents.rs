@@ -27,7 +27,7 @@ fn object(finding: &Finding) -> String {
     format!(
         concat!(
             r#"{{"name":{},"severity":{},"summary":{},"remedy":{},"#,
-            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{},"basis":{}{}{}{}{}}}"#
+            r#""client_id":{},"filter":{},"count":{},"evidence":[{}],"caused_by":{},"basis":{}{}{}{}{}{}}}"#
         ),
         text(info.name),
         text(finding.severity.name()),
@@ -40,6 +40,7 @@ fn object(finding: &Finding) -> String {
         Value::from(finding.caused_by),
         text(finding.basis.name()),
         finding.side.map(|side| format!(r#","side":"{}""#, sender(side))).unwrap_or_default(),
+        finding.misfit.as_ref().map(|it| format!(r#","repairs":{}"#, it.diagnosis.json())).unwrap_or_default(),
         finding.kind.map(|kind| format!(r#","kind":{}"#, text(kind))).unwrap_or_default(),
         if let count @ 2.. = finding.cases.len() { format!(r#","instances":{count}"#) } else { String::new() },
         precursors(finding)

@@ -6,6 +6,7 @@ use kafkascope_base::table::wrap;
 use kafkascope_base::units;
 use kafkascope_findings::{Area, Finding, Severity, Thresholds, infos, setting};
 use kafkascope_models::model::Library;
+use kafkascope_models::observation::Misfit;
 
 use super::{CheckOptions, Results};
 use crate::colors::Colors;
@@ -208,6 +209,10 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: 
     if !numbers.is_empty() {
         let filter = quoted(&finding.filter);
         lines.push(colors.dim(format!("  {what} {}{more} (list -f {filter})", numbers.join(", "))));
+    }
+    if let Some(Misfit { diagnosis, excerpt }) = finding.misfit.as_ref().filter(|_| advice != Advice::None) {
+        lines.extend(excerpt.iter().map(|line| format!("  {line}")));
+        lines.extend(diagnosis.conclusion().map(|text| format!("  {text}")));
     }
     if !finding.packets.is_empty() {
         let numbers: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();

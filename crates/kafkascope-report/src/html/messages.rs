@@ -9,6 +9,7 @@ use kafkascope_analysis::pipeline::{self, Input, LARGE, Part, Renderer, Report, 
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
@@ -34,6 +35,8 @@ pub struct Section {
     summary: String,
     /// What is guessed or missing.
     pub(crate) notes: Vec<String>,
+    /// Lines about the mistake in its bytes.
+    mistake: Vec<String>,
     /// As HTML.
     pub(crate) dissection: String,
 }
@@ -60,9 +63,14 @@ impl Section {
         Self { heading: shortened(heading.to_owned(), MAX_TEXT), notes: notes.collect(), ..self }
     }
 
+    #[must_use]
+    pub fn with_mistake(self, lines: &[String]) -> Self {
+        Self { mistake: lines.iter().map(|line| shortened(line.clone(), 2 * MAX_TEXT)).collect(), ..self }
+    }
+
     pub(crate) fn size(&self) -> usize {
         let texts = [&self.dissection, &self.heading, &self.errors, &self.summary].into_iter().chain(&self.notes);
-        texts.map(String::len).sum()
+        texts.chain(&self.mistake).map(String::len).sum()
     }
 }
 
@@ -171,7 +179,8 @@ impl<'s, 'p> Report<'p> for PageReport<'s, 'p> {
 
     fn renderer(&self) -> Self::Renderer {
         let summarizer = Summarizer::new(self.options.decoding.catalog);
-        SectionRenderer { options: self.options, summarizer, is_full: Arc::clone(&self.is_full) }
+        let (repairer, is_full) = (Repairer::default(), Arc::clone(&self.is_full));
+        SectionRenderer { options: self.options, summarizer, repairer, is_full }
     }
 
     fn merge(&mut self, part: &mut Sections) -> io::Result<()> {
@@ -186,6 +195,7 @@ impl<'s, 'p> Report<'p> for PageReport<'s, 'p> {
 struct SectionRenderer<'s, 'p> {
     options: &'s FormatOptions<'p>,
     summarizer: Summarizer<'p>,
+    repairer: Repairer,
     is_full: Arc<AtomicBool>,
 }
 
@@ -203,7 +213,9 @@ impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
             (!self.is_full.load(Ordering::Relaxed)).then(|| {
                 let summary = self.summarizer.summarize(message);
                 let [errors, text] = [summary.errors, summary.text].map(|text| shortened(text.to_owned(), MAX_TEXT));
-                let section = Section::new(formatter, ("", message.index), Focus::WHOLE);
+                let diagnosis = self.repairer.diagnose_tree(formatter.tree, &message.layout, message.frame);
+                let mistake = diagnosis.map(|diagnosis| diagnosis.lines(message.frame)).unwrap_or_default();
+                let section = Section::new(formatter, ("", message.index), Focus::WHOLE).with_mistake(&mistake);
                 Section { errors, summary: text, ..section.with_origin(message, self.options, summary.notes) }
             })
         });

@@ -10,9 +10,10 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::regions::{Region, region_of};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
+use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Names;
-use kafkascope_traffic::conversation::{Chunk, Message};
+use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
 /// A message with its tree, and the mapping between nodes and bytes.
 #[derive(Debug)]
@@ -34,6 +35,12 @@ pub struct DecodedMessage<'p> {
     pub names: Names,
     /// Comments of the packets before the end of this message.
     pub comments: Vec<String>,
+    /// What is wrong with its bytes.
+    pub diagnosis: Option<Diagnosis>,
+    /// The message after each repair, unless it has withheld bytes.
+    pub repaired: Vec<Arc<Self>>,
+    /// It is one of those.
+    pub is_repaired: bool,
     topics: TopicNames,
     catalog: &'p Catalog,
     has_secrets: bool,
@@ -51,11 +58,28 @@ impl<'p> DecodedMessage<'p> {
         index: &MessageIndex<'p>,
         cancelled: &Arc<AtomicBool>,
     ) -> Self {
+        let zone = Zone::utc();
+        let decoded = Self::without_index(message, decoding, &zone, cancelled);
+        let diagnosis = Repairer::default().diagnose_tree(&decoded.tree, &message.layout, message.frame);
+        let repairs = diagnosis.iter().filter(|it| !it.has_withheld).flat_map(|it| &it.repairs);
+        let repaired = repairs.filter_map(|repair| {
+            let (layout, frame) = repair.apply(decoding.catalog, &message.layout, message.frame)?;
+            let envelope = Envelope { layout, ..message.envelope };
+            let repaired = Message { envelope, frame: &frame, chunks: &[], ..*message };
+            let heading = format!("#{} repaired: {}", message.index, repair.text());
+            Some(Arc::new(Self {
+                heading,
+                is_repaired: true,
+                ..Self::without_index(&repaired, decoding, &zone, cancelled)
+            }))
+        });
         Self {
+            repaired: repaired.collect(),
+            diagnosis,
             captures: index.capture_names().len(),
             // A message can be read even if its comments can't.
             comments: index.comments_before(message.index).unwrap_or_default(),
-            ..Self::without_index(message, decoding, &Zone::utc(), cancelled)
+            ..decoded
         }
     }
 
@@ -99,6 +123,9 @@ impl<'p> DecodedMessage<'p> {
             captures: 0,
             names: message.names.clone(),
             comments: Vec::new(),
+            diagnosis: None,
+            repaired: Vec::new(),
+            is_repaired: false,
             topics: message.topics.clone(),
             catalog: decoding.catalog,
             has_secrets,

@@ -41,6 +41,8 @@ pub(crate) enum Destination {
 #[derive(Debug)]
 pub(crate) struct View<'p> {
     pub(crate) message: Arc<DecodedMessage<'p>>,
+    /// The same, unless a repair of it is shown.
+    pub(crate) original: Arc<DecodedMessage<'p>>,
     pub(crate) tree: TreePane,
     pub(crate) hex: HexPane,
 }
@@ -59,18 +61,36 @@ impl<'p> MessagePanes<'p> {
 
     /// Shows another message. `height` is that of the tree pane.
     pub(crate) fn show(&mut self, message: DecodedMessage<'p>, height: u16) {
-        let tree = TreePane::new(&message);
-        let mut view = View { message: Arc::new(message), tree, hex: HexPane::default() };
+        let message = Arc::new(message);
+        self.show_version(Arc::clone(&message), message, height);
+        self.go_to_destination(height);
+    }
+
+    /// Shows the next repair of the message or, after the last, the message itself. Returns the repair's position.
+    pub(crate) fn next_repair(&mut self, height: u16) -> Option<usize> {
+        let View { message, original, .. } = self.view.as_ref()?;
+        let position = original.repaired.iter().position(|it| Arc::ptr_eq(it, message)).map_or(0, |shown| shown + 1);
+        let next = original.repaired.get(position).cloned();
+        let position = next.is_some().then_some(position);
+        self.show_version(next.unwrap_or_else(|| Arc::clone(original)), Arc::clone(original), height);
+        position
+    }
+
+    fn show_version(&mut self, message: Arc<DecodedMessage<'p>>, original: Arc<DecodedMessage<'p>>, height: u16) {
+        let mut view = View { tree: TreePane::new(&message), message, original, hex: HexPane::default() };
         if let Some((_, path)) = self.field.as_ref().filter(|(title, _)| *title == view.message.title.0) {
             view.select(view.message.find(path), height);
         }
         view.sync_hex();
         self.view = Some(view);
-        self.go_to_destination(height);
     }
 
     /// Selects the destination if its message is shown.
     pub(crate) fn go_to_destination(&mut self, height: u16) {
+        // Destinations are places in the message as it was sent.
+        if let Some(view) = self.view.as_ref().filter(|view| view.message.is_repaired && self.destination.is_some()) {
+            self.show_version(Arc::clone(&view.original), Arc::clone(&view.original), height);
+        }
         let Some(view) = &mut self.view else { return };
         let Some((_, destination)) = self.destination.take_if(|(number, _)| *number == view.message.number) else {
             return;
@@ -98,7 +118,8 @@ impl<'p> MessagePanes<'p> {
 impl View<'_> {
     /// The title of the tree in at most `room` columns. If the tree is scrolled, it says where the selected node is.
     pub(crate) fn tree_title(&self, room: usize) -> String {
-        let (message, number) = (&self.message, format!("#{}", self.message.number));
+        let message = &self.message;
+        let number = format!("#{}{}", message.number, if message.is_repaired { " repaired" } else { "" });
         let mut path = message.parent(self.tree.selected()).map(|parent| message.path(parent)).unwrap_or_default();
         if !self.tree.is_scrolled() || path.is_empty() {
             let short = format!("{number} {}", message.title.0);
@@ -123,7 +144,8 @@ impl View<'_> {
     pub(crate) fn hex_titles(&self, width: usize) -> (Vec<String>, usize) {
         let (shown, count) = (self.hex.buffer, self.message.buffers());
         let name = |buffer: u32| {
-            let name = if buffer == 0 { "frame".to_owned() } else { format!("decompressed #{buffer}") };
+            let frame = if self.message.is_repaired { "repaired frame" } else { "frame" };
+            let name = if buffer == 0 { frame.to_owned() } else { format!("decompressed #{buffer}") };
             if buffer == shown && count > 1 { format!("[{name}]") } else { name }
         };
         // The shown buffer has to be visible, even if there are many.

@@ -1,27 +1,52 @@
 //! `malformed-request`: a client sends requests that don't match Kafka's message definitions.
 
-use kafkascope_models::model::Reaction;
+use kafkascope_models::model::{Detail, Rule, Sender, Violation};
+use kafkascope_models::observation::Misfit;
 use kafkascope_protocol::dissect::FaultKind;
-use kafkascope_protocol::wire::WireErrorKind;
+use kafkascope_protocol::repair::Region;
 
+use super::violation;
 use crate::prelude::*;
 
+type Key = (Rule, Sender, Option<ApiKey>);
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
-    for ((instance, api), malformed) in cx.clients.faults.requests.rows() {
-        let (Some(fault), api) = (&malformed.fault, api.map(|api| cx.api(api))) else { continue };
-        // Some client libraries leave out the last fields of what members tell each other, which Kafka tolerates.
-        let is_short = matches!(fault.kind, FaultKind::Wire(WireErrorKind::UnexpectedEnd { available: 0, .. }));
-        let is_member_data = fault.path.starts_with("protocols[") || fault.path.starts_with("assignments[");
-        let is = |reaction| malformed.reaction == reaction;
-        let is_accepted = is(Reaction::Accepted) || is(Reaction::Unknown) && is_short && is_member_data;
-        let case = cases.add(Subject::of(*instance), &malformed.messages);
-        case.filter(api.as_ref().map(|api| format!("api={api}")).unwrap_or_default() + " type=request fault");
-        case.with("api", api).with("expected", fault.expected()).with("found", fault.found());
-        case.with("field", if fault.path.is_empty() { &*fault.name } else { &*fault.path })
-            .with("is_accepted", is_accepted);
-        case.with("is_rejected", is(Reaction::Rejected)).with("is_closed", is(Reaction::Closed));
-        case.severity_if(is(Reaction::Unknown), Severity::Warning).severity_if(is_accepted, Severity::Note);
+    for (key, violation, misfit) in misfits(cx, cx.rule) {
+        let case = add(cx, cases, key, violation, misfit);
+        if misfit.diagnosis.region == Region::MemberData && violation.rejected == 0 {
+            let is_abandoned = violation.details.iter().any(
+                |(_, detail)| matches!(detail, Detail::Name(group) if cx.member_data.abandoned.get(group).is_some()),
+            );
+            case.variant("member data").with("is_abandoned", is_abandoned);
+            case.severity(if is_abandoned { Severity::Error } else { Severity::Note });
+        } else {
+            case.severity_if(violation.accepted + violation.rejected + violation.closed == 0, Severity::Warning);
+        }
     }
+}
+
+pub(super) fn misfits<'c>(
+    cx: &'c Context<'_>,
+    rule: &'c str,
+) -> impl Iterator<Item = (Key, &'c Violation, &'c Misfit)> {
+    let all = cx.violations.all.rows().filter(move |((own, ..), _)| own.finding == rule);
+    all.filter_map(|(key, violation)| Some((*key, violation, violation.misfit.as_deref()?)))
+}
+
+pub(super) fn add<'c>(
+    cx: &Context<'_>,
+    cases: &'c mut Cases,
+    key: Key,
+    violation: &Violation,
+    misfit: &Misfit,
+) -> &'c mut Case {
+    let case = violation::add(cx, cases, key, violation).with("mistake", misfit.diagnosis.text());
+    // The filter `fault` doesn't match messages that are only too long or too short.
+    if misfit.diagnosis.fault.as_ref().is_some_and(|fault| !matches!(fault.kind, FaultKind::Truncated { .. })) {
+        case.conditions.push_str(" fault");
+    }
+    case.misfit = Some(misfit.clone());
+    case
 }
 
 #[cfg(test)]
@@ -51,8 +76,8 @@ mod tests {
     fn describes_missing_fields() {
         // Version 0, one topic, no user data.
         let findings = join(b"\0\0\0\0\0\x01\0\x01t", MEMBER_ID_REQUIRED);
-        let expected = "audit-1 sent 1 malformed JoinGroup request: expected 4 bytes at \
-                        protocols[0].metadata.userData, found the end of the data; the broker accepts this";
+        let expected = "client audit-1 sent 1 JoinGroup v5 request with malformed data for the other members of its \
+                        group: protocols[0].metadata.userData is missing";
         assert_eq!(summaries(&findings, "malformed-request"), [expected]);
         assert_eq!(findings[0].severity, Severity::Note);
     }

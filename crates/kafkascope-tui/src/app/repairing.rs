@@ -1,0 +1,41 @@
+//! The mistake in a malformed message, and its repairs.
+
+use std::sync::Arc;
+
+use kafkascope_config::action::Action;
+
+use super::App;
+
+impl App<'_, '_> {
+    /// Says what is wrong with the message that was just shown, unless there is something else to say.
+    pub(super) fn name_mistake(&mut self) {
+        let Some(message) = self.message.view.as_ref().filter(|_| self.notice.is_none()).map(|it| &it.original) else {
+            return;
+        };
+        let Some(diagnosis) = message.diagnosis.as_ref().filter(|it| !it.repairs.is_empty()) else { return };
+        let key = self.keymap.keys_of(Action::Repair).into_iter().next().filter(|_| !message.repaired.is_empty());
+        let start = key.map_or_else(|| "mistake".to_owned(), |key| format!("{key} repairs"));
+        self.fail(format!("{start}: {}", diagnosis.text()));
+    }
+
+    pub(super) fn next_repair(&mut self) {
+        let Some(original) = self.message.view.as_ref().map(|view| Arc::clone(&view.original)) else { return };
+        let repairs = original.diagnosis.as_ref().map(|it| it.repairs.as_slice());
+        match repairs {
+            None => self.notify("this message fits its layout"),
+            Some([]) => self.fail("no small repair was found that makes this message fit"),
+            Some(_) if original.repaired.is_empty() => {
+                self.fail("a repair could reveal withheld bytes; use --show-secrets");
+            }
+            Some(repairs) => {
+                let position = self.message.next_repair(self.panes.areas.tree.height);
+                self.notify(match position.and_then(|position| Some((position, repairs.get(position)?))) {
+                    Some((position, repair)) => {
+                        format!("repair {} of {}: {}", position + 1, repairs.len(), repair.text())
+                    }
+                    None => "the message as it was sent".to_owned(),
+                });
+            }
+        }
+    }
+}
