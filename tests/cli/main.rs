@@ -41,6 +41,7 @@ mod live_pid;
 mod live_ssh;
 mod manual;
 mod midstream;
+mod mistakes;
 mod network;
 mod offsets;
 mod order;

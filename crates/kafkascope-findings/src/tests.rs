@@ -12,6 +12,7 @@ mod instances;
 mod invariants;
 mod leaders;
 mod members;
+mod mistakes;
 mod offsets;
 mod pages;
 mod produce;

@@ -42,6 +42,7 @@ mod picture;
 mod reading;
 mod records;
 mod renaming;
+mod repairs;
 mod sizes;
 mod tasks;
 mod traffic;

@@ -1,0 +1,46 @@
+//! Mistakes in the encoding, in recorded traffic.
+
+use kafkascope_protocol::protocol::Side;
+use kafkascope_testing::project_path;
+
+use super::scenario::{check, check_file};
+use crate::{Finding, Severity};
+
+fn findings(name: &str) -> Vec<Finding> {
+    check(std::fs::read(project_path(&format!("tests/data/mistakes/{name}.pcap.gz"))).unwrap())
+}
+
+#[test]
+fn a_garbled_request_comes_before_the_silence_of_the_broker() {
+    let [mistake, silence] = &findings("missing-tags")[..] else { panic!() };
+    assert!(mistake.summary.contains("topicData[0].partitionData[0] lacks the tagged-fields byte"), "{mistake:?}");
+    assert_eq!((mistake.side, silence.caused_by), (Some(Side::Request), Some("malformed-request")));
+    assert_eq!(silence.advice, ["See whether this remains once the violation of the protocol is corrected."]);
+}
+
+#[test]
+fn the_reader_of_a_subscription_decides_how_bad_it_is() {
+    let first = &findings("short-subscription")[0];
+    assert!(first.summary.ends_with("; a member that got such data left the group"), "{first:?}");
+    assert_eq!(first.severity, Severity::Error);
+    // kafka-go makes the same mistake, and reads its own subscription.
+    let own = check_file("malformed-request.pcap").into_iter().filter(|it| it.misfit.is_some());
+    assert_eq!(own.map(|it| it.severity).collect::<Vec<_>>(), [Severity::Note]);
+}
+
+#[test]
+fn explains_the_bugs_of_the_mock_of_librdkafka() {
+    let all = [findings("mock-rdkafka"), findings("mock-kafkajs")].concat();
+    for (message, mistake, severity) in [
+        (
+            "ApiVersions v0 response",
+            "the length of apiKeys is an unsigned varint instead of an int32",
+            Severity::Warning,
+        ),
+        ("Metadata v13 response", "there is a surplus zero byte", Severity::Note),
+        ("LeaveGroup v3 response", "the layout of v1 or v2 instead of v3, which differs at members", Severity::Warning),
+    ] {
+        let found = all.iter().find(|finding| finding.summary.contains(message)).unwrap();
+        assert!(found.summary.contains(mistake) && found.severity == severity, "{found:?}");
+    }
+}

@@ -1,0 +1,115 @@
+//! Mistakes in the encoding, as each command shows them.
+
+use kafkascope::protocol::Side;
+use serde_json::{Value, json};
+
+use crate::common::capture::Capture;
+use crate::{frame, kafkascope};
+
+const REQUEST: &[u8] = b"\0\x12\0\x04\0\0\0\x01\0\x04shop\0\x05shop\x020\0";
+/// Three entries after a compact length of 3 instead of 4. The third would be read as a throttle time of 4,915,200 ms.
+const RESPONSE: &[u8] = b"\0\0\0\x01\0\0\x03\0\x01\0\0\0\x10\0\0\x12\0\0\0\x04\0\0\x4b\0\0\0\0\0\0\0\0\0\0";
+const MISTAKE: &str = "the compact length of apiKeys is N instead of N + 1, and 3 elements follow";
+const EXCERPT: &str =
+    "  0000  00 00 00 21 00 00 00 01 00 00 03 00 01 00 00 00\n                                      ^^ expected 04\n";
+
+fn run(arguments: &[&str], input: impl Into<Vec<u8>>) -> String {
+    String::from_utf8(kafkascope(arguments).write_stdin(input).assert().success().get_output().stdout.clone()).unwrap()
+}
+
+/// A connection with these frames, requests and responses in turn.
+fn capture(frames: &[Vec<u8>]) -> Vec<u8> {
+    let mut capture = Capture::new(&[]);
+    for (frame, side) in frames.iter().zip([Side::Request, Side::Response].into_iter().cycle()) {
+        capture.push(side, frame, &[]);
+    }
+    capture.reconnect();
+    capture.bytes
+}
+
+fn classic() -> Vec<u8> {
+    capture(&[frame(&[REQUEST]), frame(&[RESPONSE])])
+}
+
+fn pasted(frames: &[Vec<u8>]) -> String {
+    let line = |frame: &Vec<u8>| frame.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+    frames.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+fn findings(capture: Vec<u8>) -> Vec<Value> {
+    serde_json::from_str(&run(&["check", "-q", "--format=json", "-"], capture)).unwrap()
+}
+
+#[test]
+fn all_commands_name_the_same_mistake() {
+    let paste = pasted(&[frame(&[REQUEST]), frame(&[RESPONSE])]);
+    for text in [run(&["show", "-q", "-"], classic()), run(&["explain"], paste.clone())] {
+        assert!(text.contains(&format!("mistake: {MISTAKE}\n{EXCERPT}")), "{text}");
+    }
+    for page in [run(&["show", "-q", "--format=html", "-"], classic()), run(&["explain", "--format=html"], paste)] {
+        assert!(page.contains(MISTAKE) && page.contains("^^ expected 04"));
+    }
+    assert!(run(&["check", "-q", "-"], classic()).contains(EXCERPT));
+}
+
+#[test]
+fn json_has_the_side_and_the_bytes() {
+    let found = findings(classic());
+    let summary = format!("broker 10.0.0.1:9092 sent 1 malformed ApiVersions v4 response: {MISTAKE}");
+    assert_eq!([&found[0]["summary"], &found[0]["side"]], [&json!(summary), &json!("broker")]);
+    let repairs = json!([[{ "kind": "off-by-one", "path": "apiKeys", "offset": 10, "length": 1, "expected": "04", "text": MISTAKE }]]);
+    assert_eq!(found[0]["repairs"], repairs);
+    let lines = run(&["explain", "--format=json"], pasted(&[frame(&[REQUEST]), frame(&[RESPONSE])]));
+    assert_eq!(serde_json::from_str::<Value>(lines.lines().nth(1).unwrap()).unwrap()["repairs"], repairs);
+}
+
+#[test]
+fn misread_values_are_only_exported() {
+    let list = run(&["list", "-q", "-"], classic());
+    assert!(list.ends_with("! 7 B too many, unreadable from 0x000a\n") && !list.contains("throttled"), "{list}");
+    assert_eq!(findings(classic()).len(), 1);
+    assert!(run(&["export", "-q", "-"], classic()).contains(r#""throttleTimeMs":4915200"#));
+}
+
+#[test]
+fn tolerated_requests_are_notes() {
+    let answer = frame(&[b"\0\0\0\x01\0\0\x01\0\0\0\0\0"]);
+    let surplus = frame(&[REQUEST, b"\0"]);
+    let severity = |frames: &[Vec<u8>]| findings(capture(frames))[0]["severity"].clone();
+    assert_eq!(severity(&[surplus.clone(), answer]), "note");
+    assert_eq!(severity(&[surplus]), "error");
+}
+
+#[test]
+fn sizes_that_count_themselves_are_named() {
+    let too_high = |message: &[u8]| [&(message.len() as u32 + 4).to_be_bytes(), message].concat();
+    let answer = b"\0\0\0\x01\0\0\x01\0\0\0\0\0";
+    for (frames, side) in [(vec![frame(&[REQUEST]), too_high(answer)], "broker"), (vec![too_high(REQUEST)], "client")] {
+        let found = findings(capture(&frames));
+        assert_eq!(
+            [&found[0]["side"], &found[0]["repairs"][0][0]["text"]],
+            [side, "the size counts its own four bytes"]
+        );
+    }
+}
+
+#[test]
+fn a_pasted_response_belongs_to_the_request_before_it() {
+    // A response with the correlation id 11 also reads as a Produce v11 request.
+    let request = frame(&[b"\0\x0e\0\x05\0\0\0\x0b\0\x03kgo\0\x02g\0\0\0\x05\x02m\0\x09consumer\x06range\x01\0"]);
+    let response = frame(&[b"\0\0\0\x0b\0\0\0\0\0\0\0\x09consumer\x06range\x01\0"]);
+    let lines = run(&["explain", "--format=json"], pasted(&[request, response]));
+    let second: Value = serde_json::from_str(lines.lines().nth(1).unwrap()).unwrap();
+    assert_eq!([&second["api"], &second["type"]], ["SyncGroup", "response"]);
+}
+
+#[test]
+fn pasted_pairs_are_checked() {
+    // DeleteGroups v0 for "a", with a result for "b".
+    let request = frame(&[b"\0\x2a\0\0\0\0\0\x07\0\x04shop\0\0\0\x01\0\x01a"]);
+    let response = |group: &[u8]| frame(&[b"\0\0\0\x07\0\0\0\0\0\0\0\x01\0\x01", group, b"\0\0"]);
+    let explain = |group| run(&["explain"], pasted(&[request.clone(), response(group)]));
+    let violations = |text: &str| text.lines().filter(|line| line.starts_with(['e', 'w', 'n'])).count();
+    assert!(violations(&explain(b"b")) > 0 && !explain(b"b").contains("0.0.0.0"), "{}", explain(b"b"));
+    assert_eq!(violations(&explain(b"a")), 0);
+}
