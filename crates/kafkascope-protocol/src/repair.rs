@@ -432,6 +432,11 @@ impl Diagnosis {
         self.repairs.first().and_then(|repair| repair.mistakes.first()).unwrap_or(&self.symptom)
     }
 
+    /// Whether no small change makes the message fit.
+    pub fn is_unexplained(&self) -> bool {
+        self.is_searched && self.repairs.is_empty()
+    }
+
     /// A clause that says what is wrong.
     pub fn text(&self) -> String {
         let texts: Vec<String> = self.repairs.iter().map(Repair::text).collect();
@@ -473,7 +478,7 @@ impl Diagnosis {
             lines.push(format!("{heading} {}", repair.text()));
             lines.extend(self.excerpt(Some(repair), (frame, false), true).iter().map(|line| format!("  {line}")));
         }
-        if self.repairs.is_empty() && self.is_searched {
+        if self.is_unexplained() {
             lines.push(format!("mistake: {}", self.symptom.text));
         }
         lines.extend(self.conclusion());

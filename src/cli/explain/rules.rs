@@ -14,7 +14,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, MessageLayout, Re
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 use kafkascope_traffic::capture::Names;
-use kafkascope_traffic::conversation::{AnsweredRequest, Envelope, Message, MessageKind, Timing};
+use kafkascope_traffic::conversation::{AnsweredRequest, Envelope, Event, Message, MessageKind, Timing, Unanswered};
 use kafkascope_traffic::stream::ConnectionId;
 
 /// Stands for both ends of pasted messages.
@@ -70,7 +70,8 @@ impl<'p> Conversation<'p> {
             inferred: false,
             missing: truncated.into(),
             tls: None,
-            stream_offset: 0,
+            // The start of the connection may have been left out.
+            stream_offset: 1,
             request: request.map(answered),
             expected_correlation,
         };
@@ -96,7 +97,11 @@ impl<'p> Conversation<'p> {
         });
         let (catalog, jobs) = (decoding.catalog, NonZeroUsize::MIN);
         let mut analysis = Analysis::new(decoding, Needs::FINDINGS, None);
-        let input = MessageInput { catalog, start: None, events: Vec::new(), jobs, read };
+        // Some rules wait for the outcome of a request.
+        let end = messages.last().map_or(0, |(envelope, _)| envelope.index) + 1;
+        let requests = messages.iter().filter(|(envelope, _)| envelope.layout.side == Side::Request);
+        let events = requests.map(|(it, _)| (end, Event::Unanswered(it.index, Unanswered::EndOfCapture, it.time)));
+        let input = MessageInput { catalog, start: None, events: events.collect(), jobs, read };
         pipeline::run(Input::Messages(input), &mut analysis)?;
         let findings = kafkascope_findings::check(&analysis, &Thresholds::default()).findings;
         Ok(findings.iter().filter(|finding| is_wanted(finding)).map(line).collect())

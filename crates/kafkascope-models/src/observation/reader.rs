@@ -128,6 +128,10 @@ impl<'p> ObservationReader<'p> {
             let fault = observation.fault.take();
             let trusted = self.read_as_captured(&trusted, names, Some(observation));
             *observation = Observation { fault, is_incomplete: true, ..trusted };
+        } else if diagnosis.is_unexplained() {
+            // The mistake may be anywhere, so what is missing or odd in it proves nothing else.
+            (observation.is_incomplete, observation.has_corrupt_batch) = (true, false);
+            observation.validated.clear();
         }
         if is_certain && self.needs.findings {
             observation.misfit = Some(Box::new(Misfit::new(diagnosis, &message.layout, message.frame)));

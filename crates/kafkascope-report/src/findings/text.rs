@@ -126,8 +126,10 @@ pub(super) fn closing(results: &Results<'_, '_>) -> Vec<String> {
     units::milliseconds(&mut text, last.since(first) / kafkascope_base::time::Time::MILLISECOND);
     let serious = || results.findings.iter().filter(|finding| finding.severity > Severity::Note);
     let is_healthy = |area: &Area| {
-        let is_cited =
-            |finding: &Finding| finding.evidence.iter().any(|evidence| evidence.key.and_then(Area::of) == Some(*area));
+        let is_cited = |finding: &Finding| {
+            let otherwise = finding.side.map(|_| Area::Connections);
+            finding.evidence.iter().any(|evidence| evidence.key.and_then(Area::of).or(otherwise) == Some(*area))
+        };
         // Whatever keeps clients from their brokers may concern all their work.
         let is_general = |finding: &Finding| {
             matches!(finding.info.area, Area::Network | Area::Cluster) || !finding.packets.is_empty()
