@@ -81,16 +81,38 @@ fn tolerated_requests_are_notes() {
 }
 
 #[test]
-fn sizes_that_count_themselves_are_named() {
-    let too_high = |message: &[u8]| [&(message.len() as u32 + 4).to_be_bytes(), message].concat();
+fn wrong_sizes_are_named() {
     let answer = b"\0\0\0\x01\0\0\x01\0\0\0\0\0";
-    for (frames, side) in [(vec![frame(&[REQUEST]), too_high(answer)], "broker"), (vec![too_high(REQUEST)], "client")] {
-        let found = findings(capture(&frames));
-        assert_eq!(
-            [&found[0]["side"], &found[0]["repairs"][0][0]["text"]],
-            [side, "the size counts its own four bytes"]
-        );
+    for (side, message) in [("client", REQUEST), ("broker", answer)] {
+        let length = message.len() as u32;
+        for (size, mistake) in [
+            (&(length + 4).to_be_bytes()[..], "the size counts its own four bytes".to_owned()),
+            (&(length - 1).to_be_bytes(), format!("the size is {}, but the message has {length} bytes", length - 1)),
+            (&[0; 4], format!("the size is 0, but the message has {length} bytes")),
+            (&length.to_le_bytes(), "the size is little-endian".to_owned()),
+            (&[], "the size before the message is missing".to_owned()),
+        ] {
+            let request = (side == "broker").then(|| frame(&[REQUEST]));
+            let found = findings(capture(&request.into_iter().chain([[size, message].concat()]).collect::<Vec<_>>()));
+            assert_eq!([&found[0]["side"], &found[0]["repairs"][0][0]["text"]], [side, &mistake]);
+        }
     }
+}
+
+#[test]
+fn a_size_that_counts_itself_leaves_the_next_message_whole() {
+    let answer = |id| [b"\0\0\0\x10\0\0\0", &[id][..], b"\0\0\x01\0\0\0\0\0"].concat();
+    let second = frame(&[&REQUEST[..7], b"\x02", &REQUEST[8..]]);
+    let found = findings(capture(&[frame(&[REQUEST]), answer(1), second, answer(2)]));
+    let summary = "broker 10.0.0.1:9092 sent 2 malformed ApiVersions v4 responses: the size counts its own four bytes";
+    assert_eq!(found[0]["summary"], summary);
+}
+
+#[test]
+fn a_compact_client_id_is_named() {
+    let found = findings(capture(&[frame(&[&REQUEST[..8], b"\x05", &REQUEST[10..]])]));
+    let mistake = "the length of clientId is compact (an unsigned varint of N + 1) instead of an int16";
+    assert_eq!(found[0]["repairs"][0][0]["text"], mistake);
 }
 
 #[test]

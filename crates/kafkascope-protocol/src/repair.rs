@@ -6,6 +6,7 @@
 
 mod cost;
 mod excerpt;
+mod framing;
 mod inspection;
 mod naming;
 mod search;
@@ -25,17 +26,18 @@ use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
 use serde_json::{Value, json};
 
+use self::framing::{missing_size, size, wrong_size};
 use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
 use self::search::{Attempt, search};
 use self::slip::{Content, Habit};
-use self::walk::{Target, walk, write_int, write_length};
+use self::walk::{Target, walk, write_length};
 use crate::dissect::{
     DecodeOptions, Fault, FaultKind, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor, dissect,
     dissect_payload,
 };
 use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
-use crate::wire::{self, WireErrorKind};
+use crate::wire::WireErrorKind;
 
 /// Further repairs that fit are only counted.
 const MAX_REPAIRS: usize = 3;
@@ -190,7 +192,9 @@ impl Repairer {
         let is_complete = layout.truncated == 0 && (!layout.has_size || size(frame) == Some(frame.len() as i64 - 4));
         let is_misfit = body.is_some() && !fits(layout, frame);
         let found = match (body, problem.payload.as_ref().filter(|_| !is_misfit && !problem.in_records)) {
-            (Some(_), _) if is_misfit && !is_complete => Some(Vec::from_iter(wrong_size(layout, frame, frame.len()))),
+            (Some(_), _) if is_misfit && !is_complete => {
+                Some(Vec::from_iter(wrong_size(layout, frame).or_else(|| missing_size(layout, frame))))
+            }
             (Some(body), payload) if is_misfit || payload.is_some() => {
                 let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
                 let target = Target { bytes: frame, start, header: layout.header, body, is_request };
@@ -272,11 +276,6 @@ impl Repairer {
         let reason = if is_refusal { ", but UNSUPPORTED_VERSION must always be sent as v0" } else { "" };
         let mut repairs = self.repairs(Naming { reason, ..naming }, &others.flatten().collect::<Vec<_>>(), fuel)?;
         repairs.retain(|repair| repair.apply(catalog, layout, frame).is_some_and(|(it, frame)| fits(&it, &frame)));
-        // With a size that counts itself, a frame ends with the size of the next one.
-        let end = frame.len().saturating_sub(4);
-        if layout.has_size && size(frame.get(end..)?).is_some_and(|next| (8..=1 << 20).contains(&next)) {
-            repairs.splice(..0, wrong_size(layout, frame, end));
-        }
         Some(repairs)
     }
 
@@ -347,21 +346,6 @@ fn other_versions<'p>(catalog: &'p Catalog, plan: &'p Plan) -> impl Iterator<Ite
 /// Whether a frame fits, apart from the contents of its batches and payloads.
 fn fits(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
     dissect::<dyn Visitor>(layout, frame, &mut NullVisitor).is_exact()
-}
-
-fn size(frame: &[u8]) -> Option<i64> {
-    wire::read(frame, wire::int32).map(i64::from)
-}
-
-/// The repair of a frame whose message ends at `end`, if it then fits.
-fn wrong_size(layout: &MessageLayout<'_>, frame: &[u8], end: usize) -> Option<Repair> {
-    let (stated, actual, mut expected) = (size(frame)?, i64::try_from(end.checked_sub(4)?).ok()?, Vec::new());
-    write_int(&mut expected, actual, 4);
-    let (text, label) = (wording::size(stated - actual), format!("expected {}", excerpt::hex(&expected)));
-    let (path, span) = (String::new(), naming::span(&(0..4)));
-    let mistakes = vec![Mistake { kind: Kind::Size, path, span, expected: Some(expected), text, label }];
-    let is_fit = fits(&MessageLayout { has_size: false, truncated: 0, ..*layout }, frame.get(4..end)?);
-    is_fit.then(|| Repair { mistakes, edits: vec![(end..frame.len(), Vec::new())], versions: None })
 }
 
 /// Describes a problem as the decoder sees it. `body` has the size of a complete body, and its layout.

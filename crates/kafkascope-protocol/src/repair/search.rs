@@ -77,6 +77,10 @@ pub(super) fn search<'b, 'p>(
     }
     let Search { mut fits, best, .. } = search;
     fits.retain(|fit| fit.cost <= best.saturating_add(CLOSE));
+    let mistakes =
+        |fit: &Attempt<'_, '_>| fit.habits.len() + usize::from(fit.target.body.version != target.body.version);
+    let fewest = fits.iter().map(mistakes).min();
+    fits.retain(|fit| Some(mistakes(fit)) == fewest);
     fits.cold_sort_by_key(|fit| (fit.cost, fit.prior));
     Some(fits)
 }

@@ -116,13 +116,11 @@ pub(super) fn versions(versions: &[i16]) -> String {
     runs.collect::<Vec<_>>().join(" or ")
 }
 
-/// A clause about a frame's size that exceeds the message by `excess` bytes.
-pub(super) fn size(excess: i64) -> String {
-    match excess {
+/// A clause about the size of a frame.
+pub(super) fn size(stated: i64, actual: i64) -> String {
+    match stated - actual {
         4 => "the size counts its own four bytes".to_owned(),
-        _ => {
-            let direction = if excess > 0 { "high" } else { "low" };
-            format!("the size is {} too {direction}", byte_count(excess.unsigned_abs()))
-        }
+        _ if (stated as u32).swap_bytes() == actual as u32 => "the size is little-endian".to_owned(),
+        _ => format!("the size is {stated}, but the message has {}", byte_count(actual.unsigned_abs())),
     }
 }

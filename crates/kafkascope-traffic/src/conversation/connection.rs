@@ -1,6 +1,7 @@
 //! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
 
 mod learning;
+mod misframed;
 mod requests;
 mod responses;
 
@@ -11,6 +12,7 @@ use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLay
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
+use self::misframed::may_follow;
 use self::responses::{EarlyResponse, LastResponse};
 use super::buffers::{MIN_SHARED, SharedBuffer};
 use super::client_id::{ClientIds, StoredId};
@@ -97,6 +99,8 @@ struct FrameStream {
     follows_gap: bool,
     /// The rest of the next frame never arrived.
     is_cut: bool,
+    /// The next frame is a message without its size.
+    lacks_size: bool,
     /// The next frame may start earlier than expected, so it must be searched for.
     unproven: bool,
     /// The incomplete frame that is being skipped, emitted when its end is reached.
@@ -125,6 +129,7 @@ struct TruncatedFrame {
 
 /// A frame, ready to be decoded.
 #[derive(Debug, Clone, Copy)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Frame<'b> {
     /// The bytes before the first gap.
     bytes: &'b [u8],
@@ -136,6 +141,7 @@ struct Frame<'b> {
     resynced: bool,
     follows_gap: bool,
     is_cut: bool,
+    lacks_size: bool,
     marks: Marks,
 }
 
@@ -336,10 +342,17 @@ impl KafkaConnection {
                         }
                     }
                     Ok(length) => {
-                        let Some(frame) = rest.get(..length) else {
+                        let Some((frame, next)) = rest.split_at_checked(length) else {
                             self.stream(side).needed = length;
                             return at;
                         };
+                        // With a size that counts itself, a frame ends with the size of the next one.
+                        let others = (!may_follow(side, frame, next)).then(|| [rest, frame.split_at(length - 4).0]);
+                        let mut others = others.into_iter().flatten();
+                        if let Some(message) = others.find(|it| self.emit_misframed(shared, side, (it, offset))) {
+                            at += message.len();
+                            continue;
+                        }
                         self.emit(shared, side, frame, offset, (length as u64, 0));
                         at += length;
                     }
@@ -347,6 +360,7 @@ impl KafkaConnection {
                         self.stream(side).needed = needed;
                         return at;
                     }
+                    Err(_) if self.emit_misframed(shared, side, (rest, offset)) => return bytes.len(),
                     Err(_) => {
                         self.stream(side).position = Position::Unknown;
                         shared.counters.invalid_lengths += 1;
@@ -559,9 +573,13 @@ impl KafkaConnection {
         let bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
         let length = self.next_length(shared, side, &bytes).ok();
         let is_running = close == Some(Close::EndOfCapture) && !self.has_start;
+        let FrameStream { position, buffered: BufferedStream { start, .. }, .. } = *self.stream(side);
+        let is_misframed =
+            close.is_some() && position == Position::FrameStart && self.emit_misframed(shared, side, (&bytes, start));
         let stream = self.stream(side);
-        let (start, end) = (stream.buffered.start, stream.buffered.start + bytes.len() as u64);
-        match (stream.position, length) {
+        let end = start + bytes.len() as u64;
+        match (position, length) {
+            _ if is_misframed => {}
             (Position::FrameStart, Some(length)) if correlation_id(&bytes).is_some() => {
                 let left = (length - bytes.len()) as u64;
                 (stream.position, stream.is_cut) = (Position::InFrame(left), true);
@@ -626,8 +644,9 @@ impl KafkaConnection {
         (length, gap): (u64, u64),
     ) {
         let stream = self.stream(side);
-        let [resynced, follows_gap, is_cut] =
-            [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut].map(std::mem::take);
+        let [resynced, follows_gap, is_cut, lacks_size] =
+            [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut, &mut stream.lacks_size]
+                .map(std::mem::take);
         let marks = std::mem::take(&mut stream.marks);
         if resynced {
             stream.guess = correlation_id(bytes).map(|id| (stream_offset + length, id));
@@ -643,7 +662,7 @@ impl KafkaConnection {
         } else {
             shared.counters.truncated += u64::from(gap > 0);
         }
-        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, marks };
+        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, lacks_size, marks };
         match side {
             Side::Request => self.request(shared, frame),
             Side::Response => self.response(shared, frame),

@@ -2,6 +2,7 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RequestHead;
+use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
 
@@ -167,7 +168,13 @@ impl UndecidedConnection {
             Detection::HeaderOnly if is_broker || is_answer(response, request) => true,
             Detection::HeaderOnly if response.len() < 8 && !is_urgent => return Decision::Wait,
             Detection::HeaderOnly => false,
-            Detection::No => is_broker && kafkascope_protocol::other_protocols::identify_protocol(request).is_none(),
+            Detection::No => {
+                is_broker
+                    && matches!(
+                        identify_protocol(request),
+                        None | Some(OtherProtocol::LittleEndianSize(_) | OtherProtocol::MissingSize { .. })
+                    )
+            }
         };
         if is_kafka { Decision::Kafka { client: Direction::Forward } } else { Decision::OtherProtocol }
     }

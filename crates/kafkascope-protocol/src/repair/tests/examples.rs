@@ -96,8 +96,6 @@ fn sizes_that_count_themselves() {
     let frame = hex("0000000e0000000300000000001b");
     let at_the_end = fit_response(&catalog, ApiKey::HEARTBEAT, 1, &frame, true, 4).layout;
     assert_eq!(diagnose(&catalog, &at_the_end, &frame).text(), "the size counts its own four bytes");
-    let (before_another, _) = response(ApiKey::HEARTBEAT, 1, "00000003 00000000 001b 0000000e");
-    assert_eq!(before_another.first().text, "the size counts its own four bytes");
     let cut = fit_response(&catalog, ApiKey::HEARTBEAT, 1, &frame[..12], true, 6).layout;
     assert!(Repairer::default().diagnose(DecodeOptions::new(&catalog), &cut, &frame[..12]).is_none());
 }

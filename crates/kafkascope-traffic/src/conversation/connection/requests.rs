@@ -2,7 +2,8 @@
 
 use kafkascope_protocol::answer::{Depth, Outline};
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, fit_request};
-use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire::frame::request_start;
 
 use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, header_only};
 use crate::conversation::client_id::StoredId;
@@ -26,7 +27,8 @@ impl KafkaConnection {
                 return;
             }
         }
-        let Some(head) = RequestHead::read(frame.bytes.get(4..).unwrap_or_default()) else {
+        let head = RequestHead::read(frame.bytes.get(if frame.lacks_size { 0 } else { 4 }..).unwrap_or_default());
+        let Some(head) = head.or_else(|| without_client_id(catalog, &frame)) else {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
             let mut fit = header_only(catalog, Side::Request, &frame);
@@ -164,4 +166,13 @@ impl KafkaConnection {
         };
         self.in_flight.push(request, &mut shared.spare.in_flight);
     }
+}
+
+/// The header of a complete request of a known API and version, whose client id can't be read.
+#[cold]
+fn without_client_id(catalog: &Catalog, frame: &Frame<'_>) -> Option<RequestHead<'static>> {
+    let (key, version, correlation) = request_start(frame.bytes).filter(|_| frame.missing() == 0 && !frame.resynced)?;
+    // Other protocols often start with zeros.
+    catalog.api_plan(key, Side::Request, version).filter(|_| (key, version) != (ApiKey::PRODUCE, 0))?;
+    Some(RequestHead { key, version, correlation, client_id: None })
 }

@@ -89,6 +89,10 @@ impl KafkaConnection {
         if frame.resynced || bytes.len() < 8 {
             self.in_flight.miss_responses();
         }
+        if frame.lacks_size {
+            let start = [&[0; 4], bytes.get(..4)?].concat();
+            return self.in_flight.take(&start, frame.time, &mut shared.spare.in_flight);
+        }
         self.in_flight.take(bytes, frame.time, &mut shared.spare.in_flight)
     }
 
