@@ -19,3 +19,4 @@ pub(super) use self::violation as group_protocol;
 pub(super) use self::violation as response_order;
 pub(super) use self::violation as sasl_sequence;
 pub(super) use self::violation as version_negotiation;
+pub(super) use self::violation as repeated_subject;

@@ -19,6 +19,7 @@ pub(super) fn examples(rule: &str) -> Option<[Vec<u8>; 2]> {
         "oversized-fetch" => [100, 1000].map(|it| fetches(&[Fetch::at(0, 10, [data(0), data(5)]).ask(LIMIT, it)])),
         "wrong-fetch-result" => [5, 4].map(|it| fetches(&[Fetch::at(it, 10, [data(0)])])),
         "broken-isolation" => [0, 1].map(|it| fetches(&[Fetch::at(0, 6, [transactional(0), marker(5, it)])])),
+        "repeated-subject" => [42, 0].map(twice),
         _ => return None,
     };
     Some(scenarios.map(|scenario| scenario.capture))
@@ -412,4 +413,49 @@ fn checks_isolation() {
           offset 0 of orders[0], although the marker at offset 5 commits them"]
     );
     assert_eq!(found(fetches(&[ended(0).aborting(), ended(1)])), NONE);
+}
+
+/// Looks up partition 0 twice.
+fn twice(error: i64) -> Scenario {
+    let request = [("topics[0].name", text("orders")), ("topics[0].partitions[1].partitionIndex", int(0))];
+    let response = [("topics[0].name", text("orders")), ("topics[0].partitions[0].errorCode", int(error))];
+    exchange("ListOffsets", 1, &request, &response)
+}
+
+#[test]
+fn names_a_subject_that_is_refused_for_occurring_twice() {
+    let expected = "client shop named partition 0 of topic \"orders\" twice in ListOffsets v1, and got INVALID_REQUEST";
+    assert_eq!(super::summaries(&check(twice(42).capture), "repeated-subject"), [expected]);
+}
+
+#[test]
+fn a_commit_comes_back_whole() {
+    let lost = |version, seconds: u64, (offset, epoch, metadata)| {
+        let partition = |field| format!("topics[0].partitions[0].{field}");
+        let [offsets, epochs, committed, returned] =
+            ["committedOffset", "committedLeaderEpoch", "committedMetadata", "metadata"].map(partition);
+        let (group, topic) = (("groupId", text("billing")), ("topics[0].name", text("orders")));
+        let commit = [group.clone(), topic.clone(), (&offsets, int(7)), (&epochs, int(3)), (&committed, text("m"))];
+        let mut scenario = exchange("OffsetCommit", 7, &commit, std::slice::from_ref(&topic));
+        scenario.wait(seconds * 1000);
+        let fetched = [topic.clone(), (&offsets, int(offset)), (&returned, text(metadata)), (&epochs, int(epoch))];
+        let fetched = &fetched[..if version < 5 { 3 } else { 4 }];
+        scenario.exchange(LINK, ApiKey::OFFSET_FETCH, version, &[group, topic], fetched);
+        super::summaries(&check(scenario.capture), "inconsistent-log")
+    };
+    for (returned, field) in
+        [((-1, -1, ""), "CommittedOffset"), ((7, -1, "m"), "CommittedLeaderEpoch"), ((7, 3, ""), "Metadata")]
+    {
+        let expected = format!(
+            "broker 10.0.0.1:9092 returned no {field} for orders[0] of group billing in OffsetFetch v5, although it had \
+             acknowledged one with the commit of offset 7 in message 2"
+        );
+        assert_eq!(lost(5, 1, returned), [expected]);
+    }
+    // Unchanged, without epochs in that version, committed by somebody else, and much later.
+    for (version, seconds, returned) in
+        [(5, 1, (7, 3, "m")), (4, 1, (7, -1, "m")), (5, 1, (9, -1, "")), (5, 11, (-1, -1, ""))]
+    {
+        assert_eq!(lost(version, seconds, returned), NONE);
+    }
 }

@@ -5,6 +5,7 @@ mod answers;
 mod appends;
 mod batches;
 mod charge;
+mod commits;
 mod encoding;
 mod fetches;
 mod isolation;

@@ -76,6 +76,9 @@ pub enum Field {
     /// The offset that was looked up.
     Offset,
     CommittedOffset,
+    /// The leader epoch of a commit, unless it is -1, and 1 if its metadata isn't empty.
+    CommittedEpoch,
+    CommittedMetadata,
     MaxWait,
     MinBytes,
     MaxBytes,
@@ -169,6 +172,12 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("TxnOffsetCommitRequest", "topics.partitions.committedOffset", Field::CommittedOffset),
     ("OffsetFetchResponse", "topics.partitions.committedOffset", Field::CommittedOffset),
     ("OffsetFetchResponse", "groups.topics.partitions.committedOffset", Field::CommittedOffset),
+    ("OffsetCommitRequest", "topics.partitions.committedLeaderEpoch", Field::CommittedEpoch),
+    ("OffsetCommitRequest", "topics.partitions.committedMetadata", Field::CommittedMetadata),
+    ("OffsetFetchResponse", "topics.partitions.committedLeaderEpoch", Field::CommittedEpoch),
+    ("OffsetFetchResponse", "topics.partitions.metadata", Field::CommittedMetadata),
+    ("OffsetFetchResponse", "groups.topics.partitions.committedLeaderEpoch", Field::CommittedEpoch),
+    ("OffsetFetchResponse", "groups.topics.partitions.metadata", Field::CommittedMetadata),
     ("FetchRequest", "maxWaitMs", Field::MaxWait),
     ("FetchRequest", "minBytes", Field::MinBytes),
     ("FetchRequest", "maxBytes", Field::MaxBytes),
@@ -337,6 +346,8 @@ impl Needs {
             | Field::EpochEnd
             | Field::Assignor
             | Field::AutoCreate
+            | Field::CommittedEpoch
+            | Field::CommittedMetadata
             | Field::NamedTopic
             | Field::Forgotten
             | Field::Rack

@@ -530,6 +530,8 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             // Looking it up may take a pass over the capture.
             (Field::Topic, Value::Uuid(_)) if !self.needs.has(Field::Topic) => return,
             (Field::Records, Value::Records(Some(records))) => return self.records(member, records, span),
+            (Field::CommittedEpoch, Value::Int(..0)) => return,
+            (Field::CommittedMetadata, Value::String(Some([_, ..]))) => FactValue::Int(1),
             (Field::Records, Value::Records(None)) => {
                 return self.add(Field::NullRecords, member, FactValue::Int(-1), span);
             }

@@ -88,6 +88,13 @@ impl<'p> Outline<'p> {
         found
     }
 
+    /// For a request: the first entry whose subject an earlier one has too.
+    pub fn repeated(&self) -> Option<u32> {
+        let (keys, mut seen) = (self.keys(self.is_by_id()?), HashSet::default());
+        let is_last = |entry: u32| self.entries.get(entry as usize).and_then(|it| it.kind).is_some_and(|it| it.is_last);
+        self.compared(&keys).into_iter().find(|(key, entry)| is_last(*entry) && !seen.insert(*key)).map(|it| it.1)
+    }
+
     /// What an entry is about, safe to print: `partition 0 of topic "orders"`.
     pub fn subject(&self, entry: u32, topics: &TopicNames) -> String {
         let parts = self.outwards(entry).filter_map(|(_, entry)| {

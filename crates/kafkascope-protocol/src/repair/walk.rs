@@ -10,7 +10,7 @@ use super::cost;
 use super::slip::{Content, Form, Habit, Notation, Place, Shape, Slip};
 use crate::dissect::{Member, format_path};
 use crate::encode::uvarint;
-use crate::protocol::{Plan, Struct, Type};
+use crate::protocol::{Field, Plan, Struct, Type};
 use crate::wire::{self, Bytes};
 
 /// More bytes after the end of a message are no small mistake.
@@ -42,7 +42,7 @@ pub(super) struct Step<'p> {
 pub(super) struct Edit {
     pub(super) range: Range<usize>,
     pub(super) expected: Vec<u8>,
-    /// Position of the habit that caused it.
+    /// Position of the habit that caused it. Beyond all, if it only follows from another edit.
     pub(super) habit: usize,
     pub(super) place: Place,
     /// JSON path of the place. Only the first edit of a habit has one.
@@ -311,11 +311,38 @@ impl<'w, 'p> Walker<'w, 'p> {
             if bias > 0 {
                 self.edit(here, start, Some(size as usize), |out| uvarint(out, size));
             }
-            let bytes = self.take(size as usize)?;
-            let is_known = self.plan.tagged_field(of, last as u32).is_some();
-            self.add(cost::bytes(bytes).saturating_add(if is_known { 6 } else { 30 }));
+            // The presence of a nullable struct has another form here.
+            let is_plain = |field: &&Field| !field.nullable || !matches!(field.ty, Type::Struct(_));
+            match self.plan.tagged_field(of, last as u32) {
+                Some(field) if bias == 0 && is_plain(&field) => self.tagged(field, start, size as usize, here)?,
+                field => {
+                    let bytes = self.take(size as usize)?;
+                    self.add(cost::bytes(bytes).saturating_add(if field.is_some() { 6 } else { 30 }));
+                }
+            }
         }
         Some(())
+    }
+
+    /// Reads the value of a tagged field, whose size starts at `start`. A change within it changes that size.
+    fn tagged(&mut self, field: &'p Field, start: usize, size: usize, here: Here) -> Option<()> {
+        let (all, range) = (self.bytes, start..self.at);
+        let before = self.trace.as_ref().map_or(0, |trace| trace.edits.len());
+        self.bytes = all.get(..self.at + size)?;
+        self.state.depth += 1;
+        self.add(6);
+        let is_read = self.value(Member::Field(field)).is_some() && self.rest().is_empty();
+        (self.bytes, self.state.depth) = (all, self.state.depth - 1);
+        if let Some(trace) = self.trace.as_mut().filter(|trace| is_read && trace.edits.len() > before) {
+            let inner = trace.edits.iter().skip(before);
+            let size = inner.fold(size, |size, edit| size + edit.expected.len() - edit.range.len());
+            let (mut expected, path) = (Vec::new(), String::new());
+            uvarint(&mut expected, size as u32);
+            trace
+                .edits
+                .insert(before, Edit { range, expected, habit: usize::MAX, place: here.place, path, length: None });
+        }
+        is_read.then_some(())
     }
 
     #[inline]

@@ -6,6 +6,7 @@ use kafkascope_protocol::answer::{Breach, Difference, Evidence, Requirement, Suc
 use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::protocol::ApiKey;
 
+use super::commits::Commits;
 use super::fetches::Fetches;
 use super::{Rule, Violation, Violations};
 use crate::bounded::Recent;
@@ -18,11 +19,13 @@ const MISSING: Rule = Rule { finding: "mismatched-response", variant: "", is_tol
 const REPLACED: Rule = Rule { variant: "replaced", ..MISSING };
 const FOREIGN: Rule = Rule { variant: "foreign", is_tolerable: true, ..MISSING };
 const REPEATED: Rule = Rule { variant: "repeated", ..FOREIGN };
+const TWICE: Rule = Rule { finding: "repeated-subject", variant: "", is_tolerable: false };
 const SENTINEL: Rule = Rule { finding: "invalid-response-value", variant: "", is_tolerable: false };
 const UNLISTED: Rule = Rule { variant: "unlisted", ..SENTINEL };
 const ERROR_CODE: Rule = Rule { variant: "error-code", ..SENTINEL };
 const SESSION: Rule = Rule { variant: "session", ..SENTINEL };
 
+const INVALID_REQUEST: i64 = 42;
 /// The first version of Produce and Fetch that has the ids of topics instead of their names.
 const FIRST_WITH_IDS: i16 = 13;
 
@@ -32,6 +35,7 @@ type Named = (Option<Symbol>, i64);
 #[derive(Debug, Default)]
 pub(in crate::model) struct Answers {
     pub(in crate::model) fetches: Fetches,
+    commits: Commits,
     /// Values that a broker has once failed to list.
     unlisted: Recent<(SocketAddr, String), (), 1024>,
     /// Buffers for the partitions of a request and its response.
@@ -84,6 +88,7 @@ impl Answers {
             }
             _ => {}
         }
+        self.commits.exchange(request, response, violations);
         let Some(answer) = &response.outline else { return };
         if let Some(question) = &request.outline {
             subjects((request, question), (response, answer), violations);
@@ -170,6 +175,10 @@ fn subjects(
     violations: &mut Violations,
 ) {
     let (asked, answered) = (&question.outline, &answer.outline);
+    if let Some(entry) = response.error_among(&[INVALID_REQUEST]).and_then(|_| asked.repeated()) {
+        let violation = violations.add_with(TWICE, request, || asked.cite(entry, asked).map(cited));
+        violation.with("subject", asked.subject(entry, &question.topics));
+    }
     let found = answered.compare(asked);
     let Some((rule, missing, surplus)) = classify(&found) else { return };
     let evidence = || surplus.map_or_else(|| answered.cite_absence(missing?, asked), |it| answered.cite(it, asked));

@@ -111,3 +111,16 @@ fn secrets_stay_withheld() {
         diagnosis.repairs.iter().flat_map(|it| &it.mistakes).all(|it| it.expected.as_ref().is_none_or(Vec::is_empty))
     );
 }
+
+/// As Sarama's mock broker wrote it.
+#[test]
+fn a_mistake_within_a_tagged_field() {
+    let partition = "00000000 0000 0000000000000009 0000000000000009 0000000000000000 00 ffffffff 01";
+    let message =
+        format!("00000004 00 00000000 0000 00000000 02 0274 02 {partition} 01 00 0c 00000003 0000000000000007 00 00");
+    let (diagnosis, _) = response(ApiKey::FETCH, 12, &message);
+    assert_eq!(
+        diagnosis.first().text,
+        "responses[0].partitions[0].divergingEpoch lacks the tagged-fields byte at its end"
+    );
+}
