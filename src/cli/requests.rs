@@ -86,6 +86,6 @@ fn request<'b>(catalog: &Catalog, frame: &'b [u8], start: usize, may_be_response
     }
     let fit = fit_request(catalog, head.key, head.version, frame, start > 0, 0);
     // Responses with a small correlation id start like requests with API key 0.
-    let is_named = head.client_id.is_some_and(|id| !id.is_empty()) && !may_be_response;
-    (start > 0 && (head.key.0 > 0 || is_named) || is_exact(head.key, &fit.layout, frame)).then_some(head)
+    let is_plausible = head.key.0 > 0 || head.client_id.is_some_and(|id| !id.is_empty());
+    (start > 0 && is_plausible && !may_be_response || is_exact(head.key, &fit.layout, frame)).then_some(head)
 }

@@ -135,3 +135,26 @@ fn pasted_pairs_are_checked() {
     assert!(violations(&explain(b"b")) > 0 && !explain(b"b").contains("0.0.0.0"), "{}", explain(b"b"));
     assert_eq!(violations(&explain(b"a")), 0);
 }
+
+#[test]
+fn valid_frames_are_never_split_elsewhere() {
+    // The correlation id equals the size, so the first ten bytes are also a Heartbeat response without a size.
+    let request = |id: u8| frame(&[b"\0\x0c\0\x01\0\0\0", &[id], b"\0\x04shop\0\x01g\0\0\0\x01\0\x01m"]);
+    let response = |id: u8| frame(&[b"\0\0\0", &[id], &[0; 6]]);
+    let found = findings(capture(&[[request(10), request(40)].concat(), [response(10), response(40)].concat()]));
+    assert_eq!(found, [Value::Null; 0]);
+}
+
+#[test]
+fn check_shows_no_bytes_that_may_be_records() {
+    let produce =
+        b"\0\0\0\x03\0\0\0\x02\0\x04shop\xff\xff\0\x01\0\0\x03\xe8\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\0\0\0\0ZZZ";
+    let text = run(&["check", "-q", "-"], capture(&[frame(&[produce])]));
+    assert!(text.contains("** ** **") && !text.contains("5a"), "{text}");
+}
+
+#[test]
+fn a_request_with_one_mistake_is_not_taken_for_a_response() {
+    let text = run(&["explain"], "00000017000c000100000002000473686f70ffff0000000100016d");
+    assert!(text.starts_with("HeartbeatRequest") && text.contains("groupId is null"), "{text}");
+}

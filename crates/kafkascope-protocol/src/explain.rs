@@ -15,7 +15,8 @@ use kafkascope_base::sort::ColdSort;
 
 use self::payload_hint::hinted_plan;
 use self::readings::{
-    Form, Framing, Reading, framings, older_payloads, payloads, payloads_as, requests, responses, responses_of,
+    Form, Framing, Reading, framings, is_named, older_payloads, payloads, payloads_as, requests, responses,
+    responses_of,
 };
 pub use self::remarks::Candidate;
 use self::score::{Score, score};
@@ -265,7 +266,15 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     // Assume a wrong header version only if the body fits exactly.
     ranked.retain(|(reading, score)| score.is_exact || !reading.has_wrong_header(catalog));
     let stated = stated(catalog, bytes, hint, &known, &ranked);
-    if *hint == Hint::None && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
+    let diagnosis = stated.and_then(|(reading, layout)| {
+        Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, bytes.get(reading.start..)?)
+    });
+    let mistakes = diagnosis.as_ref().and_then(|it| it.repairs.first()).map(|repair| repair.mistakes.as_slice());
+    // A size, a client id and one small repair say more than any guess.
+    let is_repaired = matches!(mistakes, Some([_]))
+        && stated.is_some_and(|(reading, _)| reading.form == Form::Complete)
+        && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head));
+    if *hint == Hint::None && !is_repaired && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
         if let Some(explained) = other_data(layouts, bytes) {
             return explained;
         }
@@ -282,9 +291,6 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         return conclude(catalog, bytes, hint, &ranked);
     };
     // Another version or header is only one of the possible mistakes.
-    let frame = bytes.get(stated.start..).unwrap_or_default();
-    let diagnosis = Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, frame);
-    let mistakes = diagnosis.as_ref().and_then(|it| it.repairs.first()).map(|repair| repair.mistakes.as_slice());
     let is_other_layout = match mistakes {
         Some(mistakes) => matches!(mistakes, [Mistake { kind: Kind::Version | Kind::Header, .. }]),
         None => stated.form != Form::Complete || ranked.first().is_some_and(|(_, best)| best.is_exact),

@@ -11,6 +11,7 @@ mod inspection;
 mod naming;
 mod search;
 mod slip;
+mod targets;
 #[cfg(test)]
 mod tests;
 mod walk;
@@ -19,7 +20,6 @@ mod wording;
 use std::ops::Range;
 use std::ptr;
 
-use arrayvec::ArrayVec;
 use foldhash::HashMap;
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::{byte_count, counted};
@@ -27,26 +27,26 @@ use kafkascope_base::work;
 use serde_json::{Value, json};
 
 use self::framing::{missing_size, size, wrong_size};
-use self::inspection::{Inspection, Payload, Problem};
+use self::inspection::{Inspection, Problem};
 use self::naming::Naming;
-use self::search::{Attempt, search};
-use self::slip::{Content, Habit};
-use self::walk::{Target, walk, write_length};
+use self::targets::{in_message, in_payload};
+use self::walk::Target;
 use crate::dissect::{
     DecodeOptions, Fault, FaultKind, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor, dissect,
-    dissect_payload,
 };
-use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
+use crate::protocol::{Catalog, Plan, SchemaKind, Side};
 use crate::wire::WireErrorKind;
 
 /// Further repairs that fit are only counted.
 const MAX_REPAIRS: usize = 3;
-/// The steps, each of which reads one value, that a search may take: at the start of a capture, and for one message.
-const FIRST_STEPS: u64 = 1 << 27;
-const MESSAGE_STEPS: u64 = 1 << 22;
-/// What each malformed message adds to both, besides the steps for each of its bytes.
-const STEPS_PER_MESSAGE: u64 = 256;
-const STEPS_PER_BYTE: u64 = 8;
+/// The steps, each of which reads one value, that the search in a message may take: a fixed number and more for each byte.
+/// They depend on nothing else, so that a message has the same diagnosis in each command and on each thread.
+const FIRST_STEPS: u64 = 1 << 16;
+const STEPS_PER_BYTE: u64 = 512;
+const MAX_STEPS: u64 = 1 << 22;
+/// A sender mostly repeats its mistake in equal messages. This many are remembered, up to this size.
+const MAX_KNOWN: usize = 256;
+const MAX_KNOWN_SIZE: usize = 4096;
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Clone)]
@@ -160,19 +160,14 @@ pub fn is_suspect(fault: &Fault) -> bool {
     }
 }
 
-/// Diagnoses the messages of a capture, with work that is proportional to their size.
-#[derive(Debug)]
+/// Diagnoses messages, with work that is proportional to their size.
+#[derive(Debug, Default)]
 pub struct Repairer {
-    steps: u64,
-    /// By the address of a plan: what fitted last. That is still tried when the steps don't last for a search.
-    habits: HashMap<usize, ArrayVec<Habit, 2>>,
+    /// Results of searches, by the address of the body's plan, the bytes without the correlation id, and those withheld.
+    known: HashMap<Key, Option<Vec<Repair>>>,
 }
 
-impl Default for Repairer {
-    fn default() -> Self {
-        Self { steps: FIRST_STEPS, habits: HashMap::default() }
-    }
-}
+type Key = (usize, Vec<u8>, Vec<Range<u32>>);
 
 impl Repairer {
     /// `None` if the message fits, as far as it was captured.
@@ -199,9 +194,9 @@ impl Repairer {
                 let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
                 let target = Target { bytes: frame, start, header: layout.header, body, is_request };
                 let naming = Naming { target, steps: &[], path: "", withheld: &withheld, reason: "" };
-                self.within_limits(frame.len(), |repairer, fuel| match payload {
-                    Some(payload) => repairer.in_payload(options.catalog, payload, naming, fuel),
-                    None => repairer.in_message(options.catalog, layout, naming, fuel),
+                self.remembered(naming, |fuel| match payload {
+                    Some(payload) => in_payload(options.catalog, payload, naming, fuel),
+                    None => in_message(options.catalog, layout, naming, fuel),
                 })
             }
             _ => Some(Vec::new()),
@@ -246,101 +241,30 @@ impl Repairer {
         self.diagnose(tree.decode_options().filter(|_| is_suspect)?, layout, frame)
     }
 
-    /// Runs a search in a message of this size.
-    fn within_limits<T>(&mut self, size: usize, search: impl FnOnce(&mut Self, &mut u64) -> T) -> T {
-        let earned = STEPS_PER_MESSAGE + STEPS_PER_BYTE * size as u64;
-        let allowed = self.steps.min(MESSAGE_STEPS) + earned;
+    /// Runs a search, unless its result is known.
+    fn remembered(
+        &mut self,
+        Naming { target, withheld, .. }: Naming<'_, '_, '_>,
+        search: impl FnOnce(&mut u64) -> Option<Vec<Repair>>,
+    ) -> Option<Vec<Repair>> {
+        let key = (target.bytes.len() <= MAX_KNOWN_SIZE && target.header.is_some()).then(|| {
+            let (mut bytes, id) = (target.bytes.to_vec(), target.start + if target.is_request { 4 } else { 0 });
+            bytes.iter_mut().skip(id).take(4).for_each(|byte| *byte = 0);
+            (ptr::from_ref(target.body).addr(), bytes, withheld.to_vec())
+        });
+        if let Some(known) = key.as_ref().and_then(|key| self.known.get(key)) {
+            return known.clone();
+        }
+        let allowed = (FIRST_STEPS + STEPS_PER_BYTE * target.bytes.len() as u64).min(MAX_STEPS);
         let mut fuel = allowed;
-        let found = search(self, &mut fuel);
-        self.steps = (self.steps + earned).saturating_sub(allowed - fuel);
+        let found = search(&mut fuel);
         work::add((allowed - fuel) as usize);
+        if self.known.len() == MAX_KNOWN {
+            self.known.clear();
+        }
+        self.known.extend(key.map(|key| (key, found.clone())));
         found
     }
-
-    fn in_message<'p>(
-        &mut self,
-        catalog: &'p Catalog,
-        layout: &MessageLayout<'p>,
-        naming: Naming<'_, '_, 'p>,
-        fuel: &mut u64,
-    ) -> Option<Vec<Repair>> {
-        let (target, frame) = (naming.target, naming.target.bytes);
-        let others = other_versions(catalog, target.body).flat_map(|body| {
-            let own = catalog.header_for(body, layout.side).filter(|_| target.header.is_some());
-            let differs = own.map(|header| header.version) != target.header.map(|header| header.version);
-            [Some(Target { header: own, body, ..target }), differs.then_some(Target { body, ..target })]
-        });
-        let is_refusal = !target.is_request
-            && target.body.api_key == Some(ApiKey::API_VERSIONS.0)
-            && frame.get(target.start + 4..).is_some_and(|body| body.starts_with(&[0, 35]));
-        let reason = if is_refusal { ", but UNSUPPORTED_VERSION must always be sent as v0" } else { "" };
-        let mut repairs = self.repairs(Naming { reason, ..naming }, &others.flatten().collect::<Vec<_>>(), fuel)?;
-        repairs.retain(|repair| repair.apply(catalog, layout, frame).is_some_and(|(it, frame)| fits(&it, &frame)));
-        Some(repairs)
-    }
-
-    fn in_payload<'p>(
-        &mut self,
-        catalog: &'p Catalog,
-        payload: &Payload<'p>,
-        naming: Naming<'_, '_, 'p>,
-        fuel: &mut u64,
-    ) -> Option<Vec<Repair>> {
-        let Payload { plan, prefix, length, is_compact, .. } = *payload;
-        let (start, end) = (prefix.end() as usize, (prefix.end() + length) as usize);
-        let has_version = matches!(plan.prefix(), Prefix::Int16(_));
-        if plan.kind != SchemaKind::Data || prefix.len == 0 || has_version && length < 2 {
-            return Some(Vec::new());
-        }
-        let (bytes, first) = (naming.target.bytes.get(..end)?, if has_version { start + 2 } else { start });
-        let target = Target { bytes, start: first, header: None, body: plan, is_request: true };
-        let others = other_versions(catalog, plan).filter(|_| has_version).map(|body| Target { body, ..target });
-        let mut repairs =
-            self.repairs(Naming { target, path: &payload.path, ..naming }, &others.collect::<Vec<_>>(), fuel)?;
-        repairs.retain_mut(|repair| {
-            let version = repair.versions.take().map(|(_, version)| version);
-            repair.edits.splice(..0, version.map(|version| (start..first, version.to_be_bytes().to_vec())));
-            let repaired = repair.edited(bytes).split_off(start);
-            let mut own = Vec::new();
-            write_length(&mut own, Content::Bytes.form(is_compact), Some(repaired.len()));
-            repair.edits.insert(0, (prefix.start as usize..start, own));
-            let plan = version.map_or(Some(plan), |version| catalog.plan(&plan.name, version));
-            plan.is_some_and(|plan| dissect_payload::<dyn Visitor>(plan, &repaired, &mut NullVisitor).is_exact())
-        });
-        Some(repairs)
-    }
-
-    /// `None` if the search couldn't be made.
-    fn repairs<'b, 'p>(
-        &mut self,
-        naming: Naming<'_, 'b, 'p>,
-        others: &[Target<'b, 'p>],
-        fuel: &mut u64,
-    ) -> Option<Vec<Repair>> {
-        let (target, plan) = (naming.target, ptr::from_ref(naming.target.body).addr());
-        // Naming what was found mustn't fail for lack of steps.
-        let reserve = *fuel / 2;
-        *fuel -= reserve;
-        let found = if self.steps >= MESSAGE_STEPS { search(target, others, fuel) } else { None };
-        *fuel += reserve;
-        let fits = found.or_else(|| {
-            let habits = self.habits.get(&plan).filter(|it| walk(&target, it, (u32::MAX, fuel), None).fits)?;
-            Some(vec![Attempt::new(target, habits.clone(), 0)])
-        })?;
-        if let Some(best) = fits.first().filter(|best| ptr::eq(best.target.body, target.body)) {
-            self.habits.insert(plan, best.habits.clone());
-        }
-        let steps = Attempt::new(target, ArrayVec::new(), 0).trace(fuel).steps;
-        Some(Naming { steps: &steps, ..naming }.repairs(&fits, fuel))
-    }
-}
-
-/// The other versions of a schema, the nearest first.
-fn other_versions<'p>(catalog: &'p Catalog, plan: &'p Plan) -> impl Iterator<Item = &'p Plan> {
-    let known = catalog.versions(&plan.name);
-    let mut versions: Vec<i16> = (known.first..=known.last).filter(|version| *version != plan.version).collect();
-    versions.sort_by_key(|version| version.abs_diff(plan.version));
-    versions.into_iter().filter_map(|version| catalog.plan(&plan.name, version))
 }
 
 /// Whether a frame fits, apart from the contents of its batches and payloads.
@@ -444,7 +368,9 @@ impl Diagnosis {
         let mut records = if shows_records { Vec::new() } else { self.records.clone() };
         if has_records && !shows_records {
             // Without a repair, the decoder may have lost its way long before.
-            records.push(repair.map_or(0, |_| self.first().span.end())..u32::MAX);
+            let Mistake { kind, span, .. } = *self.first();
+            let start = if kind == Kind::SurplusField { span.start } else { span.end() };
+            records.push(repair.map_or(0, |_| start)..u32::MAX);
         }
         let mistakes = mistakes.iter().filter(|mistake| mistake.span.buffer == 0);
         mistakes.flat_map(|it| excerpt::lines(frame, it.span, &it.label, &[&self.withheld, &records])).collect()

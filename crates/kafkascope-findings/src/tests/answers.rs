@@ -178,9 +178,10 @@ fn requires_values_to_be_listed() {
         )
     };
     assert_eq!(join(&[("leader", text("other"))]), NONE);
+    let sync = |name| [("protocolName", text(name))];
     assert_eq!(
-        join(&[("protocolName", text("sticky"))]),
-        ["answered JoinGroup v5 with ProtocolName \"sticky\"; it must be one of Protocols.Name in the request, which \
+        pair("SyncGroup", 5, &sync("range"), &sync("sticky")),
+        ["answered SyncGroup v5 with ProtocolName \"sticky\"; it must be one of ProtocolName in the request, which \
           has \"range\""]
     );
     assert_eq!(

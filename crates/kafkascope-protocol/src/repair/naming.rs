@@ -13,6 +13,7 @@ use crate::dissect::Span;
 use crate::protocol::json_name;
 
 /// What the wording depends on, besides the attempt.
+#[derive(Clone, Copy)]
 pub(super) struct Naming<'n, 'b, 'p> {
     /// The layout that the bytes should have, and how far they can be read with it.
     pub(super) target: Target<'b, 'p>,

@@ -346,11 +346,9 @@ impl KafkaConnection {
                             self.stream(side).needed = length;
                             return at;
                         };
-                        // With a size that counts itself, a frame ends with the size of the next one.
-                        let others = (!may_follow(side, frame, next)).then(|| [rest, frame.split_at(length - 4).0]);
-                        let mut others = others.into_iter().flatten();
-                        if let Some(message) = others.find(|it| self.emit_misframed(shared, side, (it, offset))) {
-                            at += message.len();
+                        let is_odd = !may_follow(side, frame, next) || self.stream(side).ends_with_size();
+                        if is_odd && let Some(length) = self.reframe(shared, side, (rest, offset), length) {
+                            at += length;
                             continue;
                         }
                         self.emit(shared, side, frame, offset, (length as u64, 0));
@@ -746,6 +744,12 @@ impl FrameStream {
     #[inline]
     fn final_size(&self) -> usize {
         if self.position == Position::Unknown { usize::MAX } else { self.needed }
+    }
+
+    /// Whether the latest segment could be the size of a message, which some senders write separately.
+    #[inline]
+    fn ends_with_size(&self) -> bool {
+        self.buffered.chunks.last().is_some_and(|chunk| chunk.end - chunk.start == 4)
     }
 
     /// No later message of the stream is older than this.

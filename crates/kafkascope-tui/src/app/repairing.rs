@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_config::action::Action;
+use kafkascope_protocol::repair::Diagnosis;
 
 use super::App;
 
@@ -22,8 +23,10 @@ impl App<'_, '_> {
         let Some(original) = self.message.view.as_ref().map(|view| Arc::clone(&view.original)) else { return };
         let repairs = original.diagnosis.as_ref().map(|it| it.repairs.as_slice());
         match repairs {
-            None => self.notify("this message fits its layout"),
-            Some([]) => self.fail("no small repair was found that makes this message fit"),
+            Some([]) if original.diagnosis.as_ref().is_some_and(Diagnosis::is_unexplained) => {
+                self.fail("no small repair was found that makes this message fit");
+            }
+            None | Some([]) => self.notify("there is no repair for this message"),
             Some(_) if original.repaired.is_empty() => {
                 self.fail("a repair could reveal withheld bytes; use --show-secrets");
             }

@@ -21,7 +21,7 @@ fn switches_to_the_repaired_tree_and_back() {
         ui.press("R");
         ui.assert_shown(&["the message as it was sent", "2 elements"]);
         ui.press("K R");
-        assert_eq!(ui.notice(), "this message fits its layout");
+        assert_eq!(ui.notice(), "there is no repair for this message");
     });
 }
 

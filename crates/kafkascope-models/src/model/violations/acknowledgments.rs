@@ -11,6 +11,8 @@ use crate::observation::{BatchIdentity, Field, Observation, Place};
 
 const OVERLAP: Rule = Rule { finding: "inconsistent-log", variant: "", is_tolerable: false };
 const CHANGED: Rule = Rule { finding: "inconsistent-log", variant: "changed-record", is_tolerable: false };
+/// A topic that was created again can have the same records with other timestamps.
+const RESTAMPED: Rule = Rule { is_tolerable: true, ..CHANGED };
 
 /// Too short for a partition to get another leader and come back without an error.
 const AT_ONCE: i64 = 2 * Time::SECOND;
@@ -95,7 +97,8 @@ impl Acknowledgments {
                 ))
             });
             if let Some((offset, parts, acknowledged)) = changed {
-                let violation = violations.add(CHANGED, response, row.get(Field::Records)).affects(place.0);
+                let rule = if parts == "timestamp" { RESTAMPED } else { CHANGED };
+                let violation = violations.add(rule, response, row.get(Field::Records)).affects(place.0);
                 violation.with("place", place).with("offset", offset).with("parts", parts);
                 violation.with("message", acknowledged.moment.message.to_string());
             }

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::{Breach, Difference, Evidence, Requirement, Success, differences};
 use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::protocol::ApiKey;
@@ -36,8 +37,8 @@ type Named = (Option<Symbol>, i64);
 pub(in crate::model) struct Answers {
     pub(in crate::model) fetches: Fetches,
     commits: Commits,
-    /// Values that a broker has once failed to list.
-    unlisted: Recent<(SocketAddr, String), (), 1024>,
+    /// When a broker last failed to list a value.
+    unlisted: Recent<(SocketAddr, String), Time, 1024>,
     /// Buffers for the partitions of a request and its response.
     partitions: [Vec<(Named, u32)>; 2],
 }
@@ -93,9 +94,11 @@ impl Answers {
         if let Some(question) = &request.outline {
             subjects((request, question), (response, answer), violations);
         }
+        // Kafka lists brokers and leaders at different moments, so once proves nothing.
+        let is_old = |time| response.time.since(time) > 60 * Time::SECOND;
         for breach in answer.outline.breaches(request.outline.as_ref().map(|it| &it.outline)) {
             let is_first = matches!(breach.requirement, Requirement::Among(_))
-                && self.unlisted.insert((response.broker, breach.value.clone()), ()).is_none();
+                && self.unlisted.insert((response.broker, breach.value.clone()), response.time).is_none_or(is_old);
             if !is_first {
                 add_breach(&breach, response, answer, violations);
             }

@@ -11,8 +11,10 @@ use crate::observation::{Field, Observation, Place, Symbol};
 
 const FORGOTTEN: Rule = Rule { finding: "inconsistent-log", variant: "forgotten-commit", is_tolerable: false };
 
-/// Later, a client that wasn't captured is too likely to have changed or deleted it.
-const MAX_AGE: i64 = 10 * Time::SECOND;
+/// Later, a client that wasn't captured is too likely to have deleted it, or committed the same offset. A consumer that
+/// restarts may have to wait for a session timeout.
+const MAX_AGE_IF_GONE: i64 = 10 * Time::SECOND;
+const MAX_AGE: i64 = 60 * Time::SECOND;
 /// DeleteTopics, DeleteGroups and OffsetDelete.
 const DELETIONS: [ApiKey; 3] = [ApiKey(20), ApiKey(42), ApiKey(47)];
 const PARTS: [(Field, &str); 2] =
@@ -67,7 +69,8 @@ impl Commits {
         for (row, offset) in response.rows_with(Field::CommittedOffset).filter(|it| it.0.get(Field::Error).is_none()) {
             let key = row.name(Field::Group).or_else(|| request.single(Field::Group)).zip(row.place());
             let Some(((group, place), commit)) = key.and_then(|key| Some((key, self.0.get(&key)?))) else { continue };
-            let is_current = commit.message < request.index && response.time.since(commit.time) <= MAX_AGE;
+            let max_age = if offset.int() == -1 { MAX_AGE_IF_GONE } else { MAX_AGE };
+            let is_current = commit.message < request.index && response.time.since(commit.time) <= max_age;
             let lost = PARTS.into_iter().zip(commit.parts).find(|((field, _), was_set)| {
                 *was_set && row.get(*field).is_none() && (*field != Field::CommittedEpoch || response.version >= 5)
             });

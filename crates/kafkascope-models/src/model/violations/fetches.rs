@@ -1,5 +1,7 @@
 //! Whether a consumer gets the records that it asks for: from its offset, within its limits, and below the watermark.
 
+use std::net::SocketAddr;
+
 use arrayvec::ArrayVec;
 use kafkascope_base::time::Time;
 
@@ -13,6 +15,8 @@ use crate::observation::{Batch, Field, Observation, Place, Row};
 const OVERSIZED: Rule = Rule { finding: "oversized-fetch", variant: "", is_tolerable: false };
 const OVERSIZED_PARTITION: Rule = Rule { variant: "partition", ..OVERSIZED };
 const SKIPPED: Rule = Rule { finding: "wrong-fetch-result", variant: "", is_tolerable: false };
+/// Compaction can do the same, though hardly ever so soon.
+const SKIPPED_KEYS: Rule = Rule { variant: "keyed", is_tolerable: true, ..SKIPPED };
 const WITHHELD: Rule = Rule { variant: "withheld", ..SKIPPED };
 const EARLY: Rule = Rule { variant: "early", is_tolerable: true, ..SKIPPED };
 const STALE: Rule = Rule { variant: "stale", ..SKIPPED };
@@ -26,6 +30,8 @@ const REDIRECTED: Rule = Rule { variant: "redirected", ..NULL_RECORDS };
 const FIRST_UNCONVERTED: i16 = 4;
 /// The cleaner sleeps for 15 s by default, and only works on segments that have been closed.
 const TOO_SOON_FOR_COMPACTION: i64 = 10 * Time::SECOND;
+/// Older records may be in tiered storage, from which a fetch can return nothing, and their topic may be compacted by now.
+const RECENTLY: i64 = 60 * Time::SECOND;
 /// Responses in a row, and their duration. Kafka may return nothing for a moment while it looks up the watermark's position.
 const MIN_EMPTY: (i64, i64) = (3, Time::SECOND);
 
@@ -51,7 +57,8 @@ struct Session {
 struct Reader {
     /// The last request that named it, with its offset and limit.
     asked: Option<(u64, i64, i64)>,
-    first_watermark: Option<i64>,
+    /// The last watermark that it had reached, and when.
+    caught_up: Option<(i64, Time)>,
     /// What lay beyond the watermark of the previous response: a field, or else records, and the offset.
     ahead: Option<(Option<&'static str>, i64)>,
     /// Responses in a row that have withheld records: the offset, their number and the time of the first.
@@ -63,8 +70,9 @@ struct Reader {
 struct Written {
     /// The offsets of the latest acknowledged batches, with the times.
     starts: ArrayVec<(i64, Time), 16>,
-    /// It has accepted a record without a key, so it isn't compacted.
-    is_keyless: bool,
+    /// The broker of these, and when it last accepted a record without a key, so that the topic wasn't compacted.
+    broker: Option<SocketAddr>,
+    keyless: Option<Time>,
 }
 
 /// The result for a partition.
@@ -109,11 +117,14 @@ impl Fetches {
             && request.batches.first().is_some_and(|batch| batch.magic == 2 && batch.records > 0);
         for (place, offset) in Ledger::assigned_offsets(response) {
             let Some(written) = self.written.entry(place) else { continue };
+            if written.broker != Some(response.broker) {
+                *written = Written { broker: Some(response.broker), ..Written::default() };
+            }
             if written.starts.is_full() {
                 written.starts.remove(0);
             }
             written.starts.push((offset, response.time));
-            written.is_keyless |= is_keyless;
+            written.keyless = written.keyless.max(is_keyless.then_some(response.time));
         }
     }
 
@@ -175,10 +186,15 @@ impl Fetches {
                 }
                 before_offset(fetched, offset, violations);
             }
-            // Older records may be in tiered storage, which has its own quota, or compacted away.
             let end = if is_read_committed { stable } else { watermark };
-            let is_new = reader.first_watermark.is_some_and(|first| first <= offset);
-            let is_withheld = is_empty && offset < end && (is_new || is_acknowledged());
+            if offset >= watermark {
+                reader.caught_up = Some((watermark, response.time));
+            }
+            let is_new = |(start, time): &(i64, Time)| *start <= offset && response.time.since(*time) <= RECENTLY;
+            let is_written =
+                || self.written.get(&place).is_some_and(|it| it.starts.iter().any(is_new)) && is_acknowledged();
+            let is_withheld =
+                is_empty && offset < end && (reader.caught_up.as_ref().is_some_and(is_new) || is_written());
             reader.withhold(fetched, Some((offset, end)).filter(|_| is_withheld), violations);
         }
     }
@@ -208,7 +224,6 @@ impl Reader {
     /// Kafka notes the watermark before it reads the rest, so only the next response shows that it was too low.
     fn watermarks(&mut self, fetched: Fetched<'_, '_>, violations: &mut Violations) {
         let watermark = fetched.watermark;
-        self.first_watermark.get_or_insert(watermark);
         let end = fetched.batches.last().map_or(-1, Batch::end);
         let all =
             [(None, end), (Some("LastStableOffset"), fetched.stable), (Some("LogStartOffset"), fetched.log_start)];
@@ -241,9 +256,13 @@ impl Written {
             }
             _ => false,
         };
-        if self.is_keyless || self.starts.windows(2).any(is_rest_of_new_batch) {
-            fetched.violates_at(SKIPPED, first, violations).with("offset", offset).with("first", first.offset);
-        }
+        let rule = match self.keyless {
+            _ if self.broker != Some(fetched.response.broker) => return,
+            Some(time) if fetched.response.time.since(time) <= RECENTLY => SKIPPED,
+            _ if self.starts.windows(2).any(is_rest_of_new_batch) => SKIPPED_KEYS,
+            _ => return,
+        };
+        fetched.violates_at(rule, first, violations).with("offset", offset).with("first", first.offset);
     }
 }
 

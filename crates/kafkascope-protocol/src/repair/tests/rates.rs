@@ -7,7 +7,7 @@ use super::mutations::{Mutant, mutant};
 use crate::dissect::{DecodeOptions, MessageLayout};
 use crate::encode::{RandomOptions, random_frame};
 use crate::protocol::{ApiKey, Catalog, Side};
-use crate::repair::{FIRST_STEPS, Kind, Repair, Repairer, STEPS_PER_BYTE, STEPS_PER_MESSAGE, fits};
+use crate::repair::{FIRST_STEPS, Kind, MAX_STEPS, Repair, Repairer, STEPS_PER_BYTE, fits};
 
 const KINDS: [Kind; 11] = [
     Kind::Version,
@@ -109,24 +109,22 @@ fn repairs_of_random_damage_fit_and_are_printable() {
 }
 
 #[test]
-fn work_is_linear_and_known_habits_are_still_named() {
+fn work_is_bounded_and_equal_messages_are_searched_once() {
     let (catalog, mut dice) = (Catalog::builtin(), Rng::with_seed(3));
     let plan = catalog.api_plan(ApiKey::METADATA, Side::Response, 12).unwrap();
-    let mutant = mutant(&catalog, plan, Side::Response, Kind::Notation, &mut dice).unwrap();
+    let Mutant { layout, mut frame, .. } = mutant(&catalog, plan, Side::Response, Kind::Notation, &mut dice).unwrap();
     let mut repairer = Repairer::default();
-    let diagnose = |repairer: &mut Repairer| {
-        repairer.diagnose(DecodeOptions::new(&catalog), &mutant.layout, &mutant.frame).unwrap()
+    let mut diagnose = |frame: &[u8]| {
+        work::take();
+        (repairer.diagnose(DecodeOptions::new(&catalog), &layout, frame).unwrap().text(), work::take() as u64)
     };
-    let first = diagnose(&mut repairer);
-    assert!(repairer.steps < FIRST_STEPS && !first.repairs.is_empty());
-    repairer.steps = 0;
-    work::take();
-    for _ in 0..100 {
-        let later = diagnose(&mut repairer);
-        assert_eq!((&later.first().text, later.misread_from), (&first.first().text, first.misread_from));
-    }
-    assert!(work::take() as u64 <= 100 * (STEPS_PER_MESSAGE + STEPS_PER_BYTE * mutant.frame.len() as u64));
-    // Without a search, nothing after the header can be trusted.
-    repairer.habits.clear();
-    assert_eq!(diagnose(&mut repairer).misread_from, Some(9));
+    let (text, steps) = diagnose(&frame);
+    assert!((1..=FIRST_STEPS + STEPS_PER_BYTE * frame.len() as u64).contains(&steps), "{steps}");
+    frame[7] += 1;
+    assert_eq!(diagnose(&frame), (text, 0));
+    // 100,000 brokers, and nothing after them.
+    let mut large = [&[0; 13][..], &[0xa1, 0x8d, 0x06], &b"\0\0\0\x01\x02h\0\0\0\x01\0\0".repeat(100_000)].concat();
+    let size = large.len() as u32 - 4;
+    large[..4].copy_from_slice(&size.to_be_bytes());
+    assert!(diagnose(&large).1 <= MAX_STEPS);
 }

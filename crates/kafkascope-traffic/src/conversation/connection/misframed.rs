@@ -1,7 +1,7 @@
 //! Finds messages whose size is wrong or missing. A sender writes a message at once, so it ends where the bytes do.
 
 use kafkascope_protocol::dissect::{DecodeOutcome, RequestHead, fit_request, fit_response};
-use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use kafkascope_protocol::wire::{self, int32};
 
@@ -27,6 +27,32 @@ pub(super) fn may_follow(side: Side, frame: &[u8], next: &[u8]) -> bool {
 }
 
 impl KafkaConnection {
+    /// Emits the message at the start of some bytes if it doesn't end after `length`, as its size says. Returns its length.
+    #[cold]
+    pub(super) fn reframe<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        side: Side,
+        (bytes, offset): (&[u8], u64),
+        length: usize,
+    ) -> Option<usize> {
+        if self.fits(shared.catalog, side, bytes.get(4..length)?) {
+            return None;
+        }
+        if self.emit_misframed(shared, side, (bytes, offset)) {
+            return Some(bytes.len());
+        }
+        // With a size that counts itself, a frame ends with the size of the next one.
+        let (message, next) = bytes.split_at_checked(length - 4)?;
+        let is_size = frame_size(next).is_some_and(|size| (8..=MAX_MISFRAMED).contains(&(size as usize)));
+        let is_start =
+            if next.len() == 4 { self.stream(side).ends_with_size() } else { may_follow(side, message, next) };
+        (is_size && is_start && self.fits(shared.catalog, side, message.get(4..)?)).then(|| {
+            self.emit(shared, side, message, offset, (message.len() as u64, 0));
+            message.len()
+        })
+    }
+
     /// Emits all the bytes as one message if they fit its layout exactly, whatever their size says.
     #[cold]
     pub(super) fn emit_misframed<'p, S: MessageSink<'p> + ?Sized>(
@@ -35,29 +61,30 @@ impl KafkaConnection {
         side: Side,
         (bytes, offset): (&[u8], u64),
     ) -> bool {
-        let (catalog, expected) = (shared.catalog, self.in_flight.oldest().map(|request| request.call));
-        let is_token = self.expects_tokens;
-        let stream = self.stream(side);
-        if is_token || stream.resynced || stream.guess.is_some() || !(8..=MAX_MISFRAMED).contains(&bytes.len()) {
-            return false;
-        }
-        let fits = |start: &usize| {
-            let message = bytes.get(*start..).unwrap_or_default();
-            let fit = match (side, expected) {
-                (Side::Request, _) => RequestHead::read(message)
-                    .filter(RequestHead::has_text_client_id)
-                    .map(|head| fit_request(catalog, head.key, head.version, message, false, 0)),
-                (Side::Response, Some(Call::Api { key, version, correlation })) => wire::read(message, int32)
-                    .filter(|id| *id == correlation)
-                    .map(|_| fit_response(catalog, key, version, message, false, 0)),
-                (Side::Response, _) => None,
-            };
-            let layout = fit.filter(|fit| fit.assumed_version.is_none() && fit.layout.body.is_some());
-            layout.and_then(|it| stream.buffered.budget.check(&it.layout, message)).is_some_and(DecodeOutcome::is_exact)
-        };
+        let fits = |start: &usize| bytes.len() >= 8 && self.fits(shared.catalog, side, bytes.split_at(*start).1);
         let Some(start) = [4, 0].into_iter().find(fits) else { return false };
-        stream.lacks_size = start == 0;
+        self.stream(side).lacks_size = start == 0;
         self.emit(shared, side, bytes, offset, (bytes.len() as u64, 0));
         true
+    }
+
+    /// Whether bytes without a size are exactly a request, or the response that is due. Their start must be certain.
+    fn fits(&mut self, catalog: &Catalog, side: Side, message: &[u8]) -> bool {
+        let (expected, is_token) = (self.in_flight.oldest().map(|request| request.call), self.expects_tokens);
+        let stream = self.stream(side);
+        if is_token || stream.resynced || stream.guess.is_some() || message.len() > MAX_MISFRAMED {
+            return false;
+        }
+        let fit = match (side, expected) {
+            (Side::Request, _) => RequestHead::read(message)
+                .filter(RequestHead::has_text_client_id)
+                .map(|head| fit_request(catalog, head.key, head.version, message, false, 0)),
+            (Side::Response, Some(Call::Api { key, version, correlation })) => wire::read(message, int32)
+                .filter(|id| *id == correlation)
+                .map(|_| fit_response(catalog, key, version, message, false, 0)),
+            (Side::Response, _) => None,
+        };
+        let layout = fit.filter(|fit| fit.assumed_version.is_none() && fit.layout.body.is_some());
+        layout.and_then(|it| stream.buffered.budget.check(&it.layout, message)).is_some_and(DecodeOutcome::is_exact)
     }
 }

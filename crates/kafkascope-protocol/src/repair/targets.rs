@@ -1,0 +1,83 @@
+//! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
+
+use arrayvec::ArrayVec;
+
+use super::inspection::Payload;
+use super::naming::Naming;
+use super::search::{Attempt, search};
+use super::slip::Content;
+use super::walk::{Target, write_length};
+use super::{Repair, fits};
+use crate::dissect::{MessageLayout, NullVisitor, Visitor, dissect_payload};
+use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind};
+
+/// The repairs of the message itself.
+pub(super) fn in_message<'p>(
+    catalog: &'p Catalog,
+    layout: &MessageLayout<'p>,
+    naming: Naming<'_, '_, 'p>,
+    fuel: &mut u64,
+) -> Option<Vec<Repair>> {
+    let (target, frame) = (naming.target, naming.target.bytes);
+    let others = other_versions(catalog, target.body).flat_map(|body| {
+        let own = catalog.header_for(body, layout.side).filter(|_| target.header.is_some());
+        let differs = own.map(|header| header.version) != target.header.map(|header| header.version);
+        [Some(Target { header: own, body, ..target }), differs.then_some(Target { body, ..target })]
+    });
+    let is_refusal = !target.is_request
+        && target.body.api_key == Some(ApiKey::API_VERSIONS.0)
+        && frame.get(target.start + 4..).is_some_and(|body| body.starts_with(&[0, 35]));
+    let reason = if is_refusal { ", but UNSUPPORTED_VERSION must always be sent as v0" } else { "" };
+    let mut found = repairs(Naming { reason, ..naming }, &others.flatten().collect::<Vec<_>>(), fuel)?;
+    found.retain(|repair| repair.apply(catalog, layout, frame).is_some_and(|(it, frame)| fits(&it, &frame)));
+    Some(found)
+}
+
+/// The repairs of data with a schema of its own.
+pub(super) fn in_payload<'p>(
+    catalog: &'p Catalog,
+    payload: &Payload<'p>,
+    naming: Naming<'_, '_, 'p>,
+    fuel: &mut u64,
+) -> Option<Vec<Repair>> {
+    let Payload { plan, prefix, length, is_compact, .. } = *payload;
+    let (start, end) = (prefix.end() as usize, (prefix.end() + length) as usize);
+    let has_version = matches!(plan.prefix(), Prefix::Int16(_));
+    if plan.kind != SchemaKind::Data || prefix.len == 0 || has_version && length < 2 {
+        return Some(Vec::new());
+    }
+    let (bytes, first) = (naming.target.bytes.get(..end)?, if has_version { start + 2 } else { start });
+    let target = Target { bytes, start: first, header: None, body: plan, is_request: true };
+    let others = other_versions(catalog, plan).filter(|_| has_version).map(|body| Target { body, ..target });
+    let mut found = repairs(Naming { target, path: &payload.path, ..naming }, &others.collect::<Vec<_>>(), fuel)?;
+    found.retain_mut(|repair| {
+        let version = repair.versions.take().map(|(_, version)| version);
+        repair.edits.splice(..0, version.map(|version| (start..first, version.to_be_bytes().to_vec())));
+        let repaired = repair.edited(bytes).split_off(start);
+        let mut own = Vec::new();
+        write_length(&mut own, Content::Bytes.form(is_compact), Some(repaired.len()));
+        repair.edits.insert(0, (prefix.start as usize..start, own));
+        let plan = version.map_or(Some(plan), |version| catalog.plan(&plan.name, version));
+        plan.is_some_and(|plan| dissect_payload::<dyn Visitor>(plan, &repaired, &mut NullVisitor).is_exact())
+    });
+    Some(found)
+}
+
+/// `None` if the search couldn't be completed.
+fn repairs<'b, 'p>(naming: Naming<'_, 'b, 'p>, others: &[Target<'b, 'p>], fuel: &mut u64) -> Option<Vec<Repair>> {
+    // Naming what was found mustn't fail for lack of steps.
+    let reserve = *fuel / 4;
+    *fuel -= reserve;
+    let found = search(naming.target, others, fuel);
+    *fuel += reserve;
+    let steps = Attempt::new(naming.target, ArrayVec::new(), 0).trace(fuel).steps;
+    Some(Naming { steps: &steps, ..naming }.repairs(&found?, fuel))
+}
+
+/// The other versions of a schema, the nearest first.
+fn other_versions<'p>(catalog: &'p Catalog, plan: &'p Plan) -> impl Iterator<Item = &'p Plan> {
+    let known = catalog.versions(&plan.name);
+    let mut versions: Vec<i16> = (known.first..=known.last).filter(|version| *version != plan.version).collect();
+    versions.sort_by_key(|version| version.abs_diff(plan.version));
+    versions.into_iter().filter_map(|version| catalog.plan(&plan.name, version))
+}
