@@ -1,6 +1,11 @@
 //! Mistakes in the encoding, as each command shows them.
 
-use kafkascope::protocol::Side;
+use std::sync::atomic::AtomicBool;
+
+use kafkascope::capture::{Captures, Reread};
+use kafkascope::conversation::Options;
+use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
+use kafkascope::protocol::{Catalog, Side};
 use serde_json::{Value, json};
 
 use crate::common::capture::Capture;
@@ -34,6 +39,18 @@ fn classic() -> Vec<u8> {
 fn pasted(frames: &[Vec<u8>]) -> String {
     let line = |frame: &Vec<u8>| frame.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
     frames.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// Whether an index, as the terminal UI and `slice` have it, returns all its messages.
+fn is_read_again(capture: &[u8]) -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("capture.pcapng");
+    std::fs::write(&path, capture).unwrap();
+    let catalog = Catalog::builtin();
+    let index = MessageIndex::new(&catalog);
+    Indexer::new(&index, Captures::open([&path], Reread::Yes).unwrap(), Options::default())
+        .run(&AtomicBool::new(false));
+    index.len() > 0 && (1..=index.len()).all(|number| index.message(number, &mut MessageBuffer::default()).is_ok())
 }
 
 fn findings(capture: Vec<u8>) -> Vec<Value> {
@@ -73,7 +90,7 @@ fn misread_values_are_only_exported() {
 
 #[test]
 fn tolerated_requests_are_notes() {
-    let answer = frame(&[b"\0\0\0\x01\0\0\x01\0\0\0\0\0"]);
+    let answer = frame(&[b"\0\0\0\x01\0\0\x02\0\x12\0\0\0\x04\0\0\0\0\0\0"]);
     let surplus = frame(&[REQUEST, b"\0"]);
     let severity = |frames: &[Vec<u8>]| findings(capture(frames))[0]["severity"].clone();
     assert_eq!(severity(&[surplus.clone(), answer]), "note");
@@ -93,7 +110,9 @@ fn wrong_sizes_are_named() {
             (&[], "the size before the message is missing".to_owned()),
         ] {
             let request = (side == "broker").then(|| frame(&[REQUEST]));
-            let found = findings(capture(&request.into_iter().chain([[size, message].concat()]).collect::<Vec<_>>()));
+            let capture = capture(&request.into_iter().chain([[size, message].concat()]).collect::<Vec<_>>());
+            assert!(is_read_again(&capture), "{mistake}");
+            let found = findings(capture);
             assert_eq!([&found[0]["side"], &found[0]["repairs"][0][0]["text"]], [side, &mistake]);
         }
     }
@@ -110,7 +129,9 @@ fn a_size_that_counts_itself_leaves_the_next_message_whole() {
 
 #[test]
 fn a_compact_client_id_is_named() {
-    let found = findings(capture(&[frame(&[&REQUEST[..8], b"\x05", &REQUEST[10..]])]));
+    let capture = capture(&[frame(&[&REQUEST[..8], b"\x05", &REQUEST[10..]]), frame(&[RESPONSE])]);
+    assert!(is_read_again(&capture));
+    let found: Vec<_> = findings(capture).into_iter().filter(|it| it["side"] == "client").collect();
     let mistake = "the length of clientId is compact (an unsigned varint of N + 1) instead of an int16";
     assert_eq!(found[0]["repairs"][0][0]["text"], mistake);
 }

@@ -250,7 +250,8 @@ fn forwarding_survives_a_full_disk() {
 fn check_does_not_judge_the_network() {
     let folder = tempfile::tempdir().unwrap();
     let proxy = Proxy::start(&broker().to_string(), folder.path(), &["--check", "-w", "a.pcapng"]);
-    proxy.client().metadata(5);
+    // The mock has no results for topics.
+    proxy.client().ask(3, 1, &[0; 4]);
     proxy.interrupt(0);
     let (saved, slice) = (folder.path().join("a.pcapng"), folder.path().join("b.pcapng"));
     stdout(&["slice", saved.to_str().unwrap(), "-o", slice.to_str().unwrap()]);

@@ -291,11 +291,21 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         return conclude(catalog, bytes, hint, &ranked);
     };
     // Another version or header is only one of the possible mistakes.
-    let is_other_layout = match mistakes {
-        Some(mistakes) => matches!(mistakes, [Mistake { kind: Kind::Version | Kind::Header, .. }]),
-        None => stated.form != Form::Complete || ranked.first().is_some_and(|(_, best)| best.is_exact),
+    let frame = bytes.get(stated.start..).unwrap_or_default();
+    let repaired =
+        diagnosis.iter().flat_map(|it| &it.repairs).filter_map(|repair| repair.apply(catalog, &layout, frame));
+    let mut bodies = repaired.filter_map(|(layout, _)| layout.body);
+    let is_kept = match (mistakes, ranked.first()) {
+        (_, Some((Reading { finding: Finding::Message { fit, .. }, .. }, best))) if best.is_exact => {
+            if fit.layout.header.is_none() {
+                return conclude(catalog, bytes, hint, &ranked);
+            }
+            mistakes.is_none() || bodies.any(|body| fit.layout.body.is_some_and(|best| best.decodes_like(body)))
+        }
+        _ => mistakes.is_none() && stated.form != Form::Complete,
     };
-    if !is_other_layout {
+    let is_other_layout = matches!(mistakes, Some([Mistake { kind: Kind::Version | Kind::Header, .. }]));
+    if !is_kept && !is_other_layout {
         ranked = rank(catalog, bytes, [stated]);
     }
     Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) }

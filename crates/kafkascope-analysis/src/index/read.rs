@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
 use kafkascope_traffic::capture::{CommentsAt, Names, Source};
 use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
 
@@ -63,7 +64,8 @@ impl<'p> IndexedMessage<'p> {
     pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
         let Record { entry, stream_offset, .. } = self.record;
         read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame, &mut buffer.window)?;
-        let length_prefix = frame_size(&buffer.frame);
+        let is_framed = !self.message_type.layout.marks.has(Marks::MISFRAMED);
+        let length_prefix = frame_size(&buffer.frame).filter(|_| is_framed);
         if length_prefix.is_some_and(|length| u64::from(length) + 4 != entry.size) {
             return Err(self.modified(&self.chunks));
         }
@@ -120,8 +122,14 @@ impl<'p> IndexedMessage<'p> {
         if is_token {
             return Ok((MessageKind::SaslToken, None));
         }
+        let is_unsized = layout.marks.has(Marks::UNSIZED);
+        let own_head = || match head_of(frame) {
+            _ if is_unsized => RequestHead::read(frame),
+            None if layout.body.is_some() => without_client_id(frame),
+            head => head,
+        };
         let (key, version, correlation, client_id) = match (layout.side, &self.request) {
-            (Side::Request, _) => match head_of(frame) {
+            (Side::Request, _) => match own_head() {
                 Some(head) if self.is_expected(&head) => {
                     (Some(head.key), Some(head.version), Some(head.correlation), head.client_id)
                 }
@@ -129,10 +137,11 @@ impl<'p> IndexedMessage<'p> {
                 _ => return Err(self.modified(&self.chunks)),
             },
             (Side::Response, Some((_, chunks))) => {
-                let head = self.read_head(chunks, request, window)?;
-                if correlation_id(frame) != Some(head.correlation) {
-                    return Err(self.modified(&self.chunks));
-                }
+                let id = if is_unsized { wire::read(frame, wire::int32) } else { correlation_id(frame) };
+                let mut heads = self.read_heads(chunks, request, window)?.into_iter().flatten().peekable();
+                heads.peek().ok_or_else(|| self.modified(chunks))?;
+                let head =
+                    heads.find(|head| Some(head.correlation) == id).ok_or_else(|| self.modified(&self.chunks))?;
                 // A broker responds with version 0 if it doesn't support the version of an ApiVersions request.
                 let plan = layout.body.filter(|_| assumed.is_none());
                 let version = plan.map_or(head.version, |plan| plan.version);
@@ -149,13 +158,13 @@ impl<'p> IndexedMessage<'p> {
         Ok((MessageKind::Api { key, version, correlation }, client_id))
     }
 
-    /// Reads the beginning of a request.
-    fn read_head<'b>(
+    /// Reads the beginning of a request: after its size, and as if it had none.
+    fn read_heads<'b>(
         &self,
         chunks: &[Chunk],
         buffer: &'b mut Vec<u8>,
         window: &mut Window,
-    ) -> Result<RequestHead<'b>, IndexError> {
+    ) -> Result<[Option<RequestHead<'b>>; 2], IndexError> {
         for length in [FIXED_HEAD + USUAL_CLIENT_ID, FIXED_HEAD + MAX_CLIENT_ID] {
             let end = chunks.first().map_or(0, |chunk| chunk.start + length);
             let mut chunks = chunks_before(chunks, end).to_vec();
@@ -167,7 +176,8 @@ impl<'p> IndexedMessage<'p> {
                 break;
             }
         }
-        head_of(buffer).filter(|head| self.is_expected(head)).ok_or_else(|| self.modified(chunks))
+        let heads = [head_of(buffer).or_else(|| without_client_id(buffer)), RequestHead::read(buffer)];
+        Ok(heads.map(|head| head.filter(|head| self.is_expected(head))))
     }
 
     /// Returns true if the head of the request matches the plan that was chosen for it, or for its response.
@@ -200,6 +210,10 @@ impl<'p> IndexedMessage<'p> {
 
 fn head_of(frame: &[u8]) -> Option<RequestHead<'_>> {
     RequestHead::read(frame.get(4..)?)
+}
+
+fn without_client_id(frame: &[u8]) -> Option<RequestHead<'static>> {
+    request_start(frame).map(|(key, version, correlation)| RequestHead { key, version, correlation, client_id: None })
 }
 
 /// Replaces the buffer with the bytes of the chunks. Adjacent chunks are read together with what is between them.

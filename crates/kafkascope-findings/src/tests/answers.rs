@@ -338,8 +338,8 @@ fn finds_skipped_and_withheld_records() {
           from offset 5 on"]
     );
     let keyless = RecordBatch::new(0, 0, vec![Record::default(); 5]);
-    let counts = [written(&keyless, 60_000), written(&data(0), 60_000), Scenario::new()].map(|it| skips(it).len());
-    assert_eq!(counts, [1, 0, 0]);
+    let counts = [written(&keyless, 30_000), written(&keyless, 61_000), written(&data(0), 30_000), Scenario::new()];
+    assert_eq!(counts.map(|it| skips(it).len()), [1, 0, 0, 0]);
 
     let waits = |fetch: Fetch, times| found(fetches_after(written(&data(0), 0), &vec![fetch; times]));
     let nothing = || Fetch::at(7, 10, []);

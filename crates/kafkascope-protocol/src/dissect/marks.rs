@@ -29,6 +29,10 @@ impl Marks {
     pub const FORWARDED: Self = Self::of(1 << 7);
     /// A response whose results are for other subjects than its request names, see [`answer`](crate::answer).
     pub const OTHER_SUBJECTS: Self = Self::of(1 << 8);
+    /// The message doesn't end where its size says, or has none.
+    pub const MISFRAMED: Self = Self::of(1 << 9);
+    /// It has none, so its header starts at its first byte.
+    pub const UNSIZED: Self = Self::of(1 << 10);
 
     const fn of(flags: u16) -> Self {
         Self { flags, proxy_time: 0 }

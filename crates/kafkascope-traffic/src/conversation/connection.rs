@@ -99,8 +99,6 @@ struct FrameStream {
     follows_gap: bool,
     /// The rest of the next frame never arrived.
     is_cut: bool,
-    /// The next frame is a message without its size.
-    lacks_size: bool,
     /// The next frame may start earlier than expected, so it must be searched for.
     unproven: bool,
     /// The incomplete frame that is being skipped, emitted when its end is reached.
@@ -129,7 +127,6 @@ struct TruncatedFrame {
 
 /// A frame, ready to be decoded.
 #[derive(Debug, Clone, Copy)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Frame<'b> {
     /// The bytes before the first gap.
     bytes: &'b [u8],
@@ -141,7 +138,6 @@ struct Frame<'b> {
     resynced: bool,
     follows_gap: bool,
     is_cut: bool,
-    lacks_size: bool,
     marks: Marks,
 }
 
@@ -642,9 +638,8 @@ impl KafkaConnection {
         (length, gap): (u64, u64),
     ) {
         let stream = self.stream(side);
-        let [resynced, follows_gap, is_cut, lacks_size] =
-            [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut, &mut stream.lacks_size]
-                .map(std::mem::take);
+        let [resynced, follows_gap, is_cut] =
+            [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut].map(std::mem::take);
         let marks = std::mem::take(&mut stream.marks);
         if resynced {
             stream.guess = correlation_id(bytes).map(|id| (stream_offset + length, id));
@@ -660,7 +655,7 @@ impl KafkaConnection {
         } else {
             shared.counters.truncated += u64::from(gap > 0);
         }
-        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, lacks_size, marks };
+        let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, marks };
         match side {
             Side::Request => self.request(shared, frame),
             Side::Response => self.response(shared, frame),

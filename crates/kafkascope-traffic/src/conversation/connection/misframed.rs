@@ -1,6 +1,6 @@
 //! Finds messages whose size is wrong or missing. A sender writes a message at once, so it ends where the bytes do.
 
-use kafkascope_protocol::dissect::{DecodeOutcome, RequestHead, fit_request, fit_response};
+use kafkascope_protocol::dissect::{DecodeOutcome, Marks, RequestHead, fit_request, fit_response};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use kafkascope_protocol::wire::{self, int32};
@@ -48,6 +48,7 @@ impl KafkaConnection {
         let is_start =
             if next.len() == 4 { self.stream(side).ends_with_size() } else { may_follow(side, message, next) };
         (is_size && is_start && self.fits(shared.catalog, side, message.get(4..)?)).then(|| {
+            self.stream(side).marks = Marks::MISFRAMED;
             self.emit(shared, side, message, offset, (message.len() as u64, 0));
             message.len()
         })
@@ -63,7 +64,7 @@ impl KafkaConnection {
     ) -> bool {
         let fits = |start: &usize| bytes.len() >= 8 && self.fits(shared.catalog, side, bytes.split_at(*start).1);
         let Some(start) = [4, 0].into_iter().find(fits) else { return false };
-        self.stream(side).lacks_size = start == 0;
+        self.stream(side).marks = Marks::MISFRAMED.with(Marks::UNSIZED, start == 0);
         self.emit(shared, side, bytes, offset, (bytes.len() as u64, 0));
         true
     }

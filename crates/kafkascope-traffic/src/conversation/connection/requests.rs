@@ -27,7 +27,9 @@ impl KafkaConnection {
                 return;
             }
         }
-        let head = RequestHead::read(frame.bytes.get(if frame.lacks_size { 0 } else { 4 }..).unwrap_or_default());
+        let head = RequestHead::read(
+            frame.bytes.get(if frame.marks.has(Marks::UNSIZED) { 0 } else { 4 }..).unwrap_or_default(),
+        );
         let Some(head) = head.or_else(|| without_client_id(catalog, &frame)) else {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };

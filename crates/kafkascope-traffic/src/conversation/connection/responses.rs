@@ -89,7 +89,7 @@ impl KafkaConnection {
         if frame.resynced || bytes.len() < 8 {
             self.in_flight.miss_responses();
         }
-        if frame.lacks_size {
+        if frame.marks.has(Marks::UNSIZED) {
             let start = [&[0; 4], bytes.get(..4)?].concat();
             return self.in_flight.take(&start, frame.time, &mut shared.spare.in_flight);
         }
