@@ -50,7 +50,7 @@ fn is_read_again(capture: &[u8]) -> bool {
     let index = MessageIndex::new(&catalog);
     Indexer::new(&index, Captures::open([&path], Reread::Yes).unwrap(), Options::default())
         .run(&AtomicBool::new(false));
-    index.len() > 0 && (1..=index.len()).all(|number| index.message(number, &mut MessageBuffer::default()).is_ok())
+    !index.is_empty() && (1..=index.len()).all(|number| index.message(number, &mut MessageBuffer::default()).is_ok())
 }
 
 fn findings(capture: Vec<u8>) -> Vec<Value> {

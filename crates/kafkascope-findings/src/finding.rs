@@ -1,5 +1,7 @@
 //! Renders cases as findings.
 
+use std::net::IpAddr;
+
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
 use kafkascope_base::time::Time;
@@ -110,17 +112,7 @@ impl Finding {
         let mut summary = fill(info.summary(&case.variant));
         summary.extend(case.inference.map(|it| format!("; {}, since {}", fill(&it.claim), fill(&it.from))));
         if let Some((family, host)) = family.zip(case.subject.host).filter(|_| !others.is_empty()) {
-            let count = others.len() + 1;
-            summary = match family {
-                Family::Hosts => format!("{summary} (one of {count} hosts with this problem)"),
-                Family::Transactions(stem) if !has_one_id => {
-                    format!("{summary} (one of {count} transactional ids named {} with this problem)", pattern(stem))
-                }
-                Family::Numbered(stem) if !has_one_name => {
-                    format!("{summary} (one of {count} clients named {} with this problem)", pattern(stem))
-                }
-                _ => format!("{summary} (at {host}, one of {count} instances with this problem)"),
-            };
+            summary += &among(family, host, others.len() + 1, has_one_name, has_one_id);
         }
         // Names and node ids can be those of any cluster.
         if case.subject == Subject::ALL || case.subject.cluster(names).is_some() {
@@ -196,6 +188,20 @@ impl Finding {
             packets: tally.packets,
             times: tally.times,
         }
+    }
+}
+
+/// Says after a summary how many have its problem.
+fn among(family: Family<'_>, host: IpAddr, count: usize, has_one_name: bool, has_one_id: bool) -> String {
+    match family {
+        Family::Hosts => format!(" (one of {count} hosts with this problem)"),
+        Family::Transactions(stem) if !has_one_id => {
+            format!(" (one of {count} transactional ids named {} with this problem)", pattern(stem))
+        }
+        Family::Numbered(stem) if !has_one_name => {
+            format!(" (one of {count} clients named {} with this problem)", pattern(stem))
+        }
+        _ => format!(" (at {host}, one of {count} instances with this problem)"),
     }
 }
 

@@ -59,9 +59,9 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
         }
         "Follows from" => {
             let (name, text) = (link_text(cells.next()?)?, cells.next()?);
-            let link = text.strip_suffix("; replaces this finding");
-            let (link, replaces) = (Link::from_name(link.unwrap_or(text))?, link.is_some());
-            info.causes.push(PossibleCause { name, link, replaces });
+            let common = text.strip_suffix("; replaces this finding");
+            let replaces = common.is_some();
+            info.causes.push(PossibleCause { name, link: Link::from_name(common.unwrap_or(text))?, replaces });
         }
         // Only for readers of the page.
         "Details" => {}

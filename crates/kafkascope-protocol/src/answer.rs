@@ -112,9 +112,9 @@ impl<'p> Outliner<'p> {
 
     /// `None` if there is nothing to compare in its API, or if the bytes don't fit the layout exactly.
     pub fn read(&mut self, layout: &MessageLayout<'p>, frame: &[u8], depth: Depth) -> Option<&Outline<'p>> {
-        let Self { catalog, recipes: [plain, with_values], outline } = self;
+        let Self { catalog, recipes: [without_values, with_values], outline } = self;
         let (plan, has_values) = (layout.body?, depth != Depth::Subjects);
-        let recipes = if has_values { with_values } else { plain };
+        let recipes = if has_values { with_values } else { without_values };
         let recipe = recipes.get_or_insert_with(plan, || Recipe::new(catalog, plan, layout.side, has_values));
         let recipe = recipe.as_ref()?;
         outline.entries.clear();

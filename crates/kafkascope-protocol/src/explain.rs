@@ -297,10 +297,13 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     let mut bodies = repaired.filter_map(|(layout, _)| layout.body);
     let is_kept = match (mistakes, ranked.first()) {
         (_, Some((Reading { finding: Finding::Message { fit, .. }, .. }, best))) if best.is_exact => {
-            if fit.layout.header.is_none() {
+            let agrees = bodies.any(|body| fit.layout.body.is_some_and(|best| best.decodes_like(body)));
+            // Versions differ in their fields, so one that fits explains those better than a repair does.
+            let is_of_fields = |it: &Mistake| matches!(it.kind, Kind::MissingField | Kind::SurplusField);
+            if fit.layout.header.is_none() || !agrees && mistakes.is_some_and(|all| all.iter().any(is_of_fields)) {
                 return conclude(catalog, bytes, hint, &ranked);
             }
-            mistakes.is_none() || bodies.any(|body| fit.layout.body.is_some_and(|best| best.decodes_like(body)))
+            mistakes.is_none() || agrees
         }
         _ => mistakes.is_none() && stated.form != Form::Complete,
     };

@@ -184,7 +184,8 @@ impl Repairer {
         // The body of a request with a secret and a wrong API key is withheld as a whole.
         let is_sealed = |body: &Plan| kind == Some(FaultKind::Wire(WireErrorKind::Other)) && !body.has_secrets();
         let body = layout.body.filter(|body| body.kind != SchemaKind::Token && !is_sealed(body));
-        let is_complete = layout.truncated == 0 && (!layout.has_size || size(frame) == Some(frame.len() as i64 - 4));
+        let is_complete = layout.truncated == 0
+            && (!layout.has_size || size(frame).is_some_and(|size| i64::try_from(frame.len()) == Ok(size + 4)));
         let is_misfit = body.is_some() && !fits(layout, frame);
         let found = match (body, problem.payload.as_ref().filter(|_| !is_misfit && !problem.in_records)) {
             (Some(_), _) if is_misfit && !is_complete => {

@@ -34,10 +34,10 @@ pub(super) struct Conversation<'p> {
 
 impl<'p> Conversation<'p> {
     /// Adds a message of a dump of packets or streams.
-    pub(super) fn add(&mut self, envelope: Envelope<'p>, frame: Vec<u8>) {
+    pub(super) fn add(&mut self, envelope: &Envelope<'p>, frame: Vec<u8>) {
         self.bytes += frame.len();
         if self.bytes <= MAX_BYTES {
-            self.messages.push((envelope, frame));
+            self.messages.push((*envelope, frame));
         }
     }
 
@@ -75,7 +75,7 @@ impl<'p> Conversation<'p> {
             request: request.map(answered),
             expected_correlation,
         };
-        self.add(envelope, frame);
+        self.add(&envelope, frame);
     }
 
     /// A line for each violation. Mistakes in the encoding are shown with their trees instead.

@@ -46,7 +46,7 @@ pub(super) fn write(
         if let Some(guess) = &guess {
             common::note(&format!("message {number}: {guess}"), common);
         }
-        conversation.add(*envelope, frame.clone());
+        conversation.add(envelope, frame.clone());
         let diagnosis = guess.is_none().then(|| printer.repairer.diagnose(decoding, &envelope.layout, frame)).flatten();
         if arguments.format == ExplainFormat::Json {
             out.write_all(&with_repairs(json_line(decoding, envelope, frame), diagnosis.as_ref()))?;

@@ -224,7 +224,7 @@ impl Fetch {
             .with("highWatermark", int(end))
             .with("lastStableOffset", int(end))
             .with("preferredReadReplica", int(-1))
-            .with("records", Datum::Records(Some(batches.iter().flat_map(RecordBatch::encode).collect())))
+            .with("records", Datum::Records(Some(batches.into_iter().flat_map(|it| it.encode()).collect())))
     }
 
     fn ask(mut self, path: &'static str, value: i64) -> Self {

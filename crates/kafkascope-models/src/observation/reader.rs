@@ -228,17 +228,7 @@ impl<'p> ObservationReader<'p> {
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut collector)),
         }
         if self.needs.connections {
-            enclosed::read(self.catalog, message, |field, member, found, span| {
-                let value = match found {
-                    Found::Int(value) => FactValue::Int(value),
-                    Found::Name(name) if matches!(field, Field::Subscribed | Field::AssignedTopic) => {
-                        collector.topic(name)
-                    }
-                    Found::Name(name) => collector.name(name),
-                };
-                collector.current = 0;
-                collector.add(field, member, value, span);
-            });
+            collector.read_enclosed();
         }
         if self.needs.findings && collector.observation.is_request() && !collector.observation.batches.is_empty() {
             collector.observation.frame = message.frame.into();
@@ -346,6 +336,19 @@ struct Collector<'a, 'm, 'p> {
 }
 
 impl<'p> Collector<'_, '_, 'p> {
+    /// Adds what the byte fields of logins and group messages enclose.
+    fn read_enclosed(&mut self) {
+        enclosed::read(self.catalog, self.message, |field, member, found, span| {
+            let value = match found {
+                Found::Int(value) => FactValue::Int(value),
+                Found::Name(name) if matches!(field, Field::Subscribed | Field::AssignedTopic) => self.topic(name),
+                Found::Name(name) => self.name(name),
+            };
+            self.current = 0;
+            self.add(field, member, value, span);
+        });
+    }
+
     fn add(&mut self, field: Field, member: Member<'p>, value: FactValue, span: Span) {
         let Observation { rows, facts, fields, .. } = &mut self.observation;
         if let Some(row) = rows.get_mut(self.current as usize)
@@ -526,11 +529,11 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             (Field::Assigned, Value::Bytes(Some(bytes))) => {
                 FactValue::Int(enclosed::assigns_any(self.catalog, bytes).into())
             }
-            (Field::Error | Field::Throttle | Field::SessionId, Value::Int(0)) => return,
+            (Field::Error | Field::Throttle | Field::SessionId, Value::Int(0))
+            | (Field::CommittedEpoch, Value::Int(..0)) => return,
             // Looking it up may take a pass over the capture.
             (Field::Topic, Value::Uuid(_)) if !self.needs.has(Field::Topic) => return,
             (Field::Records, Value::Records(Some(records))) => return self.records(member, records, span),
-            (Field::CommittedEpoch, Value::Int(..0)) => return,
             (Field::CommittedMetadata, Value::String(Some([_, ..]))) => FactValue::Int(1),
             (Field::Records, Value::Records(None)) => {
                 return self.add(Field::NullRecords, member, FactValue::Int(-1), span);

@@ -158,7 +158,9 @@ impl<'p> Outline<'p> {
 
     fn compared(&self, keys: &[u64]) -> Vec<(u64, u32)> {
         let all = self.entries.iter().zip(keys).zip(0..);
-        all.filter(|((entry, _), _)| entry.kind.is_some_and(|it| it.is_compared())).map(|it| (*it.0.1, it.1)).collect()
+        all.filter(|((entry, _), _)| entry.kind.is_some_and(super::recipe::Kind::is_compared))
+            .map(|it| (*it.0.1, it.1))
+            .collect()
     }
 
     /// Brokers may answer only one of the two lists of partitions.

@@ -156,7 +156,8 @@ impl Check {
         let is_cut = next == NextBatch::Partial && !self.is_produced();
         // Most responses that reach their limit end like this, so their checksums aren't computed in vain.
         let lacks_much = stated.is_none_or(|size| (size as usize).saturating_sub(rest.len()) > LOG_OVERHEAD);
-        if is_cut && lacks_much || self.wrong_length(rest) || is_cut {
+        let is_explained = !(is_cut && lacks_much) && self.wrong_length(rest);
+        if is_cut || is_explained {
             return;
         }
         let (place, available) = (length(rest), rest.len().saturating_sub(LOG_OVERHEAD));

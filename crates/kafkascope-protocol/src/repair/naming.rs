@@ -31,8 +31,11 @@ struct Named<'p> {
     /// Versions with the same layout for these bytes.
     versions: Vec<i16>,
     /// For another version: its steps, and the offset and name at which they differ from the right ones.
-    other: Option<(Vec<(&'p str, usize)>, usize, &'p str)>,
+    other: Option<(Steps<'p>, usize, &'p str)>,
 }
+
+/// The names and offsets of the values that are read.
+type Steps<'p> = Vec<(&'p str, usize)>;
 
 pub(super) fn span(range: &Range<usize>) -> Span {
     Span { buffer: 0, start: range.start as u32, len: range.len() as u32 }

@@ -193,7 +193,9 @@ impl Place {
         }
         add(Slip::Swapped, 5);
         if is_compact && self.is_nullable {
-            [1, 2, 4].into_iter().for_each(|size| add(Slip::FixedNull(size), 8));
+            for size in [1, 2, 4] {
+                add(Slip::FixedNull(size), 8);
+            }
         }
         if !self.is_nullable {
             add(Slip::Null, 3);
@@ -212,7 +214,9 @@ impl Place {
     fn surpluses(self, add: &mut impl FnMut(Slip, u32)) {
         let is_end = matches!(self.shape, Shape::End { .. });
         add(Slip::SurplusTags, if is_end || self.is_element { 6 } else { 10 });
-        [1, 2, 4, 8, 16].into_iter().for_each(|size| add(Slip::Surplus(size), 12));
+        for size in [1, 2, 4, 8, 16] {
+            add(Slip::Surplus(size), 12);
+        }
         add(Slip::SurplusString, 12);
         if is_end && self.is_top && !self.in_header {
             add(Slip::SurplusRest, 9);

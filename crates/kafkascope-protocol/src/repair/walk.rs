@@ -169,9 +169,9 @@ impl<'w, 'p> Walker<'w, 'p> {
                 self.state.ended = (slip == Slip::Rest).then_some(here.habit);
                 self.edit(here, start, None, |out| write_empty(out, plan, ty, here.place.is_nullable));
             }
-            (_, Shape::Number(size)) => self.number(member, size, here)?,
-            (_, Shape::Opaque(size)) => {
-                let bytes = self.take(size.into())?;
+            (_, Shape::Number(width)) => self.number(member, width, here)?,
+            (_, Shape::Opaque(width)) => {
+                let bytes = self.take(width.into())?;
                 self.add(cost::opaque(bytes));
             }
             (_, Shape::Sized { content, is_compact }) => self.sized(member, (content, is_compact), here)?,
@@ -313,7 +313,7 @@ impl<'w, 'p> Walker<'w, 'p> {
             }
             // The presence of a nullable struct has another form here.
             let is_plain = |field: &&Field| !field.nullable || !matches!(field.ty, Type::Struct(_));
-            match self.plan.tagged_field(of, last as u32) {
+            match self.plan.tagged_field(of, last.cast_unsigned() as u32) {
                 Some(field) if bias == 0 && is_plain(&field) => self.tagged(field, start, size as usize, here)?,
                 field => {
                     let bytes = self.take(size as usize)?;
@@ -439,7 +439,7 @@ pub(super) fn write_length(out: &mut Vec<u8>, form: Form, length: Option<usize>)
     let stored = length.map_or(-1, |length| i64::from(length as u32)) + i64::from(form.bias);
     match form.notation {
         Notation::Int(size) => write_int(out, stored, size),
-        _ => uvarint(out, stored as u32),
+        _ => uvarint(out, stored.cast_unsigned() as u32),
     }
 }
 

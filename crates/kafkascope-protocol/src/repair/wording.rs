@@ -120,7 +120,7 @@ pub(super) fn versions(versions: &[i16]) -> String {
 pub(super) fn size(stated: i64, actual: i64) -> String {
     match stated - actual {
         4 => "the size counts its own four bytes".to_owned(),
-        _ if (stated as u32).swap_bytes() == actual as u32 => "the size is little-endian".to_owned(),
+        _ if (stated as i32).swap_bytes() == actual as i32 => "the size is little-endian".to_owned(),
         _ => format!("the size is {stated}, but the message has {}", byte_count(actual.unsigned_abs())),
     }
 }

@@ -152,7 +152,7 @@ fn other_partitions(
     let [asked, answered] = partitions.each_ref().map(|all| all.iter().map(sent).collect::<Option<Vec<_>>>());
     let (asked, answered) = (asked?, answered?);
     let [mut asked, mut answered] =
-        [&asked, &answered].map(|all| Vec::from_iter(all.iter().map(|it| ((&it.0, it.1), it.2))));
+        [&asked, &answered].map(|all| all.iter().map(|it| ((&it.0, it.1), it.2)).collect::<Vec<_>>());
     let mut found = Vec::new();
     differences(&mut asked, &mut answered, |how, number| found.push((how, number)));
     found.sort_by_key(|(_, number)| *number);

@@ -89,7 +89,7 @@ pub(super) struct Fetched<'o, 'p> {
 }
 
 impl Fetched<'_, '_> {
-    pub(super) fn violates<'v>(self, rule: Rule, field: Field, violations: &'v mut Violations) -> &'v mut Violation {
+    pub(super) fn violates(self, rule: Rule, field: Field, violations: &mut Violations) -> &mut Violation {
         violations.add(rule, self.response, self.row.get(field)).affects(self.place.0).with("place", self.place)
     }
 

@@ -11,6 +11,9 @@ use super::negotiation::has_header;
 use super::{Rule, Violations};
 use crate::observation::{Field, Observation, Scram, Text};
 
+/// A nonce, and the step of SCRAM that has it.
+type Nonce = (Scram, Text);
+
 const fn rule(variant: &'static str, is_tolerable: bool) -> Rule {
     Rule { finding: "sasl-sequence", variant, is_tolerable }
 }
@@ -158,7 +161,7 @@ impl Login {
     }
 
     /// Returns the previous nonce with that of the message.
-    fn next_nonce<'m>(&mut self, message: &'m Observation<'_>) -> Option<((Scram, Text), &'m (Scram, Text))> {
+    fn next_nonce<'m>(&mut self, message: &'m Observation<'_>) -> Option<(Nonce, &'m Nonce)> {
         let own = message.step().and_then(|step| step.nonce.as_ref());
         let own = own.filter(|(_, it)| it.bytes.len() <= MAX_TEXT && !it.bytes.starts_with(REDACTED));
         std::mem::replace(&mut self.nonce, own.cloned()).zip(own)

@@ -83,10 +83,10 @@ impl Negotiation {
             Some(offer) => _ = with_offer(violations.add_at(UNADVERTISED, request, API_VERSION), offer),
             None if self.offers.is_empty() => {}
             None => {
-                _ = violations
+                violations
                     .add_at(UNADVERTISED, request, API_KEY)
                     .with("min", Detail::Missing)
-                    .with("max", Detail::Missing)
+                    .with("max", Detail::Missing);
             }
         }
         let refused = i64::from(self.refused?);

@@ -36,7 +36,9 @@ fn varied(catalog: &Catalog, plan: &Plan, side: Side, dice: &mut Rng) -> Vec<u8>
                 if let Some(first) = elements.first().cloned() {
                     elements.resize(dice.usize(1..=3), first);
                 }
-                elements.iter_mut().for_each(|element| vary_datum(element, dice));
+                for element in elements {
+                    vary_datum(element, dice);
+                }
             }
             _ => {}
         }
@@ -52,7 +54,7 @@ fn varied(catalog: &Catalog, plan: &Plan, side: Side, dice: &mut Rng) -> Vec<u8>
 
 fn compact(stored: i64) -> Vec<u8> {
     let mut bytes = Vec::new();
-    uvarint(&mut bytes, stored as u32);
+    uvarint(&mut bytes, stored.cast_unsigned() as u32);
     bytes
 }
 
@@ -69,7 +71,7 @@ fn length(tree: &Tree<'_>, frame: &[u8], node: &Node<'_>) -> Option<(Range<usize
         }
         (NodeKind::Value(member), Some(Value::String(it) | Value::Bytes(it) | Value::Records(it))) => Some((
             start..end - it.map_or(0, <[u8]>::len),
-            it.map_or(-1, |it| it.len() as i64),
+            it.map_or(-1, |it| i64::try_from(it.len()).unwrap()),
             matches!(member.ty(), Type::CompactString | Type::CompactBytes | Type::CompactRecords),
             if matches!(member.ty(), Type::String | Type::CompactString) { 2 } else { 4 },
         )),
@@ -101,7 +103,7 @@ fn change(
             Some((range, if is_compact { int(length, size) } else { compact(length + 1) }))
         }
         (Kind::Varint, Some((range, length @ 0.., true, _))) => {
-            Some((range, compact(2 * (length + (choice % 2) as i64))))
+            Some((range, compact(2 * (length + i64::from(choice % 2 == 1)))))
         }
         (Kind::Varint, _) if all.len() > 1 => {
             number.filter(|it| (0..1 << 31).contains(it)).map(|it| (all, compact(it)))
@@ -159,19 +161,19 @@ pub(super) fn mutant<'p>(
                     tree.ancestors(index).filter_map(|it| it.kind.member()).collect::<Vec<_>>().into_iter().rev(),
                 )
             };
-            let site = |index| path_of(index).replace(|it: char| it.is_ascii_digit(), "");
+            let field = |index| path_of(index).replace(|it: char| it.is_ascii_digit(), "");
             let changes: Vec<_> = (body..nodes.len())
                 .filter_map(|at| Some((at, change(kind, &tree, &original, &nodes[at], choice)?)))
                 .collect();
             let (chosen, is_once) = (dice.choice(&changes)?.0, dice.u8(..4) == 0);
-            let own = changes.into_iter().filter(|(at, _)| *at == chosen || !is_once && site(*at) == site(chosen));
+            let own = changes.into_iter().filter(|(at, _)| *at == chosen || !is_once && field(*at) == field(chosen));
             for (at, (range, bytes)) in own.rev() {
                 frame.splice(range, bytes);
                 path = path_of(at);
             }
         }
     }
-    let size = frame.len() as u32 - if kind == Kind::Size { 0 } else { 4 };
-    frame[..4].copy_from_slice(&size.to_be_bytes());
+    let stated = frame.len() as u32 - if kind == Kind::Size { 0 } else { 4 };
+    frame[..4].copy_from_slice(&stated.to_be_bytes());
     (!dissect(&layout, &frame, &mut NullVisitor).is_exact()).then_some(Mutant { layout, frame, original, path })
 }
