@@ -15,6 +15,7 @@ use kafkascope_io::os::{progress, signals};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_report::format::{Format, FormatOptions};
+use kafkascope_report::tls_notes::searching;
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
@@ -142,7 +143,9 @@ fn process(
     let has_keys = keys.has_sources();
 
     let (meter, total) = (captures.meter(), captures.length());
-    let describe = move || progress::reading(meter.load(Ordering::Relaxed), total);
+    let searches = keys.searches().clone();
+    let describe =
+        move || searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total));
     let progress = if grows { None } else { common::progress(common, describe) };
     let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
     if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {

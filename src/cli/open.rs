@@ -55,7 +55,12 @@ pub(super) fn show<L: FnOnce() + Send>(
     let keys = input::keys(common)?;
     let given = topics::given(common, &keys)?;
     let tui_options = tui::Options {
-        subject: Subject { has_keys: keys.has_sources(), is_forced: common.force, ..subject },
+        subject: Subject {
+            has_keys: keys.has_sources(),
+            searches: keys.searches().clone(),
+            is_forced: common.force,
+            ..subject
+        },
         decoding: values::decoding(common)?,
         colored: common.color != Color::Never,
         follow,

@@ -15,6 +15,7 @@ use kafkascope_io::live::{Keeper, Recorder, Ring};
 use kafkascope_io::os::files::find_same;
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_report::format::FormatOptions;
+use kafkascope_traffic::stream::OpenHellos;
 
 use self::flight::Flight;
 use self::report::Reporter;
@@ -31,6 +32,8 @@ pub(super) struct Recording {
     keep: Option<(Severity, u32)>,
     /// Set when it is started.
     keeper: Arc<OnceLock<Keeper>>,
+    /// What later files of a ring need of earlier ones. The reader of the packets has to fill it.
+    pub(super) hellos: OpenHellos,
 }
 
 impl Recording {
@@ -47,12 +50,20 @@ impl Recording {
             common::note(&format!("the ring continues after {}{}", last.display(), limit.unwrap_or_default()), common);
         }
         let keep = arguments.keep_on.map(|severity| (severity, arguments.keep_max));
-        Ok(Some(Self { path, ring, overwrite: common.force, keep, keeper: Arc::default() }))
+        Ok(Some(Self {
+            path,
+            ring,
+            overwrite: common.force,
+            keep,
+            keeper: Arc::default(),
+            hellos: OpenHellos::default(),
+        }))
     }
 
     /// Creates the first file.
     pub(super) fn start(&self) -> io::Result<Recorder> {
-        let recorder = Recorder::create(&self.path, self.ring, self.overwrite)?;
+        let mut recorder = Recorder::create(&self.path, self.ring, self.overwrite)?;
+        recorder.repeat(self.hellos.clone());
         self.keeper.get_or_init(|| recorder.keeper());
         Ok(recorder)
     }

@@ -110,10 +110,14 @@ impl<'a> Session<'a> {
     ) -> anyhow::Result<End> {
         let Self { arguments, common, recording, printing } = self;
         let name = subject.name.clone();
+        let hellos = recording.as_ref().map(|recording| recording.hellos.clone());
         let open = |again, is_interrupted| {
             let (feed, control) = start()?;
             let mut captures = Captures::new();
             captures.add_live(&name, feed, again)?;
+            if let Some(hellos) = hellos {
+                captures.keep_hellos(hellos);
+            }
             watch(control.clone(), arguments.duration, is_interrupted);
             anyhow::Ok((captures, control))
         };

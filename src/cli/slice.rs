@@ -11,7 +11,7 @@ use kafkascope_base::units::counted;
 use kafkascope_io::os::{progress, signals};
 use kafkascope_io::slice::{self, Withheld};
 use kafkascope_query::filter::Filter;
-use kafkascope_report::tls_notes::tls_notes;
+use kafkascope_report::tls_notes::{searching, tls_notes};
 use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
@@ -40,12 +40,12 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     let mut output = common::output(common, false)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let (meter, total, is_indexed) = (captures.meter(), captures.length(), Arc::new(AtomicBool::new(false)));
-    let is_writing = Arc::clone(&is_indexed);
+    let (is_writing, searches) = (Arc::clone(&is_indexed), keys.searches().clone());
     let progress = common::progress(common, move || {
         if is_writing.load(Ordering::Relaxed) {
             "selecting and writing messages".to_owned()
         } else {
-            progress::reading(meter.load(Ordering::Relaxed), total)
+            searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total))
         }
     });
     Indexer::new(&index, captures, options.conversation())

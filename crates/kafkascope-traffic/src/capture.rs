@@ -36,7 +36,6 @@ mod source;
 mod stream_numbers;
 mod window;
 
-#[cfg(target_os = "linux")]
 pub use arrival::enlarge_pipe;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
@@ -47,6 +46,8 @@ pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
 pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
+#[cfg(target_os = "linux")]
+pub(crate) use pcapng::HELLOS;
 pub use reader::CaptureReader;
 pub use segment::{PacketCounters, Segment, SkipReason};
 pub use segments::{Segments, segment};

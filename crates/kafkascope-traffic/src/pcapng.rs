@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
-use crate::capture::LinkType;
+use crate::capture::{ByteOrder, HELLOS, LinkType};
 
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
@@ -175,6 +175,14 @@ pub fn packet(out: &mut Vec<u8>, packet: &WrittenPacket<'_>, resolution: Resolut
             out.extend(END_OF_OPTIONS);
         }
     });
+}
+
+/// Returns a block with the lines of [`OpenHellos`](crate::stream::OpenHellos), for a section with this byte order.
+pub fn hellos(lines: &str, order: ByteOrder) -> Vec<u8> {
+    let word = |word: u32| if order == ByteOrder::Big { word.to_be_bytes() } else { word.to_le_bytes() };
+    let padding = "\n".repeat(lines.len().next_multiple_of(4) - lines.len());
+    let length = word((12 + lines.len() + padding.len()) as u32);
+    [&word(HELLOS)[..], &length, lines.as_bytes(), padding.as_bytes(), &length].concat()
 }
 
 /// Writes a block in little-endian byte order, with its length before and after the contents. `out` must only contain

@@ -87,9 +87,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         match self.state {
             State::New => {
                 self.messages.use_overlap(self.captures.overlap());
-                if self.captures.may_have_secrets() {
-                    self.messages.expect_keys();
-                }
+                self.messages.prepare_tls(&self.captures);
                 self.state = if self.captures.may_wait() { State::Arriving } else { State::Files };
                 self.prepare()
             }

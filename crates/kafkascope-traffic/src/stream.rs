@@ -49,9 +49,10 @@ pub use sink::{
 pub use spans::Spans;
 pub use table::Reassembler;
 pub use tls::{
-    Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, Stage, Suite, Tls, TlsDecryptor, TlsVersion,
+    Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
+    TlsDecryptor, TlsVersion,
 };
-pub use transport::{Obstacle, ObstacleKind, Peer, Sent, Stall, Start, Transport};
+pub use transport::{Obstacle, ObstacleKind, Peer, Sent, Stall, Start, Transport, Unheard, Usage, Waits};
 
 #[cfg(test)]
 mod tests;

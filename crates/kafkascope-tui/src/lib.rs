@@ -37,6 +37,8 @@ pub struct Subject {
     pub name: String,
     /// Whether a key log was given.
     pub has_keys: bool,
+    /// How far the searches of that key log have got.
+    pub searches: kafkascope_traffic::stream::Searches,
     /// Name of the file that live packets are saved to.
     pub recording: Option<String>,
     /// The input can't be read again, so the messages are lost when the UI ends.

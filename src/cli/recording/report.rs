@@ -63,6 +63,9 @@ impl<'r> Reporter<'r> {
             save(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
             command.extend([" --topics ", TOPICS]);
         }
+        if self.keys.has_sources() {
+            command.push_str(" --keylog FILE");
+        }
         let extension = kept.files.first().and_then(|path| path.extension());
         let pattern = sanitize(&extension.map_or("*_[0-9]*".to_owned(), |it| format!("*.{}", it.display())));
         let examined = self.examine(incident, kept, &names);

@@ -204,3 +204,59 @@ fn decryption_secrets_can_be_anywhere() {
     let (late, _, _) = decode_blocks(&catalog, &[&open[..], &secrets].concat());
     assert!(!early.is_empty() && late == early, "{} of {}", late.len(), early.len());
 }
+
+/// Its start, its packets and its key log.
+type Parts = (Vec<u8>, Vec<Vec<u8>>, Vec<u8>);
+
+fn captures_of_1_3() -> Vec<Parts> {
+    let of_1_3 = captures().into_iter().filter(|(path, ..)| path.to_string_lossy().contains("tls13"));
+    let mut all: Vec<Parts> = Vec::new();
+    for (_, pcap, log) in of_1_3 {
+        let (header, packets) = pcap_records(&pcap);
+        all.push((header, packets, log));
+    }
+    let blocks = blocks(&std::fs::read(project_path("captures/44-aiokafka-tls13-ng-secrets.pcapng")).unwrap());
+    let of = |kinds: &[u32]| -> Vec<Vec<u8>> {
+        blocks.iter().filter(|(kind, _)| kinds.contains(kind)).map(|(_, block)| block.clone()).collect()
+    };
+    let log =
+        of(&[10]).iter().flat_map(|block| block[16..block.len() - 4].to_vec()).filter(|byte| *byte != 0).collect();
+    all.push((of(&[0x0a0d_0d0a, 1]).concat(), of(&[6]), log));
+    all
+}
+
+/// Records span several packets, so many starts are inside of one.
+#[test]
+fn tls_1_3_can_start_at_any_packet() {
+    let (catalog, all) = (Catalog::builtin(), captures_of_1_3());
+    let mut problems = Vec::new();
+    let wrong_log = format!("CLIENT_TRAFFIC_SECRET_0 {} {}", "01".repeat(32), "5a".repeat(48));
+    for (number, (header, packets, log)) in all.iter().enumerate() {
+        let from = |start: usize| [&header[..], &packets[start..].concat()].concat();
+        let (mut whole, ..) = decode(&catalog, &from(0), log);
+        whole.sort_by_key(|message| message.packets.clone());
+        for start in (1..packets.len()).step_by(step(3)) {
+            let (found, ..) = decode(&catalog, &from(start), log);
+            let mut ends = BTreeMap::new();
+            for message in &whole {
+                // It is completely there if the previous one of its stream ends in the capture.
+                let previous = ends.insert((&message.frame.0, message.frame.1), *message.packets.last().unwrap());
+                let is_there = previous.is_some_and(|end| end > start as u64);
+                let is_same = |it: &&Decoded| it.frame == message.frame;
+                match found.iter().find(is_same) {
+                    Some(it) if it.is_uncertain || it.properties == message.properties => {}
+                    None if !is_there => {}
+                    other => {
+                        problems.push(format!("capture {number} from {start}: {other:?} for {}", message.properties));
+                    }
+                }
+            }
+            let invented =
+                found.iter().filter(|it| !it.is_uncertain && !whole.iter().any(|known| known.frame == it.frame));
+            problems.extend(invented.map(|it| format!("capture {number} from {start}: invented {}", it.properties)));
+        }
+        let (wrong, counters, _) = decode(&catalog, &from(packets.len() / 2), wrong_log.as_bytes());
+        assert!(wrong.is_empty() && counters.without_handshake > 0, "capture {number}: {counters:?}");
+    }
+    report(&problems);
+}

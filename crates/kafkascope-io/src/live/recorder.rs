@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_traffic::capture::ByteOrder;
+use kafkascope_traffic::pcapng;
+use kafkascope_traffic::stream::OpenHellos;
 
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
@@ -46,6 +48,11 @@ struct Writer {
     format: Format,
     /// The start of every file: section header and interface descriptions.
     preamble: Vec<u8>,
+    /// Repeated in each further file, with the number of those that the current one has.
+    hellos: OpenHellos,
+    seen_hellos: u64,
+    /// Their bytes don't count for the size of the ring: they could leave no room for packets.
+    hello_bytes: u64,
     /// An incomplete block.
     pending: Vec<u8>,
 }
@@ -121,6 +128,9 @@ impl Recorder {
             keeping: None,
             format: Format::Unknown,
             preamble: Vec::new(),
+            hellos: OpenHellos::default(),
+            seen_hellos: 0,
+            hello_bytes: 0,
             pending: Vec::new(),
         };
         writer.add_to_ring();
@@ -151,6 +161,11 @@ impl Recorder {
     pub fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut writer = lock(&self.0);
         writer.take(bytes).inspect_err(|_| writer.file = None)
+    }
+
+    /// Repeats these hellos in each further pcapng file, so that it can be decrypted by itself.
+    pub fn repeat(&mut self, hellos: OpenHellos) {
+        lock(&self.0).hellos = hellos;
     }
 
     /// Returns a handle for taking files out of the ring.
@@ -204,7 +219,19 @@ impl Writer {
         self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
         pending.drain(..to);
         self.pending = pending;
-        Ok(())
+        // Their reader lags behind, so some were in the previous file although they are only known now.
+        if self.is_sealed { Ok(()) } else { self.write_hellos() }
+    }
+
+    fn write_hellos(&mut self) -> io::Result<()> {
+        let (Format::PcapNg(order), true) = (self.format, self.number != self.first_number) else { return Ok(()) };
+        let lines = self.hellos.lines(&mut self.seen_hellos);
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let block = pcapng::hellos(&lines, order);
+        self.hello_bytes += block.len() as u64;
+        self.write(&block, &[])
     }
 
     /// Finds the next part and its length, if it is complete.
@@ -251,7 +278,8 @@ impl Writer {
     }
 
     fn is_full(&self, more: u64) -> bool {
-        self.has_packets && self.ring.is_some_and(|ring| self.written.saturating_add(more) > ring.size)
+        let size = self.written.saturating_sub(self.hello_bytes).saturating_add(more);
+        self.has_packets && self.ring.is_some_and(|ring| size > ring.size)
     }
 
     /// Counts the current file, and deletes those that it pushes out.
@@ -288,6 +316,8 @@ impl Writer {
             let _ = std::fs::remove_file(path);
             return Err(error);
         }
+        (self.seen_hellos, self.hello_bytes) = (0, 0);
+        self.write_hellos()?;
         self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }
 

@@ -1,3 +1,5 @@
+mod hellos;
+
 use std::fs;
 use std::io::{Read, Write};
 use std::path::Path;

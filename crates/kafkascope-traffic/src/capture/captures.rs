@@ -15,6 +15,7 @@ use super::container::{Filling, Input as BoxedReader, unpacked};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, Location, Names, Packet};
+use crate::stream::OpenHellos;
 
 #[cfg(test)]
 mod tests;
@@ -36,6 +37,7 @@ pub struct Captures {
     names: Names,
     order: Order,
     meter: Arc<AtomicU64>,
+    open_hellos: Option<OpenHellos>,
 }
 
 /// How the next packet is chosen.
@@ -131,6 +133,7 @@ impl Captures {
             stop_following: None,
             names: Names::default(),
             order: Order::Unknown,
+            open_hellos: None,
         }
     }
 
@@ -414,6 +417,20 @@ impl Captures {
     /// Whether reading may have to wait for another program.
     pub fn may_wait(&self) -> bool {
         self.inputs.iter().any(|input| !matches!(input.arrival, Arrival::File))
+    }
+
+    /// Whether packets are dropped while nothing reads them.
+    pub(crate) fn is_live(&self) -> bool {
+        self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live))
+    }
+
+    /// Asks whoever reads the captures to keep the hellos of open TLS 1.2 connections there.
+    pub fn keep_hellos(&mut self, hellos: OpenHellos) {
+        self.open_hellos = Some(hellos);
+    }
+
+    pub(crate) fn open_hellos(&self) -> Option<&OpenHellos> {
+        self.open_hellos.as_ref()
     }
 
     /// Whether the next packet may take long, so that results shouldn't wait for it. `last_packet` is the time of the

@@ -25,6 +25,8 @@ const INTERFACE_STATISTICS: u32 = 5;
 const ENHANCED_PACKET: u32 = 6;
 const JOURNAL_ENTRY: u32 = 9;
 const DECRYPTION_SECRETS: u32 = 10;
+/// The lines of [`OpenHellos`](crate::stream::OpenHellos). Its type is one for local use, which other programs skip.
+pub(crate) const HELLOS: u32 = 0x8000_4b53;
 const CUSTOM: [u32; 2] = [0x0000_0bad, 0x4000_0bad];
 
 /// Type and length of a block.
@@ -157,6 +159,7 @@ impl PcapNg {
                         secrets.push(b'\n');
                     }
                 }
+                HELLOS if secrets.len() < SECRETS_LIMIT => secrets.extend(body.iter().chain(b"\n")),
                 _ => {}
             }
             window.consume(block.length as usize);
@@ -174,7 +177,7 @@ impl PcapNg {
         let is_section = bytes.starts_with(&SECTION_HEADER.to_be_bytes());
         let Some(order) = (if is_section { section_order(bytes) } else { Some(self.order) }) else { return false };
         let Some([kind, length]) = order.words(bytes) else { return false };
-        let is_known = matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS)
+        let is_known = matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS | HELLOS)
             || (INTERFACE_DESCRIPTION..=ENHANCED_PACKET).contains(&kind)
             || CUSTOM.contains(&kind);
         let block = Block { kind, offset: 0, length };

@@ -65,7 +65,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
     where
         S: Sized,
     {
-        let is_waiting = is_waiting || self.reassembler.has_starting_streams();
+        let is_waiting = is_waiting || self.reassembler.has_starting_streams() || self.tls_stage().is_holding();
         let shared = self.shared();
         let is_stalled = (is_waiting || !shared.order.is_empty()) && captures.is_stalled(shared.now);
         if is_stalled {
@@ -143,6 +143,19 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
     /// Makes TLS connections wait for secrets that may arrive with packets.
     pub fn expect_keys(&mut self) {
         self.tls_stage().expect_keys();
+    }
+
+    /// Prepares for what the captures may have or need for TLS. Call this before the first packet.
+    pub(crate) fn prepare_tls(&mut self, captures: &Captures) {
+        if captures.may_have_secrets() {
+            self.expect_keys();
+        }
+        if captures.is_live() {
+            self.tls_stage().never_wait();
+        }
+        if let Some(hellos) = captures.open_hellos() {
+            self.tls_stage().keep_hellos(hellos.clone());
+        }
     }
 
     /// Adds lines of a key log that don't belong to a packet.
@@ -250,6 +263,7 @@ impl DynamicReader<'_, '_> {
         } else if let Err(SkipReason::LinkType(link)) = outcome {
             self.packets.first_unknown_link.get_or_insert(LinkType(link));
         }
+        self.tls_stage().tick(packet.time);
         let floor = self.shared().order.floor;
         let since = self.reassembler.held_since(floor).into_iter().chain(self.streams.sink().held_since(floor)).min();
         self.shared().release(since);
@@ -257,6 +271,7 @@ impl DynamicReader<'_, '_> {
 
     fn release(&mut self) {
         self.reassembler.start_streams(&mut self.streams);
+        self.tls_stage().release();
         self.shared().release_all(Urgency::Stalled);
     }
 

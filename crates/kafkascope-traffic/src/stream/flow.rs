@@ -304,9 +304,9 @@ impl Flow {
 
     /// Returns whether a report is due.
     #[inline(never)]
-    fn watch<S: ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &Output<'_, S>) -> bool {
+    fn watch<S: ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) -> bool {
         if self.packets == 1 {
-            self.notifier.watch = Some(Box::new(Watch::new(segment, out.watcher.signals)));
+            self.notifier.watch = Some(Box::new(Watch::new(side == Endpoint::Low, segment, out.watcher)));
         }
         let watch = self.notifier.watch.as_mut();
         watch.is_some_and(|watch| watch.segment(side == Endpoint::Low, segment, out.watcher))

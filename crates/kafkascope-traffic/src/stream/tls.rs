@@ -8,7 +8,9 @@
 //! - **Secrets** come from key logs ([`KeyLog`]), which may grow, and from pcapng files. Connections without secrets
 //!   are queued, up to 8 MiB each and 64 MiB in total. If they are closed by then, they are decrypted at the end of
 //!   the capture.
-//! - **Missing packets**: decryption continues with the next record that authenticates. It needs both hello messages.
+//! - **Without its hello messages**, a connection of TLS 1.3 is decrypted with the logged secret that fits its records.
+//!   One of TLS 1.2 needs them, from its own packets or from [`OpenHellos`].
+//! - **Missing packets**: decryption continues with the next record that authenticates.
 //!
 //! References: RFC 5246 (TLS 1.2), RFC 5288, RFC 7366, RFC 7905, RFC 8446 (TLS 1.3).
 
@@ -18,18 +20,26 @@ mod connection;
 mod context;
 mod decrypting;
 mod handshake;
+mod hellos;
 mod keylog;
 mod keys;
+mod matching;
+mod numbers;
 mod outline;
+mod recognition;
 mod records;
+mod search;
+mod searches;
 mod suite;
 
 pub use certificate::Certificate;
 pub use context::Counters;
 pub use decrypting::TlsDecryptor;
+pub use hellos::OpenHellos;
 pub use keylog::KeyLog;
 pub(super) use outline::HandshakeReader;
 pub use outline::{Alert, Handshake, Stage};
+pub use searches::Searches;
 pub use suite::{Suite, Tls, TlsVersion};
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod obstacle;
 mod sender;
 #[cfg(test)]
 mod tests;
+mod turns;
 mod watch;
 
 use std::net::SocketAddr;
@@ -16,6 +17,7 @@ use kafkascope_base::time::Time;
 
 pub use self::obstacle::{Obstacle, ObstacleKind};
 pub(super) use self::sender::MIN_TIMEOUT;
+pub use self::turns::{Unheard, Usage, Waits};
 pub(super) use self::watch::{Watch, Watcher};
 use super::sink::{ConnectionId, Direction, FirstClose, Mark};
 use super::tls::Handshake;
@@ -44,6 +46,8 @@ pub struct Transport {
     pub longest_idle: i64,
     /// Set if a ClientHello was captured.
     pub tls: Option<Box<Handshake>>,
+    /// It began before the capture, and one of its first segments starts with a TLS record.
+    pub has_tls_records: bool,
     /// Whether its server is a broker, if the user or a proxy has said so.
     pub is_kafka: Option<bool>,
     /// Its packets were generated from the streams of a proxy. They show neither the network nor TLS.
@@ -126,6 +130,8 @@ pub struct Sent {
     pub zero_window_time: i64,
     /// Its first FIN or RST.
     pub closed: Option<Mark>,
+    /// How it has waited for data of the other side.
+    pub waits: Waits,
 }
 
 /// A time in which the receiver acknowledged nothing of what it was sent.

@@ -226,6 +226,9 @@ impl App<'_, '_> {
         if !status.errors.is_empty() {
             add(23, "damaged".to_owned(), theme.warning());
         }
+        if let Some(text) = kafkascope_report::tls_notes::searching(&self.subject.searches) {
+            add(28, text, Style::new());
+        }
         let undecrypted = status.tls.undecrypted();
         if undecrypted > 0 {
             add(11, format!("{undecrypted} TLS not decrypted"), Style::new());

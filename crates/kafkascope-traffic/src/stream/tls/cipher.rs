@@ -13,12 +13,13 @@ use sha1::Sha1;
 use sha2::{Sha256, Sha384};
 
 use super::keylog::Secret;
+use super::numbers::{Gcm, KeyStream, Sealed};
 use super::suite::{Cipher, Hash};
 
 /// Length of a record header: content type, version, length.
 pub(super) const HEADER: usize = 5;
 /// Length of a tag of AES-GCM and ChaCha20-Poly1305.
-const TAG: usize = 16;
+pub(super) const TAG: usize = 16;
 /// Length of an AES block.
 const BLOCK: usize = 16;
 
@@ -27,6 +28,8 @@ pub(super) type Header = [u8; HEADER];
 /// Decrypts the records of one side with one key.
 pub(super) struct RecordCipher {
     key: Key,
+    /// The same as bytes.
+    bytes: Secret,
     nonce: Nonce,
 }
 
@@ -68,7 +71,7 @@ pub(super) struct Decrypted {
 
 impl RecordCipher {
     pub(super) fn new_1_3(cipher: Cipher, key: &[u8], iv: [u8; 12]) -> Option<Self> {
-        Some(Self { key: aead(cipher, key)?, nonce: Nonce::Tls13(iv) })
+        Some(Self { key: aead(cipher, key)?, bytes: key.try_into().ok()?, nonce: Nonce::Tls13(iv) })
     }
 
     pub(super) fn new_1_2(
@@ -83,6 +86,7 @@ impl RecordCipher {
             Cipher::ChaCha20Poly1305 => Nonce::Sequence(iv.try_into().ok()?),
             Cipher::Aes128Cbc(_) | Cipher::Aes256Cbc(_) => Nonce::Cbc,
         };
+        let bytes = key.try_into().ok()?;
         let key = match cipher {
             Cipher::Aes128Cbc(hash) | Cipher::Aes256Cbc(hash) => {
                 let [key, mac_key] = [key, mac_key].map(|bytes| bytes.iter().copied().collect());
@@ -90,7 +94,7 @@ impl RecordCipher {
             }
             _ => aead(cipher, key)?,
         };
-        Some(Self { key, nonce })
+        Some(Self { key, bytes, nonce })
     }
 
     /// Difference between the length of a record and its plaintext; None if it varies.
@@ -109,17 +113,52 @@ impl RecordCipher {
         self.overhead().unwrap_or((HEADER + 3 * BLOCK) as u64)
     }
 
+    /// Whether the tag of a record tells its number, so that none have to be tried.
+    pub(super) fn tells_numbers(&self) -> bool {
+        matches!(self.key, Key::Aes128(_) | Key::Aes256(_))
+    }
+
+    /// The key stream of a record, for ChaCha20 in TLS 1.3. See [`KeyStream::new`] for `length`.
+    pub(super) fn key_stream(&self, sequence: u64, length: usize) -> Option<KeyStream> {
+        let (Key::ChaCha(_), Nonce::Tls13(iv)) = (&self.key, self.nonce) else { return None };
+        KeyStream::new(&self.bytes, nonce_of(iv, sequence), length)
+    }
+
+    /// Decrypts a record in place if it has one of these sequence numbers, and returns which.
+    pub(super) fn find(&self, mut numbers: Range<u64>, header: Header, body: &mut [u8]) -> Option<(u64, Decrypted)> {
+        if self.tells_numbers() {
+            let number = self.number(header, body).filter(|number| numbers.contains(number))?;
+            numbers = number..number + 1;
+        }
+        numbers.find_map(|number| {
+            let is_possible = self.key_stream(number, 0).is_none_or(|mut stream| stream.may_decrypt(body));
+            Some((number, is_possible.then(|| self.decrypt(number, header, body))??))
+        })
+    }
+
+    fn number(&self, header: Header, body: &[u8]) -> Option<u64> {
+        let gcm = Gcm::new(&self.bytes)?;
+        match self.nonce {
+            Nonce::Tls13(iv) => {
+                let mut nonce = gcm.nonce(&Sealed::new(&header, body)?)?;
+                nonce.iter_mut().zip(iv).for_each(|(byte, iv)| *byte ^= iv);
+                nonce.last_chunk().copied().map(u64::from_be_bytes)
+            }
+            Nonce::Explicit(salt) => {
+                let (explicit, sealed) = body.split_first_chunk()?;
+                let associated_data = associated_data(0, header, sealed.len().checked_sub(TAG)?);
+                gcm.number(salted(salt, *explicit), &Sealed::new(&associated_data, sealed)?)
+            }
+            Nonce::Sequence(_) | Nonce::Cbc => None,
+        }
+    }
+
     /// Decrypts a record in place. If it doesn't authenticate, the body is unchanged.
     pub(super) fn decrypt(&self, sequence: u64, header: Header, body: &mut [u8]) -> Option<Decrypted> {
-        let nonce_of = |iv: [u8; 12]| {
-            let mut nonce = iv;
-            nonce.iter_mut().skip(4).zip(sequence.to_be_bytes()).for_each(|(byte, number)| *byte ^= number);
-            nonce
-        };
         match (&self.key, self.nonce) {
             (Key::Cbc(key), _) => key.decrypt(sequence, header, body),
             (key, Nonce::Tls13(iv)) => {
-                key.decrypt(nonce_of(iv), &header, body)?;
+                key.decrypt(nonce_of(iv, sequence), &header, body)?;
                 // Plaintext, content type, and any number of zeros.
                 let inner = body.get(..body.len() - TAG)?;
                 let end = inner.iter().rposition(|byte| *byte != 0)?;
@@ -127,20 +166,29 @@ impl RecordCipher {
             }
             (key, Nonce::Sequence(iv)) => {
                 let length = body.len().checked_sub(TAG)?;
-                key.decrypt(nonce_of(iv), &associated_data(sequence, header, length), body)?;
+                key.decrypt(nonce_of(iv, sequence), &associated_data(sequence, header, length), body)?;
                 Some(Decrypted { plain: 0..length, content: header[0] })
             }
             (key, Nonce::Explicit(salt)) => {
                 let (explicit, sealed) = body.split_first_chunk_mut::<8>()?;
-                let mut nonce = [0; 12];
-                nonce.iter_mut().zip(salt.iter().chain(explicit.iter())).for_each(|(byte, from)| *byte = *from);
                 let length = sealed.len().checked_sub(TAG)?;
-                key.decrypt(nonce, &associated_data(sequence, header, length), sealed)?;
+                key.decrypt(salted(salt, *explicit), &associated_data(sequence, header, length), sealed)?;
                 Some(Decrypted { plain: 8..8 + length, content: header[0] })
             }
             (_, Nonce::Cbc) => None,
         }
     }
+}
+
+fn nonce_of(mut iv: [u8; 12], sequence: u64) -> [u8; 12] {
+    iv.iter_mut().skip(4).zip(sequence.to_be_bytes()).for_each(|(byte, number)| *byte ^= number);
+    iv
+}
+
+fn salted(salt: [u8; 4], explicit: [u8; 8]) -> [u8; 12] {
+    let mut nonce = [0; 12];
+    nonce.iter_mut().zip(salt.into_iter().chain(explicit)).for_each(|(byte, from)| *byte = from);
+    nonce
 }
 
 fn aead(cipher: Cipher, key: &[u8]) -> Option<Key> {

@@ -1,14 +1,19 @@
 //! One TLS connection: queues its data until the secrets are known, then decrypts it.
 
+use kafkascope_base::time::Time;
+
 use super::context::{Context, Failure};
 use super::handshake::{Hello, HelloReader, ServerHello};
+use super::hellos::Hellos;
 use super::keylog::Random;
 use super::keys::Decryptor;
 use super::outline::Alert;
+use super::recognition::{self, Specimen};
 use super::records::{Plaintext, RecordReader};
-use super::suite::TlsVersion;
+use super::search::Found;
+use super::suite::{Tls, TlsVersion};
 use crate::capture::Spool;
-use crate::stream::{Close, Connection, Direction, End, Gap, GapCause, Origin, StreamSink};
+use crate::stream::{Close, Connection, ConnectionId, Direction, End, Gap, GapCause, Origin, StreamSink};
 
 /// Maximum length of the queue of one connection.
 const MAX_QUEUE: usize = 8 << 20;
@@ -31,6 +36,30 @@ pub(super) struct TlsConnection {
     /// Set once the secrets are known.
     readers: Option<[RecordReader; 2]>,
     failure: Option<Failure>,
+    /// Why it isn't decrypted so far, as the counters have it.
+    counted: Option<Failure>,
+    progress: Progress,
+}
+
+/// What is known about the hello messages of a connection, and what was tried without them.
+#[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+struct Progress {
+    is_1_2: bool,
+    /// The capture has brought them along.
+    has_kept_hellos: bool,
+    has_passed_hellos_on: bool,
+    /// A search has found a whole record to try, or none at all.
+    has_records: Option<bool>,
+    /// Queued data was dropped to make room.
+    has_dropped: bool,
+    /// A search has failed that may have tried a record of the handshake.
+    is_repeated: bool,
+}
+
+/// The time of the first data among some events.
+pub(super) fn first_data(events: &[(Direction, Event)]) -> Option<Time> {
+    events.iter().find_map(|(_, event)| if let Event::Data(origin, _) = event { Some(origin.time) } else { None })
 }
 
 impl TlsConnection {
@@ -43,7 +72,18 @@ impl TlsConnection {
             queued: 0,
             readers: None,
             failure: None,
+            counted: None,
+            progress: Progress::default(),
         }
+    }
+
+    pub(super) fn id(&self) -> ConnectionId {
+        self.connection.id
+    }
+
+    /// The time of the oldest data in its queue.
+    pub(super) fn queued_since(&self) -> Option<Time> {
+        first_data(&self.queue)
     }
 
     /// Whether nothing of the connection will be decrypted.
@@ -87,6 +127,16 @@ impl TlsConnection {
         context.queued += length;
         self.start_decryption(context, false);
         if self.queued > MAX_QUEUE {
+            self.make_room(context);
+        }
+    }
+
+    /// Frees the queue. Without hello messages, decryption can start with any later record just as well.
+    pub(super) fn make_room<S: ?Sized>(&mut self, context: &mut Context<S>) {
+        if self.needs_search() {
+            self.take_queue(context);
+            self.progress.has_dropped = true;
+        } else {
             self.fail(context, self.missing());
         }
     }
@@ -96,9 +146,21 @@ impl TlsConnection {
         if self.readers.is_some() || self.failure.is_some() {
             return;
         }
-        let Some((client, random, hello)) = self.hello() else {
-            let [forward, backward] = &self.hellos;
-            if forward.has_failed || backward.has_failed {
+        let Connection { id, initiator, responder, .. } = self.connection;
+        let own = self.hello();
+        let kept = || {
+            let kept = context.keys.hellos(initiator, responder).filter(|_| self.lacks_hello())?;
+            Some((
+                if kept.client == initiator { Direction::Forward } else { Direction::Backward },
+                kept.random,
+                kept.answer,
+            ))
+        };
+        let Some((client, random, hello)) = own.or_else(kept) else {
+            let is_1_2 =
+                |it: &HelloReader| matches!(it.hello, Some(Hello::Server(it)) if it.version < TlsVersion::TLS_1_3);
+            self.progress.is_1_2 |= self.hellos.iter().any(is_1_2);
+            if self.lacks_hello() && !context.keys.has_sources() {
                 self.fail(context, self.missing());
             }
             return;
@@ -107,26 +169,102 @@ impl TlsConnection {
         if !is_known || hello.is_compressed || hello.suite.protection().is_none() {
             return self.fail(context, Failure::Unsupported(hello.tls()));
         }
+        if let Some((open, numbers)) = context.open_hellos.as_mut().filter(|_| hello.version == TlsVersion::TLS_1_2)
+            && !std::mem::replace(&mut self.progress.has_passed_hellos_on, true)
+            && let [client, server] = [client, client.opposite()].map(|side| self.connection.sender(side))
+            && let Some(number) = open.add(&Hellos { client, server, random, answer: hello })
+        {
+            numbers.insert(id, number);
+        }
         if !context.keys.has_sources() {
             return self.fail(context, Failure::WithoutSecrets);
         }
+        self.progress.has_kept_hellos = own.is_none();
         context.keys.check_files(is_last);
-        let mut decryptors = Decryptor::new(&context.keys, &random, &hello);
+        let decryptors = Decryptor::new(&context.keys, &random, &hello);
         let count = decryptors.iter().flatten().count();
-        if count == 0 || (count == 1 && !is_last) {
-            return;
+        if count == 2 || (count == 1 && is_last) {
+            self.start(context, client, decryptors, hello.tls());
         }
+    }
+
+    /// Starts decryption with what a search has found.
+    pub(super) fn adopt<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>, found: Found) {
+        if self.needs_search() {
+            let decryptors = Decryptor::of_1_3(&context.keys, &found.random, found.suite);
+            self.start(context, found.client, decryptors, Tls { version: TlsVersion::TLS_1_3, suite: found.suite });
+        }
+    }
+
+    /// `decryptors` are those of the client and the server.
+    fn start<S: StreamSink + ?Sized>(
+        &mut self,
+        context: &mut Context<S>,
+        client: Direction,
+        mut decryptors: [Option<Decryptor>; 2],
+        tls: Tls,
+    ) {
         if client == Direction::Backward {
             decryptors.reverse();
         }
-        self.connection.tls = Some(hello.tls());
-        let is_1_3 = hello.version == TlsVersion::TLS_1_3;
-        self.readers = Some(decryptors.map(|decryptor| RecordReader::new(decryptor, is_1_3)));
+        self.connection.tls = Some(tls);
+        self.count_as(context, None);
+        self.readers = Some(decryptors.map(|decryptor| {
+            let reader = RecordReader::new(decryptor, tls.version == TlsVersion::TLS_1_3);
+            if self.lacks_hello() { reader.in_middle(self.connection.handshake) } else { reader }
+        }));
         for (direction, event) in self.take_queue(context) {
             match event {
                 Event::Data(origin, bytes) => self.data(context, direction, &bytes, origin),
                 Event::Gap(gap) => self.gap(context, direction, gap),
             }
+        }
+    }
+
+    fn lacks_hello(&self) -> bool {
+        self.hellos.iter().any(|reader| reader.has_failed)
+    }
+
+    /// Whether only its records can tell which secret is its own.
+    pub(super) fn needs_search(&self) -> bool {
+        self.readers.is_none() && self.failure.is_none() && self.lacks_hello() && !self.progress.has_kept_hellos
+    }
+
+    /// A record of each direction, the shorter first. `None` if it is of TLS 1.2.
+    pub(super) fn specimens(&mut self) -> Option<Vec<(Direction, Vec<u8>)>> {
+        let mut records = Vec::new();
+        for direction in [Direction::Forward, Direction::Backward] {
+            match recognition::specimen(&self.queue, direction) {
+                Some(Specimen::Record(record)) => records.push((direction, record)),
+                Some(Specimen::Old) => self.progress.is_1_2 = true,
+                None => {}
+            }
+        }
+        self.progress.has_records = self.progress.has_records.max(Some(!records.is_empty()));
+        records.sort_by_key(|(_, record)| record.len());
+        (!self.progress.is_1_2).then_some(records)
+    }
+
+    /// Notes that a search has failed. Returns whether it is worth repeating with later records.
+    pub(super) fn miss<S: ?Sized>(&mut self, context: &mut Context<S>) -> bool {
+        self.wait(context);
+        let is_young = || self.connection.handshake || recognition::has_handshake(&self.queue);
+        let is_doubtful = !self.progress.is_repeated && !self.progress.is_1_2 && is_young();
+        self.progress.is_repeated = true;
+        is_doubtful
+    }
+
+    /// Counts it as not decrypted, until it is.
+    pub(super) fn wait<S: ?Sized>(&mut self, context: &mut Context<S>) {
+        self.count_as(context, Some(self.missing()));
+    }
+
+    fn count_as<S: ?Sized>(&mut self, context: &mut Context<S>, failure: Option<Failure>) {
+        if let Some(before) = std::mem::replace(&mut self.counted, failure) {
+            context.count_failure(before, -1);
+        }
+        if let Some(failure) = failure {
+            context.count_failure(failure, 1);
         }
     }
 
@@ -142,11 +280,12 @@ impl TlsConnection {
 
     /// Why there is nothing to decrypt yet.
     fn missing(&self) -> Failure {
-        match self.hello() {
-            Some(_) => Failure::WithoutSecrets,
-            None if self.connection.handshake => Failure::IncompleteHandshake,
-            None => Failure::WithoutHandshake,
+        if self.hello().is_some() || self.progress.has_kept_hellos {
+            return Failure::WithoutSecrets;
         }
+        let Progress { is_1_2, has_records, .. } = self.progress;
+        let lacks_records = !is_1_2 && has_records != Some(true);
+        Failure::WithoutHellos { has_start: self.connection.handshake, is_1_2, lacks_records }
     }
 
     fn fail<S: ?Sized>(&mut self, context: &mut Context<S>, failure: Failure) {
@@ -192,21 +331,24 @@ impl TlsConnection {
 
     /// Whether the connection may still be decrypted when more secrets are known.
     pub(super) fn needs_secrets(&self) -> bool {
-        self.readers.is_none() && self.failure.is_none() && self.hello().is_some()
+        self.readers.is_none() && self.failure.is_none() && (self.hello().is_some() || self.lacks_hello())
     }
 
     /// Ends the connection with what can be decrypted now. `end` is `None` if the rest of it is refused.
     pub(super) fn close<S: StreamSink + ?Sized>(mut self, context: &mut Context<S>, end: Option<End>) {
         self.start_decryption(context, true);
-        match &self.readers {
+        let failure = match &self.readers {
             Some(readers) if self.is_open => {
-                context.counters.partly_decrypted += u64::from(readers.iter().any(RecordReader::has_failed));
+                let is_part = self.progress.has_dropped || readers.iter().any(RecordReader::has_failed);
+                context.counters.partly_decrypted += u64::from(is_part);
                 context.sink.close(&self.connection, end.unwrap_or(Close::EndOfCapture.into()));
+                None
             }
-            Some(readers) if readers.iter().any(RecordReader::has_decrypted) => {}
-            Some(_) => context.count_failure(Failure::WrongSecrets),
-            None => context.count_failure(self.failure.unwrap_or(self.missing())),
-        }
+            Some(readers) if readers.iter().any(RecordReader::has_decrypted) => None,
+            Some(readers) => readers.iter().any(RecordReader::has_missed).then_some(Failure::WrongSecrets),
+            None => Some(self.failure.unwrap_or(self.missing())),
+        };
+        self.count_as(context, failure);
         if let Some(end) = end.filter(|_| !self.is_open) {
             context.sink.close_undecrypted(&self.connection, end);
         }

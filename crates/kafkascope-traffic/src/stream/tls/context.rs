@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use foldhash::HashMap;
+
+use super::hellos::OpenHellos;
 use super::keylog::KeyLog;
 use super::keys::Budget;
 use super::outline::Alert;
@@ -20,10 +23,14 @@ pub struct Counters {
     pub without_secrets: u64,
     /// Connections whose secrets are known, but don't decrypt anything.
     pub wrong_secrets: u64,
-    /// Connections that were opened before the capture started.
+    /// Connections that were opened before the capture started, and that no secret fits.
     pub without_handshake: u64,
-    /// Connections with an incomplete handshake.
+    /// Connections with an incomplete handshake that no secret fits.
     pub incomplete_handshakes: u64,
+    /// Of each of these two: those that are known to use TLS 1.2, whose keys depend on the handshake.
+    pub needing_handshake: [u64; 2],
+    /// Likewise those without a whole record, on which secrets could be tried.
+    pub without_records: [u64; 2],
     /// Connections with an unsupported version or cipher suite.
     pub unsupported: BTreeMap<Tls, u64>,
     /// Invalid lines in key logs.
@@ -45,8 +52,12 @@ impl Counters {
 pub(super) enum Failure {
     WithoutSecrets,
     WrongSecrets,
-    WithoutHandshake,
-    IncompleteHandshake,
+    /// The hello messages are missing. `has_start` is set if the SYN isn't.
+    WithoutHellos {
+        has_start: bool,
+        is_1_2: bool,
+        lacks_records: bool,
+    },
     Unsupported(Tls),
 }
 
@@ -61,18 +72,39 @@ pub(super) struct Context<S: ?Sized> {
     pub(super) queued: usize,
     /// Fatal alerts, if they are needed.
     pub(super) alerts: Option<BTreeMap<ConnectionId, Alert>>,
+    /// Where the hellos of TLS 1.2 are kept, if they are needed, and their numbers there.
+    pub(super) open_hellos: Option<(OpenHellos, HashMap<ConnectionId, u64>)>,
     pub(super) sink: S,
 }
 
 impl<S: ?Sized> Context<S> {
-    pub(super) fn count_failure(&mut self, failure: Failure) {
+    /// Counts a connection, or takes that back with -1.
+    pub(super) fn count_failure(&mut self, failure: Failure, change: i64) {
+        let counters = &mut self.counters;
         let counter = match failure {
-            Failure::WithoutSecrets => &mut self.counters.without_secrets,
-            Failure::WrongSecrets => &mut self.counters.wrong_secrets,
-            Failure::WithoutHandshake => &mut self.counters.without_handshake,
-            Failure::IncompleteHandshake => &mut self.counters.incomplete_handshakes,
-            Failure::Unsupported(tls) => self.counters.unsupported.entry(tls).or_default(),
+            Failure::WithoutSecrets => &mut counters.without_secrets,
+            Failure::WrongSecrets => &mut counters.wrong_secrets,
+            Failure::WithoutHellos { has_start, is_1_2, lacks_records } => {
+                for (counts, applies) in
+                    [(&mut counters.needing_handshake, is_1_2), (&mut counters.without_records, lacks_records)]
+                {
+                    if let Some(counter) = counts.get_mut(usize::from(has_start)).filter(|_| applies) {
+                        *counter = counter.saturating_add_signed(change);
+                    }
+                }
+                if has_start { &mut counters.incomplete_handshakes } else { &mut counters.without_handshake }
+            }
+            Failure::Unsupported(tls) => counters.unsupported.entry(tls).or_default(),
         };
-        *counter += 1;
+        *counter = counter.saturating_add_signed(change);
+    }
+
+    /// Forgets the hellos of a connection that has ended.
+    pub(super) fn forget_hellos(&mut self, id: ConnectionId) {
+        if let Some((hellos, numbers)) = &mut self.open_hellos
+            && let Some(number) = numbers.remove(&id)
+        {
+            hellos.remove(number);
+        }
     }
 }

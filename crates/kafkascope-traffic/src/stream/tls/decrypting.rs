@@ -1,22 +1,27 @@
 //! Detects TLS connections and replaces their streams with plaintext.
 
+mod searching;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 
-use super::connection::{Event, TlsConnection};
+use super::connection::{Event, TlsConnection, first_data};
 use super::context::{Context, Counters};
+use super::hellos::OpenHellos;
 use super::keylog::KeyLog;
 use super::keys::Budget;
+use super::matching::Matching;
 use super::outline::Alert;
+use super::recognition::{self, starts_connection, starts_frame};
 use crate::capture::Spool;
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
 
 /// Maximum memory for data that waits for secrets.
 const MAX_QUEUED: usize = 64 << 20;
-/// Maximum number of events before it must be clear whether a connection uses TLS.
-const MAX_UNDECIDED: usize = 8;
+/// That leaves a connection some records to try new secrets on.
+const MIN_QUEUE: usize = 128 << 10;
 
 /// Decrypts TLS connections for a sink, and passes all others through.
 pub struct TlsDecryptor<S: ?Sized> {
@@ -28,12 +33,15 @@ pub struct TlsDecryptor<S: ?Sized> {
     closed: VecDeque<(Box<TlsConnection>, End)>,
     /// The last event showed that its connection can't be decrypted.
     has_refused: bool,
+    matching: Matching,
+    /// The time of the latest packet.
+    now: Time,
     context: Context<S>,
 }
 
 enum State {
     /// Events of a connection whose first bytes are missing.
-    Undecided(Vec<(Direction, Event)>),
+    Undecided(Connection, Vec<(Direction, Event)>),
     Tls(Box<TlsConnection>),
 }
 
@@ -51,6 +59,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             budget: Budget::default(),
             queued: 0,
             alerts: None,
+            open_hellos: None,
         };
         Self {
             context,
@@ -58,6 +67,8 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             held: BTreeSet::new(),
             closed: VecDeque::new(),
             has_refused: false,
+            matching: Matching::default(),
+            now: Time::default(),
         }
     }
 
@@ -82,9 +93,37 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         self.context.keys.expect();
     }
 
+    /// Searches the key log on another thread. Messages may then come later than those of other connections.
+    pub(crate) fn never_wait(&mut self) {
+        self.matching.is_live = true;
+    }
+
+    /// Keeps the hello messages of open TLS 1.2 connections there.
+    pub(crate) fn keep_hellos(&mut self, hellos: OpenHellos) {
+        self.context.open_hellos = Some((hellos, HashMap::new()));
+    }
+
+    /// Whether data waits for a decision or a search.
+    pub(crate) fn is_holding(&self) -> bool {
+        !self.held.is_empty() || self.matching.has_waiting() || self.matching.is_running()
+    }
+
+    /// Decides what can be decided without further packets.
+    pub(crate) fn release(&mut self) {
+        for (_, id) in self.held.clone() {
+            if let Some(State::Undecided(connection, events)) = self.connections.get(&id)
+                && recognition::has_plaintext(events)
+            {
+                self.settle(&connection.clone(), false);
+            }
+        }
+        self.search_while_idle();
+    }
+
     /// Decrypts closed connections whose secrets came late. Call this at the end of the capture.
     pub fn finish(&mut self) {
         self.context.keys.check_files(true);
+        self.search_at_end();
         for (connection, end) in std::mem::take(&mut self.closed) {
             connection.close(&mut self.context, Some(end));
         }
@@ -108,20 +147,15 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     /// The earliest time, from `floor` on, of data that waits until it is clear whether its connection uses TLS.
     #[inline]
     pub(crate) fn held_since(&self, floor: Option<Time>) -> Option<Time> {
-        self.held.first()?;
         let from = (floor.unwrap_or(Time::from_nanoseconds(i64::MIN)), ConnectionId(0));
-        self.held.range(from..).next().map(|(time, _)| *time)
+        let holds = [&self.held, self.matching.holds()].into_iter().filter(|held| !held.is_empty());
+        holds.filter_map(|held| held.range(from..).next()).map(|(time, _)| *time).min()
     }
 
     /// Returns the number of TLS connections by outcome.
     pub fn counters(&self) -> Counters {
         let Context { keys, counters, .. } = &self.context;
-        Counters {
-            without_secrets: counters.without_secrets + self.closed.len() as u64,
-            invalid_lines: keys.invalid_lines(),
-            dropped_secrets: keys.dropped(),
-            ..counters.clone()
-        }
+        Counters { invalid_lines: keys.invalid_lines(), dropped_secrets: keys.dropped(), ..counters.clone() }
     }
 
     /// Whether no data is kept.
@@ -139,21 +173,19 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     /// Adds an event to an undecided connection.
     #[cold]
     fn decide(&mut self, connection: &Connection, direction: Direction, event: Event) {
-        let Some(State::Undecided(events)) = self.connections.get_mut(&connection.id) else { return };
+        let Some(State::Undecided(known, events)) = self.connections.get_mut(&connection.id) else { return };
+        // A proxy may have named its client.
+        *known = *connection;
         events.push((direction, event));
         self.held.extend(first_data(events).map(|time| (time, connection.id)));
-        let is_tls = events.iter().find_map(|(_, event)| match event {
-            Event::Data(origin, bytes) if origin.offset == 0 => Some(is_tls(bytes)),
-            _ => None,
-        });
-        if is_tls.is_some() || events.len() > MAX_UNDECIDED {
-            self.settle(connection, is_tls == Some(true));
+        if let Some(is_tls) = recognition::is_tls(events, connection.handshake) {
+            self.settle(connection, is_tls);
         }
     }
 
     /// Processes the events of an undecided connection.
     fn settle(&mut self, connection: &Connection, is_tls: bool) {
-        let Some(State::Undecided(events)) = self.connections.remove(&connection.id) else { return };
+        let Some(State::Undecided(_, events)) = self.connections.remove(&connection.id) else { return };
         if let Some(time) = first_data(&events) {
             self.held.remove(&(time, connection.id));
         }
@@ -173,18 +205,27 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         }
     }
 
-    /// Enforces the limits, and drops a connection that can't be decrypted.
-    fn check(&mut self, id: ConnectionId) {
+    /// Enforces the limits, drops a connection that can't be decrypted, and notes one that needs a search.
+    fn check(&mut self, id: ConnectionId, now: Time) {
         while self.context.queued > MAX_QUEUED
             && let Some((connection, end)) = self.closed.pop_front()
         {
+            self.matching.remove(connection.id());
             connection.close(&mut self.context, Some(end));
         }
-        let is_full = self.context.queued > MAX_QUEUED;
-        let is_refused = |tls: &TlsConnection| tls.has_failed() || is_full && tls.queued > 0;
-        if matches!(self.connections.get(&id), Some(State::Tls(tls)) if is_refused(tls))
+        let Some(State::Tls(tls)) = self.connections.get_mut(&id) else { return };
+        // Connections that may never be found leave room for those whose secrets are about to be logged.
+        let is_missed = tls.needs_search() && !self.matching.is_waiting(id);
+        let (own, all) = (tls.queued, self.context.queued);
+        if own > 0 && all > MAX_QUEUED || is_missed && own > MIN_QUEUE && all > MAX_QUEUED / 2 {
+            tls.make_room(&mut self.context);
+        }
+        if let Some(since) = tls.needs_search().then(|| tls.queued_since()).flatten() {
+            self.matching.add(id, since, now);
+        } else if tls.has_failed()
             && let Some(State::Tls(tls)) = self.connections.remove(&id)
         {
+            self.matching.remove(id);
             tls.close(&mut self.context, None);
             self.has_refused = true;
         }
@@ -193,22 +234,27 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
 
 impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
     fn open(&mut self, connection: &Connection) {
-        self.connections.insert(connection.id, State::Undecided(Vec::new()));
+        self.connections.insert(connection.id, State::Undecided(*connection, Vec::new()));
     }
 
     fn data(&mut self, connection: &Connection, direction: Direction, bytes: &[u8], origin: Origin) {
+        if self.matching.is_crowded(bytes.len()) {
+            self.search(false);
+        }
         let state = if self.connections.is_empty() { None } else { self.connections.get_mut(&connection.id) };
+        let is_first = connection.handshake && origin.offset == 0;
+        let is_plain = || if is_first { !starts_connection(bytes) } else { starts_frame(bytes) };
         match state {
             None => self.context.sink.data(connection, direction, bytes, origin),
-            Some(State::Undecided(events)) if events.is_empty() && origin.offset == 0 && !is_tls(bytes) => {
+            Some(State::Undecided(_, events)) if events.is_empty() && is_plain() => {
                 self.connections.remove(&connection.id);
                 self.context.sink.open(connection);
                 self.context.sink.data(connection, direction, bytes, origin);
             }
-            Some(State::Undecided(_)) => self.decide(connection, direction, Event::Data(origin, bytes.to_vec())),
+            Some(State::Undecided(..)) => self.decide(connection, direction, Event::Data(origin, bytes.to_vec())),
             Some(State::Tls(tls)) => {
                 tls.data(&mut self.context, direction, bytes, origin);
-                self.check(connection.id);
+                self.check(connection.id, origin.time);
             }
         }
     }
@@ -216,26 +262,36 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
     fn gap(&mut self, connection: &Connection, direction: Direction, gap: Gap) {
         match self.connections.get_mut(&connection.id) {
             None => self.context.sink.gap(connection, direction, gap),
-            Some(State::Undecided(_)) => self.decide(connection, direction, Event::Gap(gap)),
+            Some(State::Undecided(..)) => self.decide(connection, direction, Event::Gap(gap)),
             Some(State::Tls(tls)) => {
                 tls.gap(&mut self.context, direction, gap);
-                self.check(connection.id);
+                self.check(connection.id, gap.time);
             }
         }
     }
 
     fn close(&mut self, connection: &Connection, end: End) {
-        if let Some(State::Undecided(_)) = self.connections.get(&connection.id) {
+        if let Some(State::Undecided(..)) = self.connections.get(&connection.id) {
             self.settle(connection, false);
         }
+        if self.matching.is_waiting(connection.id) && !self.matching.is_live {
+            self.search(false);
+        }
         match self.connections.remove(&connection.id) {
-            None | Some(State::Undecided(_)) => self.context.sink.close(connection, end),
+            None | Some(State::Undecided(..)) => self.context.sink.close(connection, end),
             Some(State::Tls(mut tls)) => {
                 self.context.keys.check_files(true);
                 tls.start_decryption(&mut self.context, false);
+                self.context.forget_hellos(connection.id);
                 if tls.needs_secrets() && self.context.keys.has_sources() {
+                    // Its search may have seen too few records to tell the version.
+                    if tls.needs_search() {
+                        tls.specimens();
+                    }
+                    tls.wait(&mut self.context);
                     self.closed.push_back((tls, end));
                 } else {
+                    self.matching.remove(connection.id);
                     tls.close(&mut self.context, Some(end));
                 }
             }
@@ -243,6 +299,7 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
     }
 
     fn close_undecrypted(&mut self, connection: &Connection, end: End) {
+        self.context.forget_hellos(connection.id);
         self.context.sink.close_undecrypted(connection, end);
     }
 
@@ -253,14 +310,4 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
     fn refuses(&mut self) -> bool {
         std::mem::take(&mut self.has_refused)
     }
-}
-
-fn first_data(events: &[(Direction, Event)]) -> Option<Time> {
-    events.iter().find_map(|(_, event)| if let Event::Data(origin, _) = event { Some(origin.time) } else { None })
-}
-
-/// Whether the first bytes of a stream are the header of a TLS record. No Kafka request is long enough to look like
-/// one.
-fn is_tls(bytes: &[u8]) -> bool {
-    matches!(bytes, [20..=24] | [20..=24, 3, ..])
 }

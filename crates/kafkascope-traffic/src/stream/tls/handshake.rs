@@ -21,11 +21,13 @@ const RETRY: Random = [
     0x16, 0x7a, 0xbb, 0x8c, 0x5e, 0x07, 0x9e, 0x09, 0xe2, 0xc8, 0xa8, 0x33, 0x9c,
 ];
 
-/// Returns the length of a record's body, or None if the header is invalid. TLS 1.2 allows 2^14 + 2048 bytes (RFC
-/// 5246, section 6.2.3).
+/// The longest body of a record (RFC 5246, section 6.2.3).
+pub(super) const MAX_BODY: usize = (1 << 14) + 2048;
+
+/// Returns the length of a record's body, or None if the header is invalid.
 pub(super) fn body_length([content, major, minor, high, low]: Header) -> Option<usize> {
     let length = usize::from(u16::from_be_bytes([high, low]));
-    ((20..=24).contains(&content) && major == 3 && minor <= 4 && length <= (1 << 14) + 2048).then_some(length)
+    ((20..=24).contains(&content) && major == 3 && minor <= 4 && length <= MAX_BODY).then_some(length)
 }
 
 /// The first message of a side.
@@ -102,6 +104,7 @@ pub(super) struct ServerHello {
     pub(super) version: TlsVersion,
     pub(super) suite: Suite,
     pub(super) random: Random,
+    pub(super) session: SessionId,
     pub(super) encrypt_then_mac: bool,
     /// Records are compressed before encryption.
     pub(super) is_compressed: bool,
@@ -117,7 +120,7 @@ impl ServerHello {
         let mut version = TlsVersion(rest.u16()?);
         let random = *rest.take(32)?.first_chunk()?;
         let session = *rest.take(1)?.first()?;
-        rest.take(session.into())?;
+        let session = SessionId::new(rest.take(session.into())?)?;
         let suite = Suite(rest.u16()?);
         let is_compressed = rest.take(1)? != [0];
         let mut encrypt_then_mac = false;
@@ -129,7 +132,31 @@ impl ServerHello {
                 _ => {}
             }
         }
-        Some(Self { version, suite, random, encrypt_then_mac, is_compressed })
+        Some(Self { version, suite, random, session, encrypt_then_mac, is_compressed })
+    }
+}
+
+/// The id of a session of TLS 1.2. Connections that resume it have the same master secret.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct SessionId {
+    padded: Random,
+    length: usize,
+}
+
+impl SessionId {
+    pub(super) fn new(bytes: &[u8]) -> Option<Self> {
+        let mut padded = Random::default();
+        padded.get_mut(..bytes.len())?.copy_from_slice(bytes);
+        Some(Self { padded, length: bytes.len() })
+    }
+
+    pub(super) fn as_slice(&self) -> &[u8] {
+        self.padded.get(..self.length).unwrap_or_default()
+    }
+
+    /// Stands for a client's random in a key log, unless it is empty.
+    pub(super) fn as_random(&self) -> Option<&Random> {
+        (self.length > 0).then_some(&self.padded)
     }
 }
 

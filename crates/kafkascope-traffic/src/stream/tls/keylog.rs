@@ -3,12 +3,17 @@
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use arrayvec::ArrayVec;
 use foldhash::HashMap;
 use kafkascope_base::saved_text::Encoding;
+
+use super::handshake::SessionId;
+use super::hellos::Hellos;
+use super::searches::Searches;
 
 /// The random of a `ClientHello`, which identifies a connection in a key log.
 pub(super) type Random = [u8; 32];
@@ -41,6 +46,9 @@ const LABELS: [(&str, Label); 6] = [
     ("SERVER_TRAFFIC_SECRET_0", Label::Server),
 ];
 
+/// The start of a line with a master secret, in OpenSSL's format for sessions. Java agents log TLS 1.2 like this.
+const SESSION: &[u8] = b"RSA Session-ID:";
+
 /// Known labels that aren't needed for decryption.
 const IGNORED_LABELS: [&str; 7] =
     ["EXPORTER_", "EARLY_EXPORTER_", "RSA", "CLIENT_TRAFFIC_SECRET_", "SERVER_TRAFFIC_SECRET_", "ECH_", "PMS_"];
@@ -50,6 +58,7 @@ type Secrets = [Secret; LABELS.len()];
 
 /// Number of connections whose secrets are kept; the oldest are dropped first.
 pub(super) const MAX_CONNECTIONS: usize = if cfg!(test) { 1 << 12 } else { 1 << 19 };
+pub(super) const MAX_TRAFFIC_SECRETS: usize = 2 * MAX_CONNECTIONS;
 /// Longer than any valid line.
 const MAX_LINE: usize = 1024;
 /// Bytes that are read at once. An even number, for UTF-16.
@@ -64,7 +73,14 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Known TLS secrets, and the growing files that they are read from.
 #[derive(Debug, Clone, Default)]
 pub struct KeyLog {
+    /// By the client's random, or the id of the session.
     secrets: HashMap<Random, Box<Secrets>>,
+    /// The latest secrets for application data in TLS 1.3, and the number of all.
+    traffic: VecDeque<(Random, Label)>,
+    traffic_count: u64,
+    /// By client and server.
+    hellos: HashMap<[SocketAddr; 2], Hellos>,
+    searches: Searches,
     /// Connections, oldest first.
     order: VecDeque<Random>,
     /// Connections whose secrets were dropped.
@@ -161,6 +177,28 @@ impl KeyLog {
         (!secret.is_empty()).then_some(secret)
     }
 
+    /// Number of secrets for application data in TLS 1.3 so far.
+    pub(super) fn traffic_secrets(&self) -> u64 {
+        self.traffic_count
+    }
+
+    /// Those from a number on, each with its number.
+    pub(super) fn traffic_secrets_from(&self, first: u64) -> impl Iterator<Item = (u64, Random, Label, &Secret)> {
+        let oldest = self.traffic_count - self.traffic.len() as u64;
+        let all = self.traffic.iter().zip(oldest..).skip(first.saturating_sub(oldest) as usize);
+        all.filter_map(|((random, label), number)| Some((number, *random, *label, self.secret(random, *label)?)))
+    }
+
+    /// The hello messages between two endpoints, if a capture has brought them along.
+    pub(super) fn hellos(&self, one: SocketAddr, other: SocketAddr) -> Option<&Hellos> {
+        self.hellos.get(&[one, other]).or_else(|| self.hellos.get(&[other, one]))
+    }
+
+    /// The searches for the secrets of connections without a handshake. Clones share them.
+    pub fn searches(&self) -> &Searches {
+        &self.searches
+    }
+
     /// Number of secrets learned so far.
     #[cfg(test)]
     pub(super) fn learned(&self) -> u64 {
@@ -240,23 +278,19 @@ impl KeyLog {
         let is_ignored = line.is_empty()
             || line.starts_with(b"#")
             || IGNORED_LABELS.iter().any(|other| line.starts_with(other.as_bytes())) && !is_needed(line);
-        if !is_ignored && !self.add_secret(line) {
+        if let Some(hellos) = Hellos::parse(line) {
+            if self.hellos.len() >= MAX_CONNECTIONS {
+                self.hellos.clear();
+            }
+            self.hellos.insert([hellos.client, hellos.server], hellos);
+        } else if !is_ignored && !self.add_secret(line) {
             self.invalid_lines += 1;
         }
     }
 
     /// Learns a secret. Returns false if the line isn't valid.
     fn add_secret(&mut self, line: &[u8]) -> bool {
-        let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
-        let (Some(name), Some(random), Some(secret), None) = (words.next(), words.next(), words.next(), words.next())
-        else {
-            return false;
-        };
-        let label = LABELS.iter().find(|(label, _)| label.as_bytes() == name).map(|(_, label)| *label);
-        let (Some(label), Some(random), Some(secret)) = (label, hex::<32>(random), hex::<48>(secret)) else {
-            return false;
-        };
-        let Ok(random) = Random::try_from(random.as_slice()) else { return false };
+        let Some((label, random, secret)) = parse(line) else { return false };
         let fits = if label == Label::Master { secret.len() == 48 } else { matches!(secret.len(), 32 | 48) };
         if fits {
             if !self.knows(&random) {
@@ -274,17 +308,35 @@ impl KeyLog {
             {
                 *place = secret;
                 self.learned += 1;
+                if matches!(label, Label::Client | Label::Server) {
+                    self.traffic.drain(..usize::from(self.traffic.len() >= MAX_TRAFFIC_SECRETS));
+                    self.traffic.push_back((random, label));
+                    self.traffic_count += 1;
+                }
             }
         }
         fits
     }
 }
 
-fn is_needed(line: &[u8]) -> bool {
-    LABELS.iter().any(|(name, _)| line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b" ")))
+fn parse(line: &[u8]) -> Option<(Label, Random, Secret)> {
+    let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+    let (name, id, secret, None) = (words.next()?, words.next()?, words.next()?, words.next()) else { return None };
+    if name == b"RSA" {
+        let session = SessionId::new(&hex::<32>(id.strip_prefix(b"Session-ID:")?)?)?;
+        return Some((Label::Master, *session.as_random()?, hex(secret.strip_prefix(b"Master-Key:")?)?));
+    }
+    let (_, label) = LABELS.iter().find(|(label, _)| label.as_bytes() == name)?;
+    Some((*label, hex::<32>(id)?.into_inner().ok()?, hex(secret)?))
 }
 
-fn hex<const MAX: usize>(text: &[u8]) -> Option<ArrayVec<u8, MAX>> {
+fn is_needed(line: &[u8]) -> bool {
+    // A session without an id can't be found, but its line is valid.
+    line.strip_prefix(SESSION).is_some_and(|rest| !rest.starts_with(b" "))
+        || LABELS.iter().any(|(name, _)| line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b" ")))
+}
+
+pub(super) fn hex<const MAX: usize>(text: &[u8]) -> Option<ArrayVec<u8, MAX>> {
     let (pairs, []) = text.as_chunks::<2>() else { return None };
     if pairs.len() > MAX {
         return None;

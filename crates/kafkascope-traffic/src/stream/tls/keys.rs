@@ -1,12 +1,14 @@
 //! Derives keys from secrets (RFC 5246, RFC 8446) and selects the key and sequence number of each record.
 
+use std::iter::successors;
+
 use hkdf::Hkdf;
 use sha2::{Sha256, Sha384};
 
 use super::cipher::{Decrypted, Header, RecordCipher, mac};
 use super::handshake::ServerHello;
 use super::keylog::{KeyLog, Label, Random, Secret};
-use super::suite::{Cipher, Hash, Protection, TlsVersion};
+use super::suite::{Cipher, Hash, Protection, Suite, TlsVersion};
 
 /// Limits the work of guessing sequence numbers after packet loss, in bytes decrypted without success.
 #[derive(Debug, Default)]
@@ -16,18 +18,24 @@ pub(super) struct Budget {
     pub(super) spent: u64,
 }
 
-/// Minimum cost of decrypting a record.
+/// Minimum cost of decrypting a record, that of ruling out a number by the key stream, and that of deriving a key.
 const MIN_COST: u64 = 128;
+const KEY_STREAM_COST: u64 = 32;
+const KEY_COST: u64 = 4096;
+/// Key updates that may be missing from the capture. Java makes one after 128 GiB.
+pub(super) const MAX_UPDATES: usize = 1024;
+/// Where numbers have to be tried: the first ones for so many later keys, and at most so many for two keys.
+const FIRST_NUMBERS: u64 = 256;
+const TRIED_UPDATES: usize = 8;
+const MAX_NUMBERS: u64 = 1 << 22;
 
 impl Budget {
     pub(super) fn is_spent(&self) -> bool {
-        self.attempts(1) == 0
+        self.left() < MIN_COST
     }
 
-    /// Number of records of this length that may still be tried.
-    fn attempts(&self, length: usize) -> u64 {
-        let allowed = (64 << 20) + self.received.saturating_mul(16);
-        allowed.saturating_sub(self.spent) / MIN_COST.max(length as u64)
+    fn left(&self) -> u64 {
+        self.received.saturating_mul(16).saturating_add(256 << 20).saturating_sub(self.spent)
     }
 }
 
@@ -38,8 +46,8 @@ impl Budget {
 pub(super) struct Decryptor {
     protection: Protection,
     current: RecordCipher,
-    /// The next key and its secret (TLS 1.3).
-    next: Option<(RecordCipher, Secret)>,
+    /// The secret of the next key (TLS 1.3).
+    next: Option<Secret>,
     /// Sequence number of the next record.
     sequence: u64,
     /// The current key is for the handshake, which has no application data (TLS 1.3).
@@ -59,31 +67,35 @@ pub(super) enum Lost {
 impl Decryptor {
     /// Creates decryptors for client and server, if their secrets are known.
     pub(super) fn new(log: &KeyLog, random: &Random, hello: &ServerHello) -> [Option<Self>; 2] {
-        let Some(protection) = hello.suite.protection() else { return [None, None] };
         if hello.version == TlsVersion::TLS_1_3 {
-            let labels = [(Label::ClientHandshake, Label::Client), (Label::ServerHandshake, Label::Server)];
-            return labels.map(|(handshake, application)| {
-                Self::new_1_3(protection, log.secret(random, handshake), log.secret(random, application)?)
-            });
+            return Self::of_1_3(log, random, hello.suite);
         }
-        let ciphers =
-            log.secret(random, Label::Master).and_then(|master| ciphers_1_2(protection, master, random, hello));
+        let Some(protection) = hello.suite.protection() else { return [None, None] };
+        let master =
+            log.secret(random, Label::Master).or_else(|| log.secret(hello.session.as_random()?, Label::Master));
         let new = |current| {
             let (is_handshake_key, skips_handshake) = (false, false);
             Self { protection, current, next: None, sequence: 0, is_handshake_key, skips_handshake }
         };
+        let ciphers = master.and_then(|master| ciphers_1_2(protection, master, random, hello));
         ciphers.map_or([None, None], |ciphers| ciphers.map(|cipher| Some(new(cipher))))
     }
 
-    fn new_1_3(protection: Protection, handshake: Option<&Secret>, application: &Secret) -> Option<Self> {
-        let next = match handshake {
-            Some(_) => application.clone(),
-            None => updated(protection.hash, application)?,
-        };
-        let current = cipher_1_3(protection, handshake.unwrap_or(application))?;
-        let next = Some((cipher_1_3(protection, &next)?, next));
-        let is_handshake_key = handshake.is_some();
-        Some(Self { protection, current, next, sequence: 0, is_handshake_key, skips_handshake: !is_handshake_key })
+    /// The same for TLS 1.3, whose keys don't depend on the hello messages.
+    pub(super) fn of_1_3(log: &KeyLog, random: &Random, suite: Suite) -> [Option<Self>; 2] {
+        [(Label::ClientHandshake, Label::Client), (Label::ServerHandshake, Label::Server)].map(|(early, label)| {
+            let (protection, handshake) = (suite.protection()?, log.secret(random, early));
+            let application = log.secret(random, label).filter(|it| it.len() == protection.hash.length())?;
+            let next = if handshake.is_some() { application.clone() } else { updated(protection.hash, application)? };
+            Some(Self {
+                protection,
+                current: cipher_1_3(protection, handshake.unwrap_or(application))?,
+                next: Some(next),
+                sequence: 0,
+                is_handshake_key: handshake.is_some(),
+                skips_handshake: handshake.is_none(),
+            })
+        })
     }
 
     /// See [`RecordCipher::overhead`].
@@ -100,31 +112,66 @@ impl Decryptor {
         lost: u64,
         budget: &mut Budget,
     ) -> Option<(Decrypted, Lost)> {
-        let most = (lost / self.current.min_record()).min(budget.attempts(body.len()) / 2);
-        let found = (0..=most)
-            .find_map(|skipped| Some((self.current.decrypt(self.sequence + skipped, header, body)?, skipped)));
-        if let Some((decrypted, skipped)) = found {
-            // In TLS 1.2, the first record is part of the handshake.
-            let is_first = self.next.is_none() && self.sequence == 0;
-            let without_data = if self.is_handshake_key { skipped } else { is_first.into() };
-            self.sequence += skipped + 1;
-            self.skips_handshake = false;
-            return Some((decrypted, Lost::Records(skipped.saturating_sub(without_data))));
-        }
-        let found = self.next.as_ref().and_then(|(next, _)| {
-            (0..=most).find_map(|sequence| Some((sequence, next.decrypt(sequence, header, body)?)))
-        });
-        let Some(((sequence, decrypted), (next, secret))) = found.and_then(|found| Some((found, self.next.take()?)))
-        else {
-            budget.spent += 2 * (most + 1) * MIN_COST.max(body.len() as u64);
-            return None;
+        let (updates, number, decrypted) = match self.current.decrypt(self.sequence, header, body) {
+            Some(decrypted) => (0, self.sequence, decrypted),
+            None => self.search(header, body, lost / self.current.min_record(), budget)?,
         };
-        (self.current, self.sequence) = (next, sequence + 1);
-        let secret = updated(self.protection.hash, &secret);
-        self.next = secret.and_then(|secret| Some((cipher_1_3(self.protection, &secret)?, secret)));
-        self.skips_handshake = false;
-        let was_handshake_key = std::mem::take(&mut self.is_handshake_key);
-        Some((decrypted, if was_handshake_key { Lost::Records(sequence) } else { Lost::Unknown }))
+        let lost = match updates {
+            0 if self.is_handshake_key => Lost::Records(0),
+            // In TLS 1.2, the first record is part of the handshake.
+            0 if self.next.is_none() && self.sequence == 0 => Lost::Records(number.saturating_sub(1)),
+            0 => Lost::Records(number - self.sequence),
+            1 if self.is_handshake_key => Lost::Records(number),
+            _ => Lost::Unknown,
+        };
+        if let Some(skipped) = updates.checked_sub(1) {
+            let secret = self.later_secrets().nth(skipped)?;
+            (self.current, self.is_handshake_key) = (cipher_1_3(self.protection, &secret)?, false);
+            self.next = updated(self.protection.hash, &secret);
+        }
+        (self.sequence, self.skips_handshake) = (number + 1, false);
+        Some((decrypted, lost))
+    }
+
+    fn later_secrets(&self) -> impl Iterator<Item = Secret> {
+        successors(self.next.clone(), |secret| updated(self.protection.hash, secret))
+    }
+
+    /// Decrypts a record after at most `lost` others. Returns the number of key changes among them, and its number.
+    #[cold]
+    fn search(
+        &self,
+        header: Header,
+        body: &mut [u8],
+        lost: u64,
+        budget: &mut Budget,
+    ) -> Option<(usize, u64, Decrypted)> {
+        let is_direct = self.current.tells_numbers();
+        let has_key_stream = self.current.key_stream(0, 0).is_some();
+        let cost = if has_key_stream { KEY_STREAM_COST } else { MIN_COST.max(body.len() as u64) };
+        let end = 1 + if is_direct { lost } else { lost.min(MAX_NUMBERS).min(budget.left() / cost / 4) };
+        let (mut numbers, most) =
+            if is_direct { (0..end, MAX_UPDATES) } else { (0..end.min(FIRST_NUMBERS), TRIED_UPDATES) };
+        let (mut keys, mut spent) = (1 + lost.min(most as u64) as usize, 0);
+        while !numbers.is_empty() {
+            let own = self.sequence.saturating_add(numbers.start)..self.sequence.saturating_add(numbers.end);
+            if let Some((number, decrypted)) = self.current.find(own, header, body) {
+                return Some((0, number, decrypted));
+            }
+            let each = KEY_COST + cost * if is_direct { 1 } else { numbers.end - numbers.start };
+            spent += each;
+            for (secret, updates) in self.later_secrets().take(keys).zip(1..) {
+                if let Some((number, decrypted)) =
+                    cipher_1_3(self.protection, &secret)?.find(numbers.clone(), header, body)
+                {
+                    return Some((updates, number, decrypted));
+                }
+                spent += each;
+            }
+            (numbers, keys) = (numbers.end..end.min(numbers.end.saturating_mul(2)), 1);
+        }
+        budget.spent += spent;
+        None
     }
 }
 
@@ -142,35 +189,33 @@ fn prf(hash: Hash, secret: &[u8], label: &[u8], seed: [&[u8]; 2], out: &mut [u8]
 /// `HKDF-Expand-Label` with an empty context (RFC 8446, section 7.1). Returns None if the secret is too short for
 /// the hash.
 fn expand(hash: Hash, secret: &[u8], label: &str, out: &mut [u8]) -> Option<()> {
-    let label = [b"tls13 ", label.as_bytes()].concat();
-    let length = (out.len() as u16).to_be_bytes();
-    let info = [&length[..], &[label.len() as u8], &label, &[0]].concat();
+    let lengths = [0, out.len() as u8, (b"tls13 ".len() + label.len()) as u8];
+    let info = [&lengths[..], b"tls13 ", label.as_bytes(), &[0]];
     match hash {
-        Hash::Sha256 => Hkdf::<Sha256>::from_prk(secret).ok()?.expand(&info, out).ok(),
-        Hash::Sha384 => Hkdf::<Sha384>::from_prk(secret).ok()?.expand(&info, out).ok(),
+        Hash::Sha256 => Hkdf::<Sha256>::from_prk(secret).ok()?.expand_multi_info(&info, out).ok(),
+        Hash::Sha384 => Hkdf::<Sha384>::from_prk(secret).ok()?.expand_multi_info(&info, out).ok(),
         Hash::Sha1 => None,
     }
 }
 
 /// The secret after a `KeyUpdate` (RFC 8446, section 7.2).
-fn updated(hash: Hash, secret: &Secret) -> Option<Secret> {
+pub(super) fn updated(hash: Hash, secret: &Secret) -> Option<Secret> {
     let mut next: Secret = std::iter::repeat_n(0, hash.length()).collect();
     expand(hash, secret, "traffic upd", &mut next)?;
     Some(next)
 }
 
 /// Derives a key of TLS 1.3 (RFC 8446, section 7.3).
-fn cipher_1_3(protection: Protection, secret: &Secret) -> Option<RecordCipher> {
-    let Protection { cipher, hash } = protection;
-    if secret.len() != hash.length() {
-        return None;
-    }
-    let mut key = [0; 32];
-    let key = key.get_mut(..key_length(cipher))?;
+pub(super) fn key_1_3(Protection { cipher, hash }: Protection, secret: &Secret) -> Option<Secret> {
+    let mut key: Secret = std::iter::repeat_n(0, cipher.key_length()).collect();
+    expand(hash, secret, "key", &mut key)?;
+    (secret.len() == hash.length()).then_some(key)
+}
+
+pub(super) fn cipher_1_3(protection: Protection, secret: &Secret) -> Option<RecordCipher> {
     let mut iv = [0; 12];
-    expand(hash, secret, "key", key)?;
-    expand(hash, secret, "iv", &mut iv)?;
-    RecordCipher::new_1_3(cipher, key, iv)
+    expand(protection.hash, secret, "iv", &mut iv)?;
+    RecordCipher::new_1_3(protection.cipher, &key_1_3(protection, secret)?, iv)
 }
 
 /// Derives the keys of client and server in TLS 1.2 (RFC 5246, section 6.3).
@@ -195,20 +240,13 @@ fn ciphers_1_2(
         Some(part)
     };
     let macs = [take(mac_length)?, take(mac_length)?];
-    let keys = [take(key_length(cipher))?, take(key_length(cipher))?];
+    let keys = [take(cipher.key_length())?, take(cipher.key_length())?];
     let ivs = [take(iv_length)?, take(iv_length)?];
     let [[client_mac, server_mac], [client_key, server_key], [client_iv, server_iv]] = [macs, keys, ivs];
     Some([
         RecordCipher::new_1_2(cipher, client_key, client_iv, client_mac, hello.encrypt_then_mac)?,
         RecordCipher::new_1_2(cipher, server_key, server_iv, server_mac, hello.encrypt_then_mac)?,
     ])
-}
-
-fn key_length(cipher: Cipher) -> usize {
-    match cipher {
-        Cipher::Aes128Gcm | Cipher::Aes128Cbc(_) => 16,
-        Cipher::Aes256Gcm | Cipher::ChaCha20Poly1305 | Cipher::Aes256Cbc(_) => 32,
-    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use super::handshake::{
     ALERT, APPLICATION_DATA, CHANGE_CIPHER_SPEC, CLIENT_HELLO, Fields, HANDSHAKE, SERVER_HELLO, ServerHello,
     body_length,
 };
+use super::recognition::starts_record;
 use super::suite::TlsVersion;
 use crate::stream::{Direction, Mark, Origin};
 
@@ -24,6 +25,8 @@ const MIN_CERTIFICATE: usize = 200;
 const MAX_MESSAGE: usize = 1 << 15;
 /// The hello may follow the handshake with a proxy.
 const MAX_SEGMENTS_BEFORE: u8 = 8;
+/// A capture may begin in a long message, whose records needn't start with segments.
+const MAX_SEGMENTS_WITHOUT_RECORD: u8 = 128;
 
 /// The start of a TLS connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -131,6 +134,8 @@ impl Alert {
 pub(in crate::stream) struct HandshakeReader {
     segments: u8,
     is_done: bool,
+    /// There is no ClientHello, but another record.
+    pub(in crate::stream) has_records: bool,
     state: Option<Box<State>>,
 }
 
@@ -180,7 +185,8 @@ impl HandshakeReader {
     }
 
     fn read(&mut self, direction: Direction, bytes: &[u8], mark: Mark) {
-        if self.state.is_none() && matches!(bytes, [HANDSHAKE, 3, _, _, _, CLIENT_HELLO, ..]) {
+        let is_early = self.segments < MAX_SEGMENTS_BEFORE;
+        if self.state.is_none() && is_early && matches!(bytes, [HANDSHAKE, 3, _, _, _, CLIENT_HELLO, ..]) {
             self.state = Some(Box::new(State {
                 handshake: Handshake { hello: mark, ..Handshake::default() },
                 client: direction,
@@ -190,7 +196,9 @@ impl HandshakeReader {
         }
         let Some(state) = &mut self.state else {
             self.segments += 1;
-            self.is_done = self.segments >= MAX_SEGMENTS_BEFORE;
+            self.has_records |= starts_record(bytes);
+            self.is_done =
+                self.segments >= if self.has_records { MAX_SEGMENTS_BEFORE } else { MAX_SEGMENTS_WITHOUT_RECORD };
             return;
         };
         let is_valid = state.read(direction == state.client, bytes, mark).is_some();

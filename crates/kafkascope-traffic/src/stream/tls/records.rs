@@ -8,10 +8,14 @@ use super::keys::{Budget, Decryptor, Lost};
 use super::outline::Alert;
 use crate::stream::{Extent, Gap, GapCause, Mark, Origin};
 
+/// After a gap, the stream is given up when this many records in a row don't authenticate.
+const MAX_FAILURES: u8 = 32;
+
 /// Splits a stream into records and decrypts them.
 ///
 /// When bytes are missing, it continues with the next record that authenticates. If a record doesn't although
 /// nothing is missing, or if the search takes too long, the rest of the stream is given up.
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct RecordReader {
     /// None if the key is unknown or the stream was given up.
     decryptor: Option<Decryptor>,
@@ -27,6 +31,11 @@ pub(super) struct RecordReader {
     segments: VecDeque<(u64, Origin)>,
     /// If bytes are missing: the offset of the first record that wasn't decrypted, and the cause.
     loss: Option<(u64, GapCause)>,
+    /// Nothing was decrypted yet, and any number of records came before the capture.
+    is_adrift: bool,
+    /// Records that haven't authenticated since the last one that did.
+    failures: u8,
+    has_authenticated: bool,
     /// Number of the next record, from 1.
     record: u32,
     /// Length of the plaintext so far, including gaps.
@@ -53,10 +62,18 @@ impl RecordReader {
             start: 0,
             segments: VecDeque::new(),
             loss: None,
+            is_adrift: false,
+            failures: 0,
+            has_authenticated: false,
             record: 1,
             offset: 0,
             alert: None,
         }
+    }
+
+    /// Makes it begin with the first record that authenticates. `has_start` says that offsets count from the SYN.
+    pub(super) fn in_middle(self, has_start: bool) -> Self {
+        Self { loss: Some((0, GapCause::NotCaptured)), is_adrift: !has_start, ..self }
     }
 
     /// Whether the stream can't be decrypted, or no longer.
@@ -64,12 +81,20 @@ impl RecordReader {
         self.decryptor.is_none()
     }
 
-    /// Whether a record was decrypted.
+    /// Whether a record was decrypted, and the stream still can be.
     pub(super) fn has_decrypted(&self) -> bool {
-        self.decryptor.as_ref().is_some_and(|decryptor| !decryptor.skips_handshake)
+        self.has_authenticated && !self.has_failed()
+    }
+
+    /// Whether the key is missing, or a record has failed to authenticate.
+    pub(super) fn has_missed(&self) -> bool {
+        self.failures > 0 || self.decryptor.as_ref().is_none_or(|decryptor| decryptor.skips_handshake)
     }
 
     pub(super) fn push(&mut self, bytes: &[u8], origin: Origin) {
+        if self.buffer.is_empty() {
+            self.start = origin.offset;
+        }
         self.buffer.extend_from_slice(bytes);
         self.segments.push_back((origin.offset + bytes.len() as u64, origin));
     }
@@ -113,9 +138,10 @@ impl RecordReader {
                 self.finish_record(length);
                 continue;
             }
-            let lost_bytes = self.loss.map_or(0, |(from, _)| self.start - from);
+            let lost_bytes = if self.is_adrift { u64::MAX } else { self.loss.map_or(0, |(from, _)| self.start - from) };
             let Some((decrypted, lost)) = decryptor.decrypt(header, body, lost_bytes, budget) else {
-                if is_lost && !budget.is_spent() {
+                if is_lost && !budget.is_spent() && self.failures < MAX_FAILURES {
+                    self.failures += 1;
                     self.skip(1);
                 } else if !is_lost && decryptor.skips_handshake {
                     self.finish_record(length);
@@ -124,13 +150,16 @@ impl RecordReader {
                 }
                 continue;
             };
+            (self.failures, self.has_authenticated) = (0, true);
+            // The plaintext starts here, as that of a connection without TLS does with its first packet.
+            let lost = if std::mem::take(&mut self.is_adrift) { Lost::Records(0) } else { lost };
             let missing = match (lost, decryptor.overhead()) {
                 (Lost::Records(0), _) => Some(0),
                 (Lost::Records(count), Some(overhead)) => lost_bytes.checked_sub(count * overhead),
                 _ => None,
             };
             if let Lost::Records(count) = lost {
-                self.record = self.record.saturating_add(count as u32);
+                self.record = self.record.saturating_add(count.try_into().unwrap_or(u32::MAX));
             }
             self.is_encrypted = true;
             let body_start = self.position + HEADER;

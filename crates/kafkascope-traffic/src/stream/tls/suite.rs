@@ -47,6 +47,11 @@ impl fmt::Display for Suite {
 }
 
 impl Suite {
+    /// Those of TLS 1.3.
+    pub(super) const AES_128_GCM: Self = Self(0x1301);
+    pub(super) const AES_256_GCM: Self = Self(0x1302);
+    pub(super) const CHACHA20: Self = Self(0x1303);
+
     /// Returns None if the suite isn't supported.
     pub(super) fn protection(self) -> Option<Protection> {
         self.row().and_then(|(_, _, protection)| *protection)
@@ -73,6 +78,15 @@ pub(super) enum Cipher {
     /// With the hash of the MAC (RFC 5246, section 6.2.3.2).
     Aes128Cbc(Hash),
     Aes256Cbc(Hash),
+}
+
+impl Cipher {
+    pub(super) fn key_length(self) -> usize {
+        match self {
+            Self::Aes128Gcm | Self::Aes128Cbc(_) => 16,
+            Self::Aes256Gcm | Self::ChaCha20Poly1305 | Self::Aes256Cbc(_) => 32,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

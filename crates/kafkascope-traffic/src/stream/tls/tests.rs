@@ -7,6 +7,7 @@
 )]
 
 mod keys;
+mod middle;
 mod recording;
 
 use std::net::SocketAddr;
@@ -225,15 +226,15 @@ fn continues_after_any_lost_segment() {
     {
         let recording = Scenario { updates: true, seed, ..Scenario::new(suite) }.record();
         let all = segments(&recording, 700);
-        // Both hello messages are needed.
+        // TLS 1.2 needs both hello messages.
         let hellos = DIRECTIONS.map(|of| all.iter().position(|(direction, _)| *direction == of).unwrap());
         for number in (0..all.len()).step_by(kafkascope_testing::step(3)) {
             let what = format!("{suite:?}, seed {seed}, segment {number} of {}", all.len());
             let mut segments = all.clone();
             lose(&mut segments[number]);
             let (found, counters) = decrypt(&segments, &recording.key_log);
-            if hellos.contains(&number) {
-                assert_eq!(counters, Counters { incomplete_handshakes: 1, ..Counters::default() }, "{what}");
+            if hellos.contains(&number) && !recording.is_1_3 {
+                assert_eq!((counters.incomplete_handshakes, counters.undecrypted()), (1, 1), "{what}");
                 continue;
             }
             assert_eq!(counters, decrypted(), "{what}");
@@ -274,7 +275,7 @@ fn limits_work_after_packet_loss() {
     let mut decrypting = TlsDecryptor::new(Collector::default());
     decrypting.learn(recording.key_log.as_bytes());
     send_all(&mut decrypting, 1, &segments);
-    assert!(decrypting.wasted_work() < 150 << 20, "{}", decrypting.wasted_work());
+    assert!(decrypting.wasted_work() < 300 << 20, "{}", decrypting.wasted_work());
     assert_eq!(finish(decrypting).1, Counters { partly_decrypted: 1, ..decrypted() });
 }
 
@@ -381,17 +382,16 @@ fn passes_other_connections_through() {
 }
 
 #[test]
-fn reports_connection_opened_before_the_capture() {
+fn refuses_connection_opened_before_the_capture_without_a_key_log() {
     let recording = Scenario::new(recording::suites().remove(0)).record();
     let segments = segments(&recording, 65_536);
     let mut decrypting = TlsDecryptor::new(Collector::default());
-    decrypting.learn(recording.key_log.as_bytes());
     let connection = Connection { handshake: false, ..connection(1) };
     decrypting.open(&connection);
     assert!(!send(&mut decrypting, &connection, &segments[segments.len() - 4..], &mut [0, 0]));
     let (found, counters) = finish(decrypting);
     assert_eq!(found, Collector::default());
-    assert_eq!(counters, Counters { without_handshake: 1, ..Counters::default() });
+    assert_eq!(counters, Counters { without_handshake: 1, without_records: [1, 0], ..Counters::default() });
 }
 
 /// Reads the recordings in `tests/data/tls`: name, cipher suite and connection.

@@ -67,6 +67,15 @@ impl Sender {
         &self.sent
     }
 
+    /// The end of the data that it has sent, whether that was captured or not.
+    pub(super) fn end(&self) -> i64 {
+        self.next - i64::from(self.has_fin)
+    }
+
+    pub(super) fn acknowledged(&self) -> i64 {
+        self.acknowledged
+    }
+
     pub(super) fn is_window_closed(&self) -> bool {
         self.window_closed.is_some()
     }
@@ -336,7 +345,7 @@ impl Sender {
     /// The state at `now`, when the last packet of the connection was at `last`.
     pub(super) fn state(&self, last: Time, now: Time) -> Sent {
         let mut sent = self.sent.clone();
-        let end = self.next - i64::from(self.has_fin);
+        let end = self.end();
         sent.bytes = end.max(0).unsigned_abs();
         sent.not_captured += self.holes.iter().map(|hole| self.missed(hole)).sum::<u64>();
         sent.unacknowledged = (end - self.acknowledged).max(0).unsigned_abs();

@@ -57,8 +57,10 @@ impl Pair {
         let next = &mut self.identifications[usize::from(is_client)];
         *next = next.wrapping_add(1);
         let signals = Signals { identification: signals.identification.or(Some(*next)), ..signals };
-        let watcher = Watcher { period: self.period, signals, ..Watcher::default() };
-        self.watch.get_or_insert_with(|| Watch::new(&segment, signals)).segment(is_client, &segment, &watcher);
+        let mut watcher = Watcher { period: self.period, signals, ..Watcher::default() };
+        self.watch
+            .get_or_insert_with(|| Watch::new(is_client, &segment, &mut watcher))
+            .segment(is_client, &segment, &watcher);
         self
     }
 

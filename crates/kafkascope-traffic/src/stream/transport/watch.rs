@@ -1,8 +1,11 @@
 //! Watches both sides of a connection, and reports its state from time to time.
 
+use std::sync::Arc;
+
 use kafkascope_base::time::Time;
 
 use super::sender::{MIN_TIMEOUT, Sender};
+use super::turns::{Asker, Voice, Voices};
 use super::{Peer, Sent, Start, Transport};
 use crate::capture::{Segment, Signals};
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
@@ -23,6 +26,7 @@ pub(in crate::stream) struct Watcher {
     pub(in crate::stream) reports: Vec<Transport>,
     /// Kept even if it isn't enabled.
     pub(in crate::stream) spans: Spans,
+    pub(super) voices: Voices,
 }
 
 #[derive(Debug)]
@@ -31,6 +35,8 @@ pub(in crate::stream) struct Watch {
     last: Time,
     reported: Time,
     sides: [Sender; 2],
+    askers: [Asker; 2],
+    voices: [Arc<Voice>; 2],
     /// The time of the answer to the SYN, until it is acknowledged.
     answered: Option<Time>,
     client_round_trip: Option<i64>,
@@ -41,8 +47,12 @@ pub(in crate::stream) struct Watch {
 }
 
 impl Watch {
-    pub(in crate::stream) fn new(segment: &Segment<'_>, signals: Signals) -> Self {
+    pub(in crate::stream) fn new(is_first_side: bool, segment: &Segment<'_>, watcher: &mut Watcher) -> Self {
+        let (source, destination) = (segment.source, segment.destination);
+        let addresses = if is_first_side { [source, destination] } else { [destination, source] };
         Self {
+            askers: addresses.map(|_| Asker::new(segment.time, segment.syn)),
+            voices: addresses.map(|address| watcher.voices.of(address, segment.time)),
             opened: Mark { packet: segment.packet, time: segment.time },
             last: segment.time,
             reported: segment.time,
@@ -52,7 +62,7 @@ impl Watch {
             has_acknowledgment: false,
             longest_idle: 0,
             tls: HandshakeReader::default(),
-            is_generated: signals.is_generated,
+            is_generated: watcher.signals.is_generated,
         }
     }
 
@@ -62,6 +72,7 @@ impl Watch {
         if let Some(period) = watcher.period {
             for _ in (self.last.period(period)..segment.time.period(period)).take(2) {
                 self.sides.iter_mut().for_each(Sender::start_period);
+                self.askers.iter_mut().for_each(|asker| asker.forget(segment.time.after(-period)));
             }
         }
         (self.last, self.longest_idle) = (self.last.max(segment.time), self.longest_idle.max(idle));
@@ -77,9 +88,34 @@ impl Watch {
         }
         self.has_acknowledgment |= segment.acknowledgment.is_some();
         let is_first_reset = segment.rst && sender.sent().closed.is_none();
+        let before = [sender.end(), receiver.end()];
         sender.send(segment, signals, idle, receiver.is_window_closed());
         receiver.receive(segment, signals);
+        self.take_turns(is_first_side, segment, before);
         is_first_reset || segment.time.since(self.reported) >= INTERVAL
+    }
+
+    /// `before` has the ends of the sender's and the receiver's stream before the segment.
+    #[inline]
+    fn take_turns(&mut self, is_first_side: bool, segment: &Segment<'_>, before: [i64; 2]) {
+        let ([first, second], [first_voice, second_voice]) = (&self.sides, &self.voices);
+        let [first_asker, second_asker] = &mut self.askers;
+        let (one, other) = ((first, first_asker, first_voice), (second, second_asker, second_voice));
+        let ((sender, own, voice), (receiver, peer, peer_voice)) =
+            if is_first_side { (one, other) } else { (other, one) };
+        let (mark, size) = (Mark { packet: segment.packet, time: segment.time }, segment.payload.len() as u64);
+        // A single sequence number is a FIN or a keep-alive.
+        if let missed @ 2.. = receiver.end() - before[1] {
+            peer_voice.speak(mark.time, false);
+            own.answer(mark.time, missed.unsigned_abs(), false, peer_voice);
+        }
+        peer.acknowledge(receiver.acknowledged(), mark.time);
+        if let new @ 2.. = sender.end() - before[0] {
+            let is_captured = new.unsigned_abs() <= size + u64::from(segment.truncated) + 1;
+            voice.speak(mark.time, is_captured);
+            peer.answer(mark.time, new.unsigned_abs(), is_captured, voice);
+            own.ask(mark, before[0], new.unsigned_abs());
+        }
     }
 
     /// Adds the next bytes of a stream.
@@ -101,7 +137,10 @@ impl Watch {
     ) -> Transport {
         self.reported = now;
         let until = if closed.is_some() { self.last } else { now };
-        let [first, second] = self.sides.each_ref().map(|side| side.state(self.last, until));
+        let [mut first, mut second] = self.sides.each_ref().map(|side| side.state(self.last, until));
+        let waited_until = closed.map_or(now, |closed| closed.time);
+        first.waits = self.askers[0].state(waited_until, &self.voices[1]);
+        second.waits = self.askers[1].state(waited_until, &self.voices[0]);
         let (mut client, mut server) = if is_initiator_first { (first, second) } else { (second, first) };
         // Without the other direction, nothing is known about acknowledgments.
         if client.packets == 0 || server.packets == 0 {
@@ -144,6 +183,7 @@ impl Watch {
             is_final: false,
             longest_idle: self.longest_idle,
             tls,
+            has_tls_records: start == Start::Missed && self.tls.has_records,
             is_kafka: self.is_generated.then_some(true),
             is_generated: self.is_generated,
         }

@@ -1,0 +1,69 @@
+//! The searches of all readers of a key log. Captures are read a second time for the names of topics, and for pages.
+
+use std::fmt;
+use std::hash::BuildHasher;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use foldhash::HashMap;
+
+use super::search::{Found, Searcher, Wanted};
+
+/// Further results aren't kept.
+const MAX_RESULTS: usize = 1 << 10;
+
+/// Shows how the searches of a [`KeyLog`](super::KeyLog) and its clones are going, and keeps their results.
+#[derive(Clone, Default)]
+pub struct Searches(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    /// By a hash of the question.
+    results: Mutex<HashMap<u64, Answer>>,
+    /// Of the running search, and of all.
+    connections: AtomicU64,
+    keys: AtomicU64,
+}
+
+/// What was found, and the effort that was left for the next search.
+type Answer = (Vec<Option<Found>>, u64);
+
+impl Searches {
+    /// While a search is running: the number of its connections, and that of the keys that all searches have tried.
+    pub fn progress(&self) -> Option<(u64, u64)> {
+        Some((self.0.connections.load(Ordering::Relaxed), self.tried())).filter(|(connections, _)| *connections > 0)
+    }
+
+    pub(super) fn tried(&self) -> u64 {
+        self.0.keys.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn count_key(&self) {
+        self.0.keys.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(super) fn show(&self, connections: usize) {
+        self.0.connections.store(connections as u64, Ordering::Relaxed);
+    }
+
+    /// Searches, unless another reader has done the same. If one is at it, waiting is faster than starting anew.
+    pub(super) fn run(&self, searcher: &mut Searcher, wanted: &[Wanted]) -> Vec<Option<Found>> {
+        let mut results = self.0.results.lock().unwrap_or_else(PoisonError::into_inner);
+        let question = results.hasher().hash_one((wanted, searcher.secrets, searcher.effort));
+        if let Some((found, effort)) = results.get(&question) {
+            searcher.effort = *effort;
+            return found.clone();
+        }
+        let found = searcher.search(wanted);
+        if results.len() < MAX_RESULTS {
+            results.insert(question, (found.clone(), searcher.effort));
+        }
+        found
+    }
+}
+
+impl fmt::Debug for Searches {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Searches").finish_non_exhaustive()
+    }
+}
