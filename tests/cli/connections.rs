@@ -35,7 +35,7 @@ fn released_columns_come_first() {
     let csv = table(EXPIRED, &["--format", "csv"]);
     assert!(csv.starts_with("connection,client,broker,client_id,requests,responses,errors,bytes,rtt_ms,"), "{csv}");
     let widths: Vec<_> = csv.lines().map(|line| line.split(',').count()).collect();
-    assert_eq!(widths, [36, 36]);
+    assert_eq!(widths, [38, 38]);
 }
 
 #[test]

@@ -454,5 +454,5 @@ fn empty_captures_have_empty_tables() {
     assert_eq!(stdout(&["-q", "stats", "--by", "rebalance", path]), "No rebalances in the capture\n");
     assert_eq!(stdout(&["-q", "stats", "--by", "group", "-f", "error", path]), "No groups match the filter\n");
     assert_eq!(stdout(&["-q", "stats", "--interval", "1s", "--format", "json", path]), "[]\n");
-    assert_eq!(stdout(&["-q", "stats", "--format", "json", path]).matches('[').count(), 5);
+    assert_eq!(stdout(&["-q", "stats", "--format", "json", path]).matches('[').count(), 7);
 }

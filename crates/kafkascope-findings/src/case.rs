@@ -54,6 +54,8 @@ pub(crate) struct Case {
     /// The members of its group that are to blame, and the topics that it affects. Causes are linked by them.
     pub members: Vec<Client>,
     pub topics: Vec<Symbol>,
+    /// Another broker that was silent while its own was slow.
+    pub awaited: Option<SocketAddr>,
 }
 
 /// The end of a filter that lists what occurred. It differs between the instances that have one problem.
@@ -92,6 +94,7 @@ impl Cases {
             kind: None,
             members: Vec::from_iter(subject.client),
             topics: Vec::new(),
+            awaited: None,
         })
     }
 }

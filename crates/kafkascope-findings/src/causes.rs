@@ -80,6 +80,7 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
         Link::Client | Link::Path => hosts.collect(),
         Link::Broker => brokers.collect(),
         Link::HostOrBroker => brokers.chain(hosts).collect(),
+        Link::Awaited => case.awaited.map(Key::Broker).into_iter().collect(),
         Link::Topic => case.topics.iter().chain(&case.subject.topic).map(|topic| Key::Topic(*topic)).collect(),
         Link::Member => case.members.iter().filter_map(|it| Some(Key::Member(case.subject.group?, *it))).collect(),
     }
@@ -91,7 +92,7 @@ fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize,
         Link::Member => cause.severity == Severity::Error,
         _ => may_be(cause.subject.topic, case.subject.topic) && may_be(cause.subject.group, case.subject.group),
     });
-    if matches!(link, Link::Topic | Link::Member) {
+    if matches!(link, Link::Topic | Link::Member | Link::Awaited) {
         return candidates.next().map(|(position, _)| position);
     }
     let sum = |peers: &[(Peers, u64)]| peers.iter().map(|(_, count)| count).sum::<u64>();
@@ -116,7 +117,7 @@ fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> 
         Link::Path => is_client && is_broker,
         Link::Broker => is_broker,
         Link::HostOrBroker => is_host || is_broker,
-        Link::Client | Link::Topic | Link::Member => is_client,
+        Link::Client | Link::Topic | Link::Member | Link::Awaited => is_client,
     }
 }
 

@@ -84,6 +84,8 @@ pub(crate) enum Link {
     Topic,
     /// A client in a group. The cause must be an error.
     Member,
+    /// The broker that its own has waited for.
+    Awaited,
 }
 
 impl Link {
@@ -95,6 +97,7 @@ impl Link {
             "host or broker" => Self::HostOrBroker,
             "topic" => Self::Topic,
             "member" => Self::Member,
+            "awaited broker" => Self::Awaited,
             _ => return None,
         })
     }

@@ -21,6 +21,7 @@ mod risks;
 mod rounds;
 mod scenario;
 mod sessions;
+mod silences;
 mod stale_connections;
 mod timing;
 mod window;

@@ -1,7 +1,9 @@
 //! The connections to brokers, arranged once for all rules, and what they say about the coverage of the capture.
 
 mod attempts;
+mod encrypted;
 mod lookups;
+mod pauses;
 mod restarts;
 mod sight;
 
@@ -15,7 +17,9 @@ use kafkascope_base::units::counted;
 use kafkascope_traffic::stream::{Direction, Stage, Start, Transport};
 
 pub use self::attempts::Attempts;
+pub use self::encrypted::{Encrypted, Traffic};
 pub use self::lookups::Lookup;
+pub use self::pauses::{Pause, Pauses};
 use self::restarts::Restarts;
 pub use self::restarts::{Outage, RESTART};
 pub use self::sight::{Blind, Sight};
@@ -34,6 +38,7 @@ pub struct Survey<'m> {
     pub attempts: Vec<Attempts>,
     pub outages: Vec<Outage>,
     restarts: Restarts,
+    pub pauses: Pauses<'m>,
     pub lookups: Vec<Lookup<'m>>,
     /// The furthest that each client, and any client of each host, has got.
     progress: HashMap<(IpAddr, Option<Client>), Progress>,
@@ -52,6 +57,7 @@ impl<'m> Survey<'m> {
             attempts: Vec::new(),
             outages: Vec::new(),
             restarts: Restarts::default(),
+            pauses: Pauses::new(),
             lookups: Vec::new(),
             paths: IndexMap::default(),
             sight: Sight::default(),
@@ -73,6 +79,7 @@ impl<'m> Survey<'m> {
         survey.attempts = attempts::all(&survey);
         survey.outages = restarts::outages(&survey.attempts, &models.cluster);
         survey.restarts = Restarts::new(&survey);
+        survey.pauses = pauses::all(&survey);
         survey.lookups = lookups::all(&survey);
         survey.sight = Sight::new(models, &survey.all);
         survey

@@ -2,6 +2,7 @@
 
 mod client;
 mod cluster;
+mod encrypted;
 mod events;
 mod formats;
 mod json;
@@ -235,6 +236,7 @@ impl Facts<'_> {
         if scope.is_all() {
             page.sections.extend(self.notable_others());
         }
+        page.sections.push(encrypted::section(self));
         page.sections.retain(|section| !section.lines.is_empty());
         if !rest.is_empty() {
             let ids: Ordered<_, ()> = rest.iter().map(|(client, _)| (client.instance.client(), ())).collect();

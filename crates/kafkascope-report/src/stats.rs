@@ -2,6 +2,7 @@
 
 mod connections;
 mod digest;
+mod encrypted;
 mod members;
 mod models;
 mod printer;
@@ -53,11 +54,14 @@ impl StatsView {
     pub fn needs(self) -> Needs {
         let none = Needs::default();
         match self {
-            Self::Overview | Self::Table(StatsTable::Group) => Needs { groups: true, partitions: true, ..none },
+            Self::Overview => Needs { groups: true, partitions: true, connections: true, ..none },
+            Self::Table(StatsTable::Group) => Needs { groups: true, partitions: true, ..none },
             Self::Table(StatsTable::Topic) => Needs { partitions: true, ..none },
             Self::Table(StatsTable::Partition) => Needs { partitions: true, leaders: true, batches: true, ..none },
             Self::Table(StatsTable::Rebalance) => Needs { groups: true, ..none },
-            Self::Table(StatsTable::Connection) => Needs { connections: true, ..none },
+            Self::Table(StatsTable::Connection | StatsTable::Broker | StatsTable::Client) => {
+                Needs { connections: true, ..none }
+            }
             Self::Table(StatsTable::Member | StatsTable::Transaction) => Needs { details: true, ..Needs::FINDINGS },
             Self::Table(_) | Self::Intervals(_) => none,
         }
@@ -128,7 +132,7 @@ pub fn write<'p>(
     let (mut sheet, rows) = match view {
         StatsView::Overview => return overview(tables, &summary, format, options, printer.out).map(|()| summary),
         StatsView::Table(StatsTable::Api) => (tables.apis(), "messages"),
-        StatsView::Table(StatsTable::Client) => (tables.clients(), "clients"),
+        StatsView::Table(StatsTable::Client) => (tables.all_clients(), "clients"),
         StatsView::Table(StatsTable::Topic) => (tables.topics(), "produced or fetched topics"),
         StatsView::Table(StatsTable::Partition) => (tables.partitions(), "produced or fetched partitions"),
         StatsView::Table(StatsTable::Group) => (tables.groups(), "groups"),
@@ -140,7 +144,7 @@ pub fn write<'p>(
         }
         StatsView::Table(StatsTable::Member) => (tables.members(), "members of groups"),
         StatsView::Table(StatsTable::Transaction) => (tables.transactions(), "transactions"),
-        StatsView::Table(StatsTable::Broker) => (tables.brokers(), "brokers"),
+        StatsView::Table(StatsTable::Broker) => (tables.all_brokers(), "brokers"),
         StatsView::Intervals(length) => (tables.intervals(length), "messages"),
     };
     if interval.is_some() && format == StatsFormat::Text && !sheet.rows.is_empty() {
@@ -167,7 +171,15 @@ pub fn write<'p>(
 }
 
 /// Rows of each table in the overview, so that it fits a terminal of 80 by 45.
-const ROWS: [(&str, usize); 5] = [("clients", 6), ("apis", 8), ("topics", 6), ("groups", 4), ("errors", 4)];
+const ROWS: [(&str, usize); 7] = [
+    ("clients", 6),
+    ("apis", 8),
+    ("topics", 6),
+    ("groups", 4),
+    ("errors", 4),
+    ("encrypted_brokers", 6),
+    ("encrypted_hosts", 6),
+];
 
 /// Writes totals and the first rows of the most important tables.
 fn overview(
@@ -177,7 +189,8 @@ fn overview(
     options: &FormatOptions<'_>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let sheets = [tables.clients(), tables.apis(), tables.topics(), tables.groups(), tables.errors()];
+    let [brokers, hosts] = tables.encrypted_ends();
+    let sheets = [tables.clients(), tables.apis(), tables.topics(), tables.groups(), tables.errors(), brokers, hosts];
     if format == StatsFormat::Json {
         let mut text = b"{\"total\":".to_vec();
         json_totals(&mut text, tables, summary);
@@ -239,8 +252,11 @@ impl OverviewTable {
         let Cell::Text(name) = self.sheet.rows.get(row)?.first()? else { return None };
         let pattern = Some(Pattern::Exact(name.as_bytes().into()));
         match self.field {
-            "client_id" => Some(Scope { client: pattern, ..Scope::default() }),
+            "client_id" | "host" => Some(Scope { client: pattern, ..Scope::default() }),
             "group" => Some(Scope { group: pattern, ..Scope::default() }),
+            "broker" if self.sheet.columns.get(1)?.key == encrypted::ENCRYPTED.key => {
+                Some(Scope { broker: pattern, ..Scope::default() })
+            }
             "topic" => Some(Scope { topic: pattern, ..Scope::default() }),
             _ => None,
         }
@@ -272,6 +288,7 @@ pub fn overview_tables<'p>(
     zone: &Zone,
 ) -> (Vec<String>, Vec<OverviewTable>) {
     let tables = tables_of(analysis, decoding, zone);
+    let [encrypted_brokers, encrypted_hosts] = tables.encrypted_ends();
     let sheets = [
         (tables.clients(), "client_id"),
         (tables.apis(), "api"),
@@ -280,6 +297,8 @@ pub fn overview_tables<'p>(
         (tables.errors(), "error"),
         (tables.brokers(), "broker"),
         (tables.busiest_connections(), "connection"),
+        (encrypted_brokers, "broker"),
+        (encrypted_hosts, "host"),
     ];
     let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
     let summary = Summary { limits: analysis.limits(), ..status.summary() };

@@ -52,6 +52,9 @@ fn pages_are_complete() {
             assert_eq!([count('['), count('{')], [count(']'), count('}')], "{template}");
         }
         let source = fs::read_to_string(project_path(&format!("{}.rs", path(&info)))).unwrap_or_default();
+        let parts = fs::read_dir(project_path(&path(&info))).into_iter().flatten();
+        let source =
+            parts.filter_map(|part| fs::read_to_string(part.unwrap().path()).ok()).fold(source, |all, it| all + &it);
         let source = source + &if info.area == Area::Protocol { checks_of_the_protocol() } else { String::new() };
         let variants = info.summaries.iter().map(|it| it.0).chain(info.advice.iter().map(|it| it.0));
         let variants = variants.chain(info.inferences.iter().map(|it| it.name));
@@ -64,14 +67,17 @@ fn pages_are_complete() {
 
 #[test]
 fn causes_exist_and_have_no_cycles() {
+    // A broker that is waited for doesn't wait itself.
+    let is_other_broker = |cause: &crate::info::PossibleCause| cause.link == crate::info::Link::Awaited;
     let mut settled = Vec::new();
     for _ in infos() {
         let is_settled = |name| {
             let mut named = infos().iter().filter(|it| it.name == name || it.area.name() == name).peekable();
             named.peek().is_some() && named.all(|it| settled.contains(&it.name))
         };
-        let is_ready =
-            |info: &&&Info| !settled.contains(&info.name) && info.causes.iter().all(|it| is_settled(it.name));
+        let is_ready = |info: &&&Info| {
+            !settled.contains(&info.name) && info.causes.iter().all(|it| is_settled(it.name) || is_other_broker(it))
+        };
         settled.push(infos().iter().find(is_ready).unwrap_or_else(|| panic!("only {settled:?} are in order")).name);
     }
 }

@@ -23,6 +23,7 @@ use crate::observation::{Field, Instance, Observation, Reference, Symbol, Symbol
 
 /// A connection, or an attempt to connect.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Connection {
     /// `None` if it wasn't established.
     pub number: Option<u64>,
@@ -33,6 +34,8 @@ pub struct Connection {
     pub transport: Option<Arc<Transport>>,
     /// What it was recognized as instead of Kafka.
     pub other_protocol: Option<&'static str>,
+    /// It has ended, and its bytes could be read.
+    was_readable: bool,
     /// The server closed it without an answer to that protocol, as brokers do.
     pub is_turned_away: bool,
     /// It is the second leg of a proxy. No other model gets its messages.
@@ -106,6 +109,7 @@ impl Connection {
             broker,
             transport: None,
             other_protocol: None,
+            was_readable: false,
             is_turned_away: false,
             is_forwarded: false,
             other_server: None,
@@ -177,7 +181,9 @@ impl Connection {
     /// Whether it has carried requests in TLS that couldn't be read.
     pub fn is_undecrypted(&self) -> bool {
         let has_requests = |tls: &Handshake| tls.stage == Stage::Answered || tls.is_incomplete;
-        self.first.is_none() && self.tls().map_or(self.other_protocol == Some(TLS), has_requests)
+        let has_records =
+            self.other_protocol == Some(TLS) || self.transport.as_ref().is_some_and(|it| it.has_tls_records);
+        self.first.is_none() && !self.was_readable && self.tls().map_or(has_records, has_requests)
     }
 
     /// The time up to which bytes of a side are missing, by the acknowledgments of the other one.
@@ -438,9 +444,12 @@ impl Connections {
             return;
         };
         match event.kind {
-            ConnectionEventKind::Closed { by, .. } => known.closed = Some((event.time, by)),
+            ConnectionEventKind::Closed { by, .. } => {
+                (known.closed, known.was_readable) = (Some((event.time, by)), true);
+            }
             ConnectionEventKind::OtherServer { name } => known.other_server = Some(name),
             ConnectionEventKind::OtherProtocol { name, is_answered, closed_by } => {
+                known.was_readable = name != Some(TLS);
                 (known.other_protocol, known.is_turned_away) =
                     (name, !is_answered && closed_by == Some(Side::Response));
             }

@@ -11,11 +11,12 @@ use kafkascope_query::codes;
 use serde_json::{Map, Value, json};
 
 use super::ledger::Sent;
-use super::{Facts, cluster, settings};
+use super::{Facts, cluster, encrypted, settings};
 use crate::escape;
 
 pub(super) fn write(facts: &Facts<'_>, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     write!(out, "{{\"cluster\":{},\n\"incomplete\":{}", cluster::json(facts), json!(facts.missing(summary)))?;
+    write!(out, ",\n\"encrypted\":{}", encrypted::json(facts))?;
     array(out, "clients", facts.clients().map(|it| client(facts, it)))?;
     array(out, "partitions", facts.partitions().map(|(place, account)| partition(facts, place, account)))?;
     array(out, "replicas", cluster::replicas_json(facts))?;

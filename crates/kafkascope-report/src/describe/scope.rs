@@ -58,7 +58,7 @@ impl Facts<'_> {
         account.readers.iter().filter(|reader| self.has_group(reader.group))
     }
 
-    fn has_client(&self, Instance { id, host }: Instance) -> bool {
+    pub(super) fn has_client(&self, Instance { id, host }: Instance) -> bool {
         let matches = |it: &Pattern| {
             id.is_some_and(|id| it.matches(self.names.bytes(id))) || it.matches(host.to_string().as_bytes())
         };

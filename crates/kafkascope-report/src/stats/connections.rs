@@ -48,6 +48,8 @@ pub(super) static COLUMNS: &[Column] = &[
     column("library", "Library", 15),
     column("user", "User", 14),
     column("leg", "Leg", 3),
+    column("turns", "Turns", 9),
+    column("longest_wait_ms", "Longest wait", 3),
 ];
 
 /// The details of a connection, in groups that belong together.
@@ -55,7 +57,7 @@ static DETAILS: [&[&str]; 6] = [
     &["client", "broker", "client_id", "library", "user", "leg"],
     &["requests", "responses", "errors", "bytes"],
     &["opened", "start", "syns", "duration_ms", "longest_idle_ms", "end", "closed_by"],
-    &["client_bytes", "broker_bytes", "rtt_ms", "client_rtt_ms"],
+    &["client_bytes", "broker_bytes", "rtt_ms", "client_rtt_ms", "turns", "longest_wait_ms"],
     &[
         "retransmissions",
         "harmless_retransmissions",
@@ -233,6 +235,10 @@ impl Tables<'_, '_> {
         row.push(text(connection.client_library(&self.models.names).map(Library::name)));
         row.push(connection.user.map_or(Cell::Null, |user| self.name(user)));
         row.push(text(connection.is_forwarded.then_some("forwarded")));
+        // Messages say more than turns do.
+        let waits = transport.filter(|_| connection.is_undecrypted()).map(|it| &it.client.sent.waits);
+        row.push(waits.filter(|it| it.turns > 0).map_or(Cell::Null, |it| Cell::count(it.turns)));
+        row.push(duration(waits.and_then(|it| it.longest).map(|(_, wait)| wait)));
         row
     }
 

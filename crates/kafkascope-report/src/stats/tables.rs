@@ -16,6 +16,7 @@ use kafkascope_query::names::code_name;
 use kafkascope_query::sheet::{Cell, Column, Sheet};
 use kafkascope_query::zone::Zone;
 
+use super::encrypted::{ENCRYPTED, FROM_BROKERS, LONGEST_WAIT, TO_BROKERS, TURNS};
 use crate::sheet::text as shown;
 
 /// Turns statistics into tables.
@@ -46,7 +47,7 @@ pub(super) const CLUSTER: Column = column("cluster", "Cluster", 1);
 
 /// Traffic and times, for [`by_traffic`].
 macro_rules! traffic_columns {
-    ($key:expr $(, $last:expr)?) => {
+    ($key:expr $(, $last:expr)*) => {
         [
             $key,
             column("requests", "Requests", 0),
@@ -64,13 +65,14 @@ macro_rules! traffic_columns {
             column("rtt_ms", "RTT", DETAIL + 4),
             column("proxy_mean_ms", "In proxy", 5),
             column("proxy_max_ms", "Max in proxy", DETAIL + 5),
-            $($last,)?
+            $($last,)*
         ]
     };
 }
 
 pub(super) static APIS: &[Column] = &traffic_columns!(column("api", "API", 0));
-pub(super) static BROKERS: &[Column] = &traffic_columns!(column("broker", "Broker", 0), CLUSTER);
+pub(super) static BROKERS: &[Column] =
+    &traffic_columns!(column("broker", "Broker", 0), CLUSTER, ENCRYPTED, TO_BROKERS, FROM_BROKERS, TURNS, LONGEST_WAIT);
 
 pub(super) static CLIENTS: &[Column] = &[
     column("client_id", "Client", 0),
@@ -83,6 +85,11 @@ pub(super) static CLIENTS: &[Column] = &[
     column("kafka4", "Kafka 4", 0),
     column("oldest", "Too old", 1),
     column("versions", "API versions", 9),
+    ENCRYPTED,
+    TO_BROKERS,
+    FROM_BROKERS,
+    TURNS,
+    LONGEST_WAIT,
 ];
 
 pub(super) static ERRORS: &[Column] = &[
@@ -325,6 +332,12 @@ pub(super) fn sheet<K, V, W: Ord, const LIMIT: usize>(
 ) -> Sheet {
     let mut rows: Vec<(&K, &V)> = table.rows().collect();
     rows.cold_sort_by_key(|(_, value)| Reverse(weight(value)));
+    let row = |key, value| {
+        let mut cells = row(key, value);
+        // The last columns may be for connections without messages.
+        cells.resize(columns.len(), Cell::Null);
+        cells
+    };
     Sheet {
         columns: columns.into(),
         rows: rows.into_iter().map(|(key, value)| row(Some(key), value)).collect(),

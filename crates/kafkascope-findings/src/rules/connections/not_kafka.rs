@@ -1,7 +1,7 @@
 //! `not-kafka`: client and server expect different protocols.
 
 use kafkascope_traffic::conversation::TLS;
-use kafkascope_traffic::stream::Stage;
+use kafkascope_traffic::stream::{Stage, Start};
 
 use crate::prelude::*;
 
@@ -10,7 +10,10 @@ const KAFKA_PORT: u16 = 9092;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     // A listener with TLS also turns clients away while it stops, or has too many connections.
-    let answers_tls = |it: &&Connection| it.tls().is_some_and(|tls| tls.stage > Stage::ClientHello);
+    let answers_tls = |it: &&Connection| {
+        it.tls().is_some_and(|tls| tls.stage > Stage::ClientHello)
+            || it.transport.as_ref().is_some_and(|it| it.has_tls_records && it.server.sent.waits.turns > 0)
+    };
     let encrypted: HashSet<_> = cx.connections.all().iter().filter(answers_tls).map(|it| it.broker).collect();
     let plain = cx.survey.connections().filter(|it| it.tls().is_none() && it.progress > Progress::None);
     let plain: HashSet<_> = plain.filter(|it| !is_generated(it)).map(|it| it.broker).collect();
@@ -19,7 +22,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let path @ (_, server) = (connection.client.ip(), connection.broker);
         let is_broker =
             || server.port() == KAFKA_PORT || cx.survey.brokers.has(server) || cx.survey.paths.contains_key(&path);
-        let sent = connection.other_protocol.filter(|_| connection.is_turned_away && is_broker());
+        // A connection from before the capture may have had any number of answers.
+        let is_new =
+            connection.tls().is_some() || connection.transport.as_ref().is_none_or(|it| it.start != Start::Missed);
+        let sent = connection.other_protocol.filter(|_| connection.is_turned_away && is_new && is_broker());
         let sent = sent.filter(|protocol| *protocol != TLS || !encrypted.contains(&server));
         let Some(protocol) = connection.other_server.or(sent) else { continue };
         let tally = mismatches.entry((path, protocol, connection.other_server.is_some())).or_default();

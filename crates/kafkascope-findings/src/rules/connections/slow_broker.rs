@@ -1,4 +1,6 @@
-//! `slow-broker`: a broker takes long to answer, although the network is fine.
+//! `slow-broker`: a broker takes long to answer, or answers nothing, although the network is fine.
+
+mod silence;
 
 use std::cmp::Reverse;
 use std::net::SocketAddr;
@@ -19,6 +21,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for cluster in cx.cluster.all() {
         find_in(cx, cluster, cases);
     }
+    silence::find(cx, cases);
 }
 
 fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
@@ -55,7 +58,7 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
             tally.extend_to(slow.response.time.after(-slow.delay));
         }
         let case = cases.add(Subject::ALL.broker(broker), &tally).with("threshold", Duration(min));
-        case.filter(format!("delay>={}ms", usual / Time::MILLISECOND)).may_begin_at(start);
+        case.filter(filter(cx)).may_begin_at(start);
         case.severity_if(habit < MIN_STALLS && worst.delay / SCALE < min, Severity::Note);
         // A request that is under way when the cause begins is held up as well.
         case.may_begin_as_late_as(slow.first().map(|(slow, _)| slow.response.time));
@@ -66,6 +69,10 @@ fn find_in(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         case.with("are_more", very_slow >= Delays::MAX_WORST);
         case.with("has_network", network.is_none() || is_generated(connection));
     }
+}
+
+fn filter(cx: &Context<'_>) -> String {
+    format!("delay>={}ms", cx.milliseconds() / SCALE / Time::MILLISECOND)
 }
 
 /// The delays that reach `min` without the network's part, the slowest first.

@@ -50,6 +50,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                     (None, None) => "the client closed the connection without a request",
                 };
                 let case = cases.add(Subject::path(*path), &tally).variant(variant);
+                case.ruled_out = (variant != "unanswered").then_some("slow-broker");
                 case.with("detail", detail).with("sign", sign);
                 case.severity_if(alert.is_none(), if tally.count > 1 { Severity::Warning } else { Severity::Note });
                 // Health checks look like that, and a host that works with the broker has accepted its certificate.
