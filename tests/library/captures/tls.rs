@@ -256,7 +256,7 @@ fn tls_1_3_can_start_at_any_packet() {
             problems.extend(invented.map(|it| format!("capture {number} from {start}: invented {}", it.properties)));
         }
         let (wrong, counters, _) = decode(&catalog, &from(packets.len() / 2), wrong_log.as_bytes());
-        assert!(wrong.is_empty() && counters.without_handshake > 0, "capture {number}: {counters:?}");
+        assert!(wrong.is_empty() && counters.undecrypted() > 0, "capture {number}: {counters:?}");
     }
     report(&problems);
 }

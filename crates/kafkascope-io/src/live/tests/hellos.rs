@@ -1,7 +1,5 @@
 //! Files of a ring that begin in the middle of TLS 1.2 connections.
 
-use std::collections::VecDeque;
-
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::project_path;
 use kafkascope_traffic::capture::{Captures, Reread};
@@ -12,17 +10,6 @@ use kafkascope_traffic::stream::{KeyLog, OpenHellos};
 use super::*;
 
 const CAPTURE: &str = "captures/44-sarama-tls12-aes256gcm-rsa";
-
-/// Passes on one block at a time, and records it.
-struct Feed(VecDeque<Vec<u8>>, Recorder);
-
-impl Read for Feed {
-    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        let block = self.0.pop_front().unwrap_or_default();
-        self.1.take(&block)?;
-        block.as_slice().read(buffer)
-    }
-}
 
 #[derive(Default)]
 struct Frames(Vec<Vec<u8>>);
@@ -35,12 +22,17 @@ impl MessageSink<'_> for Frames {
 
 impl PacketSink<'_> for Frames {}
 
-/// The frames, and the number of connections that weren't decrypted.
-fn read(captures: Captures, keys: &KeyLog) -> (Vec<Vec<u8>>, u64) {
+/// The frames, and the number of connections that weren't decrypted. `before` is called before each packet.
+fn read(captures: Captures, keys: &KeyLog, mut before: impl FnMut()) -> (Vec<Vec<u8>>, u64) {
     let catalog = Catalog::builtin();
     let mut reading = Reading::new(captures, MessageReader::new(&catalog, Options::default(), Frames::default()));
     reading.messages.use_keys(keys.clone());
-    while !matches!(reading.step(), Step::End) {}
+    loop {
+        before();
+        if matches!(reading.step(), Step::End) {
+            break;
+        }
+    }
     (std::mem::take(&mut reading.messages.sink().0), reading.messages.tls().undecrypted())
 }
 
@@ -59,21 +51,22 @@ fn each_file_can_be_decrypted_and_has_no_secret() {
     let mut recorder =
         Recorder::create(&folder.path().join("a.pcapng"), Some(Ring { size: 25_000, files: None }), false).unwrap();
     recorder.repeat(hellos.clone());
-    let mut live = Captures::new();
-    live.add_stream("live", Feed(blocks.into(), recorder), Reread::No).unwrap();
+    recorder.take(&blocks[0]).unwrap();
+    let (mut live, mut packets) = (Captures::open([&original], Reread::No).unwrap(), blocks[1..].iter());
     live.keep_hellos(hellos.clone());
-    assert_eq!(read(live, &KeyLog::default()), (Vec::new(), 4));
+    let record = || packets.next().map_or((), |packet| recorder.take(packet).unwrap());
+    assert_eq!(read(live, &KeyLog::default(), record), (Vec::new(), 4));
     assert_eq!(hellos.lines(&mut 0), "");
 
     let (mut keys, log) = (KeyLog::default(), fs::read_to_string(project_path(&format!("{CAPTURE}.keylog"))).unwrap());
     keys.add(log.as_bytes());
-    let (whole, _) = read(Captures::open([original], Reread::No).unwrap(), &keys);
+    let (whole, _) = read(Captures::open([original], Reread::No).unwrap(), &keys, || ());
     let last = folder.path().join(names(folder.path()).pop().unwrap());
     let text = String::from_utf8_lossy(&fs::read(&last).unwrap()).into_owned();
     assert!(
         text.contains("TLS_1_2_HELLOS") && log.lines().all(|line| !text.contains(line.rsplit(' ').next().unwrap()))
     );
-    let (frames, undecrypted) = read(Captures::open([last], Reread::No).unwrap(), &keys);
+    let (frames, undecrypted) = read(Captures::open([last], Reread::No).unwrap(), &keys, || ());
     assert!(undecrypted == 0 && !frames.is_empty() && frames.len() < whole.len(), "{undecrypted}, {}", frames.len());
     assert!(whole.ends_with(&frames));
 }

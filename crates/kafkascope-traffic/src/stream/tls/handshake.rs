@@ -63,7 +63,9 @@ impl HelloReader {
         let mut is_end = false;
         let mut records = &self.records[..];
         while let Some((header, rest)) = records.split_first_chunk::<RECORD_HEADER>() {
-            let Some(length) = body_length(*header).filter(|_| header[0] != APPLICATION_DATA) else {
+            // An alert in cleartext has two bytes.
+            let is_encrypted = |length: usize| header[0] == APPLICATION_DATA || header[0] == ALERT && length > 2;
+            let Some(length) = body_length(*header).filter(|length| !is_encrypted(*length)) else {
                 is_end = true;
                 break;
             };

@@ -198,8 +198,8 @@ fn searches_once_and_then_only_among_new_secrets() {
             decrypting.tick(Time::from_nanoseconds(second * Time::SECOND));
         }
         if !is_live {
-            // Two secrets with all their updates, and once more for the record of the other side.
-            assert_eq!(keys.searches().tried(), 2 * 1025 + 2);
+            // Two secrets, each with all its updates.
+            assert_eq!(keys.searches().tried(), 2 * 1025);
             assert_eq!(decrypting.counters(), Counters { without_handshake: 1, ..Counters::default() });
         }
         decrypting.learn(recording.key_log.as_bytes());
