@@ -81,6 +81,12 @@ impl TlsConnection {
         self.connection.id
     }
 
+    /// Clients have higher ports than most servers.
+    pub(super) fn likely_client(&self) -> Direction {
+        let Connection { initiator, responder, handshake, .. } = self.connection;
+        if handshake || initiator.port() > responder.port() { Direction::Forward } else { Direction::Backward }
+    }
+
     /// The time of the oldest data in its queue.
     pub(super) fn queued_since(&self) -> Option<Time> {
         first_data(&self.queue)

@@ -125,6 +125,7 @@ impl Matching {
         }
         let mut searcher = self.searcher.take().unwrap_or_default();
         searcher.learn(keys);
+        searcher.is_live = self.is_live;
         if !self.is_live {
             let found = keys.searches().run(&mut searcher, &wanted);
             self.searcher = Some(searcher);

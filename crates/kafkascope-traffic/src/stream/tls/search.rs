@@ -4,7 +4,10 @@
 //! searches share an effort. It is counted in nanoseconds of a typical processor, so results don't depend on the clock.
 
 use std::collections::VecDeque;
+use std::num::NonZeroUsize;
 use std::ops::Range;
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::thread;
 
 use super::cipher::{HEADER, Header, RecordCipher};
 use super::keylog::{KeyLog, Label, MAX_TRAFFIC_SECRETS, Random, Secret};
@@ -20,8 +23,9 @@ const EFFORT: u64 = 1 << 29;
 const MIN_EFFORT: u64 = EFFORT / 64;
 const DERIVATION: u64 = 3000;
 const KEY_STREAM: u64 = 250;
-/// The second record of a connection is only tried if its length times the number of secrets is at most this.
-const MAX_SECOND: usize = 1 << 26;
+/// Threads take this many secrets at a time.
+const PORTION: usize = 2048;
+const MAX_THREADS: usize = 8;
 /// Later keys of ChaCha20 are rare, because it needs no updates (RFC 8446, section 5.5).
 const CHACHA_UPDATES: usize = 8;
 const FIRST_NUMBERS: u64 = 256;
@@ -30,6 +34,8 @@ const FIRST_NUMBERS: u64 = 256;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Wanted {
     pub(super) records: Vec<(Direction, Vec<u8>)>,
+    /// The side that seems to be the client. Its record is tried with the secrets of clients first.
+    pub(super) client: Direction,
     /// The number of the first secret that wasn't tried before.
     pub(super) from: u64,
 }
@@ -47,6 +53,8 @@ struct Chain {
     number: u64,
     random: Random,
     label: Label,
+    /// The key log lacks the secret of the other side.
+    is_alone: bool,
     first: Secret,
     /// The secret of the next key.
     next: Secret,
@@ -59,23 +67,29 @@ pub(super) struct Searcher {
     /// Number of traffic secrets that were taken from the key log.
     pub(super) secrets: u64,
     pub(super) effort: u64,
+    /// A core stays free for reading packets.
+    pub(super) is_live: bool,
     progress: Searches,
 }
 
-/// A record without a secret so far.
+/// A record whose secret is wanted.
 struct Open<'w> {
-    /// The position of its connection.
-    position: usize,
     direction: Direction,
+    /// That of its secret, if the client was guessed right.
+    label: Label,
     header: Header,
     body: &'w [u8],
     sealed: Sealed,
     from: u64,
+    found: &'w OnceLock<Found>,
 }
+
+/// Says which secrets are tried with a record.
+type Choice = fn(&Chain, &Open<'_>) -> bool;
 
 impl Default for Searcher {
     fn default() -> Self {
-        Self { chains: VecDeque::new(), secrets: 0, effort: EFFORT, progress: Searches::default() }
+        Self { chains: VecDeque::new(), secrets: 0, effort: EFFORT, is_live: false, progress: Searches::default() }
     }
 }
 
@@ -86,6 +100,8 @@ impl Searcher {
             number,
             random,
             label,
+            is_alone:
+                keys.secret(&random, if label == Label::Client { Label::Server } else { Label::Client }).is_none(),
             first: secret.clone(),
             next: secret.clone(),
             keys: Vec::new(),
@@ -96,26 +112,24 @@ impl Searcher {
 
     /// Returns what was found for each connection.
     pub(super) fn search(&mut self, wanted: &[Wanted]) -> Vec<Option<Found>> {
-        let mut found = vec![None; wanted.len()];
-        let secrets = self.chains.len();
+        let found: Vec<_> = wanted.iter().map(|_| OnceLock::new()).collect();
         self.progress.show(wanted.len());
-        for which in 0..2 {
-            let mut open = Open::all(wanted, which, &found);
-            open.retain(|it| which == 0 || it.body.len().saturating_mul(secrets) <= MAX_SECOND);
-            self.try_aes(0, &mut open, &mut found, &mut { u64::MAX });
-        }
-        let mut open = Open::all(wanted, 0, &found);
+        let [first, second] = [0, 1].map(|which| Open::all(wanted, which, &found));
+        self.try_first_keys(&first, |chain, it| chain.label == it.label);
+        self.try_first_keys(&first, |chain, it| chain.label != it.label);
+        self.try_first_keys(&second, |chain, _| chain.is_alone);
+        let mut open: Vec<_> = first.iter().filter(|it| it.is_open()).collect();
         let (before, mut for_aes, mut for_chacha) = (open.len(), self.effort, 2 * self.effort);
         // Both go deeper in turns, so that a connection of one kind doesn't wait for the end of the other search.
         let (mut updates, mut numbers) = (1..4, 0..FIRST_NUMBERS);
         while !open.is_empty() && (for_aes > 0 || for_chacha > 0) {
             for update in updates.clone() {
-                self.try_aes(update, &mut open, &mut found, &mut for_aes);
+                try_aes(self.chains.make_contiguous(), update, &mut open, |_, _| true, &mut for_aes, &self.progress);
             }
             for update in 0..=if numbers.start == 0 { CHACHA_UPDATES } else { 0 } {
                 // Later keys mustn't take the effort from the first ones.
                 let mut effort = if update == 0 { for_chacha } else { self.effort / 64 };
-                self.try_chacha(update, &numbers, &mut open, &mut found, &mut effort);
+                self.try_chacha(update, &numbers, &mut open, &mut effort);
                 for_chacha = if update == 0 { effort } else { for_chacha };
             }
             updates = updates.end..(2 * updates.end).min(MAX_UPDATES + 1);
@@ -127,40 +141,37 @@ impl Searcher {
             self.effort = (self.effort / 4).max(MIN_EFFORT);
         }
         self.progress.show(0);
-        found
+        found.iter().map(|found| found.get().copied()).collect()
     }
 
-    /// Tries the keys of AES-GCM after a number of key updates, the newest secret first.
-    fn try_aes(&mut self, update: usize, open: &mut Vec<Open<'_>>, found: &mut [Option<Found>], effort: &mut u64) {
-        let from = open.iter().map(|it| it.from).min();
-        let cost = DERIVATION + open.iter().map(|it| 50 + it.body.len() as u64 / 4).sum::<u64>();
-        for chain in self.chains.iter_mut().rev().take_while(|chain| Some(chain.number) >= from) {
-            if open.is_empty() || *effort == 0 {
-                return;
+    /// Tries the first keys of AES-GCM, on several threads if there are many.
+    fn try_first_keys(&mut self, all: &[Open<'_>], choice: Choice) {
+        let open: Vec<_> = all.iter().filter(|it| it.is_open()).collect();
+        let Some(from) = open.iter().map(|it| it.from).min() else { return };
+        let (chains, progress) = (self.chains.make_contiguous(), &self.progress);
+        let (_, chains) = chains.split_at_mut(chains.partition_point(|chain| chain.number < from));
+        let cores = || thread::available_parallelism().map_or(1, NonZeroUsize::get) - usize::from(self.is_live);
+        let threads = if chains.len() > PORTION { cores().min(MAX_THREADS) } else { 1 };
+        let portions = Mutex::new(chains.rchunks_mut(PORTION));
+        let next = || portions.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let work = || {
+            let mut open = open.clone();
+            while let Some(portion) = next().filter(|_| !open.is_empty()) {
+                open.retain(|it| it.is_open());
+                try_aes(portion, 0, &mut open, choice, &mut { u64::MAX }, progress);
             }
-            *effort = effort.saturating_sub(cost);
-            self.progress.count_key();
-            let suite = if chain.first.len() == 48 { Suite::AES_256_GCM } else { Suite::AES_128_GCM };
-            let Some(gcm) = suite.protection().and_then(|protection| Gcm::new(chain.key(protection, update)?)) else {
-                continue;
-            };
-            open.retain(|it| {
-                let may_fit = chain.number >= it.from && gcm.nonce(&it.sealed).is_some();
-                let cipher = may_fit.then(|| chain.cipher(suite, update)).flatten();
-                !cipher.is_some_and(|cipher| it.is_of(chain, suite, &cipher, 0..u64::MAX, found))
-            });
-        }
+        };
+        thread::scope(|scope| {
+            for _ in 1..threads {
+                // The others do its share if it can't start.
+                let _ = thread::Builder::new().spawn_scoped(scope, work);
+            }
+            work();
+        });
     }
 
     /// Tries the keys of ChaCha20 after a number of key updates, with some numbers of records.
-    fn try_chacha(
-        &self,
-        update: usize,
-        numbers: &Range<u64>,
-        open: &mut Vec<Open<'_>>,
-        found: &mut [Option<Found>],
-        effort: &mut u64,
-    ) {
+    fn try_chacha(&self, update: usize, numbers: &Range<u64>, open: &mut Vec<&Open<'_>>, effort: &mut u64) {
         let from = open.iter().map(|it| it.from).min();
         let lengths = || open.iter().map(|it| it.body.len());
         let shared = lengths().filter(|length| *length <= KeyStream::SHARED).max().unwrap_or(0);
@@ -173,17 +184,49 @@ impl Searcher {
             }
             let count = (numbers.end - numbers.start).min(effort.div_ceil(cost));
             *effort = effort.saturating_sub(count * cost + DERIVATION * (1 + update as u64));
-            self.progress.count_key();
+            self.progress.count_keys(1);
             let Some(cipher) = chain.cipher(Suite::CHACHA20, update) else { continue };
             for number in numbers.start..numbers.start + count {
                 let Some(mut stream) = cipher.key_stream(number, shared).filter(|_| !open.is_empty()) else { break };
                 open.retain(|it| {
                     let may_fit = chain.number >= it.from && stream.may_decrypt(it.body);
-                    !(may_fit && it.is_of(chain, Suite::CHACHA20, &cipher, number..number + 1, found))
+                    !(may_fit && it.is_of(chain, Suite::CHACHA20, &cipher, number..number + 1))
                 });
             }
         }
     }
+}
+
+/// Tries the keys of AES-GCM after a number of key updates, the newest secret first.
+fn try_aes(
+    chains: &mut [Chain],
+    update: usize,
+    open: &mut Vec<&Open<'_>>,
+    choice: Choice,
+    effort: &mut u64,
+    progress: &Searches,
+) {
+    let from = open.iter().map(|it| it.from).min();
+    let (cost, mut tried) = (DERIVATION + open.iter().map(|it| 100 + it.body.len() as u64 / 2).sum::<u64>(), 0);
+    for chain in chains.iter_mut().rev().take_while(|chain| Some(chain.number) >= from) {
+        if open.is_empty() || *effort == 0 {
+            break;
+        }
+        if !open.iter().any(|it| choice(chain, it)) {
+            continue;
+        }
+        (*effort, tried) = (effort.saturating_sub(cost), tried + 1);
+        let suite = if chain.first.len() == 48 { Suite::AES_256_GCM } else { Suite::AES_128_GCM };
+        let Some(gcm) = suite.protection().and_then(|protection| Gcm::new(chain.key(protection, update)?)) else {
+            continue;
+        };
+        open.retain(|it| {
+            let may_fit = chain.number >= it.from && choice(chain, it) && gcm.nonce(&it.sealed).is_some();
+            let cipher = may_fit.then(|| chain.cipher(suite, update)).flatten();
+            !cipher.is_some_and(|cipher| it.is_of(chain, suite, &cipher, 0..u64::MAX))
+        });
+    }
+    progress.count_keys(tried);
 }
 
 impl Chain {
@@ -208,31 +251,28 @@ impl Chain {
 }
 
 impl<'w> Open<'w> {
-    /// The first or second records of the connections that weren't found.
-    fn all(wanted: &'w [Wanted], which: usize, found: &[Option<Found>]) -> Vec<Self> {
-        let missing = wanted.iter().enumerate().zip(found).filter(|(_, found)| found.is_none());
-        let open = missing.filter_map(|((position, Wanted { records, from }), _)| {
+    /// The first or the second record of each connection.
+    fn all(wanted: &'w [Wanted], which: usize, found: &'w [OnceLock<Found>]) -> Vec<Self> {
+        let open = wanted.iter().zip(found).filter_map(|(Wanted { records, client, from }, found)| {
             let (direction, record) = records.get(which)?;
             let (header, body) = record.split_first_chunk::<HEADER>()?;
+            let label = if direction == client { Label::Client } else { Label::Server };
             let sealed = Sealed::new(header, body)?;
-            Some(Self { position, direction: *direction, header: *header, body, sealed, from: *from })
+            Some(Self { direction: *direction, label, header: *header, body, sealed, from: *from, found })
         });
         open.collect()
     }
 
-    /// Whether it authenticates with one of these numbers. Then its connection is noted in `found`.
-    fn is_of(
-        &self,
-        chain: &Chain,
-        suite: Suite,
-        cipher: &RecordCipher,
-        numbers: Range<u64>,
-        found: &mut [Option<Found>],
-    ) -> bool {
+    fn is_open(&self) -> bool {
+        self.found.get().is_none()
+    }
+
+    /// Whether it authenticates with one of these numbers. Then its connection is found.
+    fn is_of(&self, chain: &Chain, suite: Suite, cipher: &RecordCipher, numbers: Range<u64>) -> bool {
         let is_authentic = cipher.find(numbers, self.header, &mut self.body.to_vec()).is_some();
-        if let Some(found) = found.get_mut(self.position).filter(|_| is_authentic) {
+        if is_authentic {
             let client = if chain.label == Label::Client { self.direction } else { self.direction.opposite() };
-            *found = Some(Found { random: chain.random, suite, client });
+            self.found.get_or_init(|| Found { random: chain.random, suite, client });
         }
         is_authentic
     }

@@ -38,8 +38,8 @@ impl Searches {
         self.0.keys.load(Ordering::Relaxed)
     }
 
-    pub(super) fn count_key(&self) {
-        self.0.keys.fetch_add(1, Ordering::Relaxed);
+    pub(super) fn count_keys(&self, count: u64) {
+        self.0.keys.fetch_add(count, Ordering::Relaxed);
     }
 
     pub(super) fn show(&self, connections: usize) {

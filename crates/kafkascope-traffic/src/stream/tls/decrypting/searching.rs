@@ -59,7 +59,9 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         let (mut candidates, mut wanted) =
             (matching.candidates(context.keys.traffic_secrets(), retries), BTreeMap::new());
         let mut add = |tls: &mut TlsConnection, from: u64| match tls.needs_search().then(|| tls.specimens()) {
-            Some(Some(records)) if !records.is_empty() => drop(wanted.insert(tls.id(), Wanted { records, from })),
+            Some(Some(records)) if !records.is_empty() => {
+                wanted.insert(tls.id(), Wanted { records, client: tls.likely_client(), from });
+            }
             Some(None) => {
                 tls.wait(context);
                 matching.miss(tls.id(), u64::MAX);

@@ -117,12 +117,28 @@ fn the_search_for_chacha20_ends_with_its_effort() {
     nonce[4..].iter_mut().zip(number.to_be_bytes()).for_each(|(byte, of_number)| *byte ^= of_number);
     let cipher = chacha20poly1305::ChaCha20Poly1305::new(&key.into());
     let tag = cipher.encrypt_inout_detached(&nonce.into(), &header, body.as_mut_slice().into()).unwrap();
-    let wanted = [Wanted { records: vec![(Direction::Forward, [&header[..], &body, &tag].concat())], from: 0 }];
+    let wanted = [Wanted {
+        records: vec![(Direction::Forward, [&header[..], &body, &tag].concat())],
+        client: Direction::Forward,
+        from: 0,
+    }];
     for (effort, expected) in [(50_000, None), (200_000, Some(Direction::Backward))] {
         let mut searcher = Searcher::default();
         searcher.learn(&keys);
         searcher.effort = effort;
         assert_eq!(searcher.search(&wanted)[0].map(|found| found.client), expected);
+    }
+}
+
+#[test]
+fn finds_a_secret_among_thousands() {
+    let recording = Scenario::new(ring::cipher_suite::TLS13_AES_256_GCM_SHA384).record();
+    let (rest, decoys) = (from_byte(&segments(&recording, 1460), 2000), decoys(1500));
+    for key_log in [decoys.clone() + &recording.key_log, recording.key_log.clone() + &decoys] {
+        let (found, counters) = decrypt_old(&rest, &key_log);
+        assert_eq!(counters, decrypted());
+        let length = length(&rest, Some(Direction::Backward));
+        assert!(found.data(Direction::Backward) == whole_records(&recording, Direction::Backward, length));
     }
 }
 
