@@ -73,7 +73,7 @@ pub(crate) fn check_without(analysis: &Analysis<'_>, thresholds: &Thresholds, na
         let Some(((first, worst), others)) = family.split_first() else { continue };
         let others: Vec<&Case> = others.iter().map(|(_, case)| *case).collect();
         let mut finding = Finding::new(cx, worst, &others, cause_name(*first));
-        if finding.caused_by.is_none() && finding.severity > Severity::Note && finding.side.is_none() {
+        if finding.caused_by.is_none() && finding.severity > Severity::Note {
             finding.precursors = onset::precursors(&changes, worst, cx);
         }
         findings.insert(*first, finding);
