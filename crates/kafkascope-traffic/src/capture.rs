@@ -36,6 +36,7 @@ mod source;
 mod stream_numbers;
 mod window;
 
+#[cfg(target_os = "linux")]
 pub use arrival::enlarge_pipe;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
@@ -46,7 +47,6 @@ pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
 pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
-#[cfg(target_os = "linux")]
 pub(crate) use pcapng::HELLOS;
 pub use reader::CaptureReader;
 pub use segment::{PacketCounters, Segment, SkipReason};
