@@ -145,9 +145,15 @@ fn compare(all: &[Seen], part: &[Seen], skipped: u64, ignored: u64) -> Vec<Strin
         found.iter().map(|number| &all[*number]).filter(|it| is_wanted(it)).map(|it| it.connection).collect()
     };
     let (decrypted, with_requests) = (connections(|_| true), connections(|message| message.side == Side::Request));
+    // A message lists the packets that complete its TLS records, so the first one of a stream may have begun earlier.
+    let mut starts = HashMap::new();
+    for message in all.iter().filter(|message| message.first_packet > skipped) {
+        starts.entry((message.connection, message.side)).or_insert(message.first_packet);
+    }
+    let is_first = |message: &Seen| starts.get(&(message.connection, message.side)) == Some(&message.first_packet);
     let is_exempt = |message: &Seen| {
-        // TLS can't be decrypted without its handshake.
-        (message.is_encrypted && !decrypted.contains(&message.connection))
+        // TLS 1.2 can't be decrypted without its handshake.
+        (message.is_encrypted && (!decrypted.contains(&message.connection) || is_first(message)))
             // A short response alone doesn't show that an unknown server is a broker.
             || (message.side == Side::Response && !message.has_default_port && !with_requests.contains(&message.connection))
             // Bare SASL tokens have no header, so only their handshake shows what they are.
