@@ -169,6 +169,20 @@ fn a_client_stops_waiting_when_it_closes_the_connection() {
 }
 
 #[test]
+fn a_wait_ends_when_the_broker_closes_the_connection() {
+    let mut scenario = Scenario::new();
+    scenario.request(READER, ApiKey::PRODUCE, 9, &[("acks", int(1))]);
+    scenario.wait(100);
+    // The client never closes its side.
+    scenario.segment(READER, Side::Response, 0x11, &[]);
+    scenario.wait(1500);
+    let time = now(&scenario);
+    produce(&mut scenario, 1, [time; 2]);
+    let time = profile(&scenario, |it| it.producer.as_ref().unwrap().time.get(State::Unanswered));
+    assert_eq!(time / MILLISECOND, 100);
+}
+
+#[test]
 fn requests_that_one_restart_cuts_off_are_a_note() {
     for (closings, severity) in [(1, Severity::Note), (3, Severity::Warning)] {
         let mut scenario = Scenario::new();

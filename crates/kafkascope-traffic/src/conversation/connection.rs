@@ -539,6 +539,8 @@ impl KafkaConnection {
         };
         // A client that has closed the connection no longer waits, however late the broker closes its side.
         let until = end.first.filter(|first| first.by == self.client).map_or(shared.now, |first| first.time);
+        // Nor can a response follow the broker's close. A client that sends after it hasn't noticed that.
+        let until = |sent: Time| end.first.map(|first| first.time).filter(|closed| *closed >= sent).unwrap_or(until);
         while let Some((request, reason, time)) = self.in_flight.give_up(reason, until) {
             shared.unanswered(self.connection.id, request, reason, time);
         }

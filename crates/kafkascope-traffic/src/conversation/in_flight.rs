@@ -183,14 +183,14 @@ impl InFlightRequests {
         self.skipped.pop_front().map(|skipped| (skipped.request.index, skipped.reason, skipped.since))
     }
 
-    /// Forgets the oldest request, because no more responses follow.
-    pub(super) fn give_up(&mut self, reason: Unanswered, time: Time) -> Option<UnansweredRequest> {
+    /// Forgets the oldest request, because no more responses follow. `until` gives the end of a wait from its start.
+    pub(super) fn give_up(&mut self, reason: Unanswered, until: impl Fn(Time) -> Time) -> Option<UnansweredRequest> {
         if let Some(skipped) = self.skipped.pop_front() {
             return Some((skipped.request.index, skipped.reason, skipped.since));
         }
         while let Some(request) = self.requests.pop_front() {
             if !request.is_answer_optional {
-                return Some((request.index, reason, time));
+                return Some((request.index, reason, until(request.time)));
             }
         }
         None
