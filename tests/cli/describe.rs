@@ -225,3 +225,37 @@ fn failed_connections_belong_to_their_host_and_count_once() {
     let text = words(&["check"], "describe/repeated-syns");
     assert!(text.contains("tried 3 times") && text.contains("with 24 SYN packets"), "{text}");
 }
+
+/// The truth file has 160 records, of which `read_committed` delivers 110.
+#[test]
+fn aborted_transactions_account_for_the_records_that_consumers_dont_get() {
+    let text = words(&["describe", "--client", "*"], "describe/transactions");
+    assert_eq!(text.matches("110 fetched, none twice, 50 more in aborted transactions").count(), 6, "{text}");
+    assert!(text.contains("160 fetched, none twice, none skipped"), "{text}");
+    assert!(text.contains("5 transactions committed and 3 aborted"), "{text}");
+}
+
+#[test]
+fn a_broker_that_went_away_leads_nothing() {
+    let found = described(&[], "describe/stale-leaders");
+    let leads: Vec<_> = rows(&found["cluster"]["brokers"]).map(|it| it["leads"].as_u64().unwrap()).collect();
+    assert_eq!(leads, [2, 0, 4]);
+    let text = words(&["describe", "--topic", "chat"], "describe/stale-leaders");
+    assert!(text.contains("2: leader 3, ISR [1, 3] when last seen at 52.4 s"), "{text}");
+    assert!(words(&["describe"], "describe/stale-leaders").contains("9 not seen since their leader went away"));
+}
+
+#[test]
+fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
+    let text = words(&["describe", "--client", "tracking-1"], "describe/reauthentication");
+    assert!(text.contains("SCRAM-SHA-512 (#3, 13 more like it)"), "{text}");
+    assert!(text.contains("(5 of 9 partitions)") && text.contains("lag 0 began"), "{text}");
+    let text = words(&["check", "-f", "client_id=tracking-1"], "describe/reauthentication");
+    assert!(text.contains("20 times in 1 min 11 s, 6 of them around the end of a session"), "{text}");
+}
+
+#[test]
+fn a_restart_isnt_marked_without_keys() {
+    let text = words(&["describe"], "describe/tls-restart");
+    assert!(text.contains("couldn't connect to 10.77.0.2:9092") && !text.contains('!'), "{text}");
+}

@@ -22,7 +22,7 @@ pub use self::accounts::{Account, Written};
 pub use self::changes::{Folded, fold};
 pub use self::cluster::{Follower, followers, replicated};
 pub use self::failures::{Failure, failures};
-pub use self::nodes::{Node, nodes, unreachable};
+pub use self::nodes::{Node, is_outdated, nodes, unreachable};
 pub use self::peers::Difference;
 pub use self::readers::{Again, Gap, Origin, Reader, Share};
 pub use self::settings::Setting;

@@ -128,7 +128,7 @@ impl Models {
             if message.is_replication {
                 self.cluster.followers.message(message, &self.coverage);
             }
-            self.clients.message(message);
+            self.clients.message(message, &self.connections);
             let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
             self.appends.message(message, &known, &self.ledger.writes, &mut self.violations);
             self.sessions.message(message, &mut self.violations);

@@ -63,7 +63,9 @@ fn refetched(offset: i64, is_looked_up: bool) -> (String, bool) {
 #[test]
 fn a_dropped_prefetch_is_not_prominent() {
     let summary = |count| {
-        format!("billing-1 fetched {count} records of t again after a rebalance of group billing; 100 were distinct")
+        format!(
+            "billing-1 fetched {count} records of t again after a rebalance or rejoin in group billing; 100 were distinct"
+        )
     };
     assert_eq!(refetched(90, true), (summary(10), false));
     assert_eq!(refetched(50, true), (summary(50), true));

@@ -9,7 +9,7 @@ use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 
 use super::replicated;
-use crate::model::{Cluster, ClusterNode, Models, Server, address_of};
+use crate::model::{Cluster, ClusterNode, Leadership, Models, Server, address_of};
 use crate::observation::{Listener, NodeState, Symbols, shown};
 use crate::survey::Survey;
 
@@ -49,7 +49,9 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
         }
     }
     for (_, leadership) in replicated(models).filter(|((topic, _), _)| models.names.cluster(*topic) == cluster.key) {
-        if let Some(node) = leadership.leader().and_then(|id| all.get_mut(&id)) {
+        if let Some(node) =
+            leadership.leader().filter(|_| !is_outdated(cluster, leadership)).and_then(|id| all.get_mut(&id))
+        {
             (node.leads, node.is_broker) = (node.leads + 1, true);
         }
         for id in &leadership.replicas {
@@ -76,6 +78,14 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
     let strangers: Vec<_> = strangers.collect();
     let known = all.into_iter().map(|(id, node)| Node { id: Some(id), ..node });
     known.chain(strangers).map(|node| Node { cluster: cluster.key, ..node }).collect()
+}
+
+/// Whether the leader of a partition has gone away since any message has named it.
+pub fn is_outdated(cluster: &Cluster, leadership: &Leadership) -> bool {
+    // The metadata log would have had any change.
+    let seen = Some(leadership.in_sync_times.1.max(leadership.since.time)).max(cluster.followed);
+    let leader = leadership.leader().and_then(|id| cluster.node(id));
+    leader.is_some_and(|node| node.downtimes.iter().any(|it| it.began > seen))
 }
 
 /// For each node, the time since which all attempts to connect to it have failed, and it hasn't answered or come back.

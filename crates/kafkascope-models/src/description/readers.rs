@@ -15,6 +15,8 @@ pub struct Reader<'m> {
     pub shares: Ordered<Instance, Share>,
     /// Distinct records. `None` if the capture has no fetch of this reader.
     pub fetched: Option<u64>,
+    /// Further records, which `read_committed` hides from the application.
+    pub aborted: u64,
     /// Offsets that it has committed past without fetching them. `None` if the capture may have missed fetches.
     pub skipped: Option<u64>,
     pub committed: Option<&'m Committed>,
@@ -67,6 +69,7 @@ pub struct Share {
     /// Offsets that it jumped over, and that no other fetch of the partition has.
     pub jumped: u64,
     pub records: Ranges,
+    pub aborted: Ranges,
 }
 
 /// Records that were fetched again, by cause. The wire doesn't show whether the application got them twice.
@@ -229,10 +232,12 @@ impl Reader<'_> {
 
     /// The sessions are in the order of their first records. With `are_mixed`, they may be of different groups.
     fn count(&mut self, models: &Models, sessions: &[SessionReading<'_>], are_mixed: bool) {
-        let (mut all, mut previous) = (Ranges::default(), None::<&SessionReading<'_>>);
+        let (mut all, mut aborted, mut previous) = (Ranges::default(), Ranges::default(), None::<&SessionReading<'_>>);
         for session in sessions {
             let (reading, share) = (session.reading, self.shares.entry(session.peers.instance).or_default());
             share.records.absorb(&reading.records);
+            share.aborted.absorb(&reading.aborted);
+            aborted.absorb(&reading.aborted);
             if let Some(moves) = &reading.moves {
                 share.again = share.again.plus(Again {
                     seek: moves.after_seek,
@@ -272,6 +277,7 @@ impl Reader<'_> {
             share.rewinds.add_reference(first, session.peers);
         }
         self.fetched = (!sessions.is_empty()).then_some(all.len());
+        self.aborted = aborted.len();
         self.is_approximate = all.is_approximate;
     }
 

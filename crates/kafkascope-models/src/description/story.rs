@@ -157,7 +157,12 @@ pub fn story(
     }
     for event in story.events.iter_mut().filter(|event| event.is_notable && is_part_of_restarts(event.kind)) {
         let cluster = models.cluster.all().find(|cluster| Some(cluster.key) == event.cluster);
-        event.is_notable = !cluster.is_some_and(|it| survey.is_restarting(it, (event.time, event.time)));
+        let times = (event.time, event.time);
+        // Without keys, TLS shows no cluster.
+        event.is_notable = !match cluster {
+            Some(cluster) => survey.is_restarting(cluster, times),
+            None => event.subject.broker.is_some_and(|broker| survey.is_in_restart(broker, times)),
+        };
     }
     story.events.cold_sort_by_key(|event| event.time);
     story.events
@@ -323,7 +328,7 @@ impl Story<'_> {
         if connection.has_start() {
             self.add(transport.opened, EventType::Connected, subject, format!("connected to {broker}"));
         }
-        let is_admitted = connection.progress > Progress::Greeted;
+        let is_admitted = connection.progress > Progress::Greeted || connection.greets_again;
         if let Some((mechanism, request)) = connection.mechanism.zip(connection.login).filter(|_| is_admitted) {
             let user = connection.user.map(|user| format!(" as {}", names.text(user))).unwrap_or_default();
             self.add(request, EventType::LoggedIn, subject, format!("logged in{user} with {}", names.text(mechanism)));

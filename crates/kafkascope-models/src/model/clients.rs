@@ -24,7 +24,7 @@ pub(super) use self::pace::Served;
 pub use self::pace::{Lane, Pace};
 pub use self::settings::{SettingValue, Settings, Stated};
 use super::cluster::Clusters;
-use super::connections::Connections;
+use super::connections::{Connections, Progress};
 use super::groups::{Change, GroupEvent};
 use super::tally::{Bursts, Peers, Tally};
 use crate::bounded::{SmallTable, Table};
@@ -129,7 +129,7 @@ impl Clients {
         ]
     }
 
-    pub(super) fn message(&mut self, message: &Observation<'_>) {
+    pub(super) fn message(&mut self, message: &Observation<'_>, connections: &Connections) {
         if !message.is_request() && !message.is_replication {
             self.fetched.add(message);
         }
@@ -140,7 +140,7 @@ impl Clients {
         activity.times = Some((activity.times.map_or(message.time, |(first, _)| first), message.time));
         activity.is_selected |= message.is_match;
         activity.count(message);
-        if message.is_request() { activity.request(message) } else { activity.response(message) }
+        if message.is_request() { activity.request(message) } else { activity.response(message, connections) }
     }
 
     pub(super) fn exchange(
@@ -287,12 +287,13 @@ impl Activity {
         }
     }
 
-    fn response(&mut self, response: &Observation<'_>) {
+    fn response(&mut self, response: &Observation<'_>, connections: &Connections) {
         if let Some(throttle) = response.top().get(Field::Throttle) {
             self.throttling.get_or_insert_default().add(response, throttle);
         }
         if let Some(lifetime) = response.top().get(Field::SessionLifetime).filter(|lifetime| lifetime.int() > 0) {
-            self.sessions.get_or_insert_default().add(response, lifetime);
+            let is_in_use = connections.get(response.connection).is_some_and(|it| it.progress > Progress::Greeted);
+            self.sessions.get_or_insert_default().add(response, lifetime, is_in_use);
         }
     }
 }

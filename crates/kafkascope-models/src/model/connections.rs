@@ -51,6 +51,8 @@ pub struct Connection {
     pub user: Option<Symbol>,
     /// The first request for a mechanism.
     pub login: Option<Reference>,
+    /// It sent ApiVersions after the login, as Java does when that has succeeded.
+    pub greets_again: bool,
     /// Its first message, and the time of its last one.
     pub first: Option<Reference>,
     pub last: Time,
@@ -119,6 +121,7 @@ impl Connection {
             mechanism: None,
             user: None,
             login: None,
+            greets_again: false,
             answered: None,
             first: None,
             last: Time::default(),
@@ -474,6 +477,7 @@ impl Connections {
         match (message.side, message.key) {
             (Side::Request, Some(ApiKey::API_VERSIONS | ApiKey::METADATA | ApiKey::SASL_HANDSHAKE)) => {
                 known.greeting.get_or_insert(message.reference());
+                known.greets_again |= known.login.is_some() && message.key == Some(ApiKey::API_VERSIONS);
             }
             (Side::Request, Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::OFFSET_COMMIT | ApiKey::HEARTBEAT)) => {
                 known.first_use.get_or_insert(message.reference());

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
-use kafkascope_models::description::{Profile, Role, percent};
+use kafkascope_models::description::{Account, Profile, Role, percent};
 use kafkascope_models::model::{Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_query::codes;
@@ -18,6 +18,8 @@ use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, nu
 const COMMIT_PERIOD: i64 = 12 * Time::SECOND;
 /// The default of `max.poll.records`.
 const MIN_LAG: u64 = 500;
+/// Of a partition, for each of its clients.
+const MAX_READERS: usize = 256;
 
 pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     let subject = Subject::of(client.instance);
@@ -116,6 +118,8 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
                 .is_some_and(|it| it.readers_of(client.instance).next().is_some())
     };
     read.partitions = consumer.places.iter().filter(is_listed).count() as u64;
+    let accounts = consumer.places.iter().filter(is_listed).filter_map(|place| facts.description.partitions.get(place));
+    read.handed_over = accounts.filter(|account| is_handed_over(client, account)).count() as u64;
     let groups = listed(client.groups.iter().map(|group| facts.names.text(*group)), 3);
     let what = joined([
         Some(places(facts, client, consumer.places.iter().filter(is_listed))),
@@ -139,7 +143,7 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     } else {
         read.lag_text()
     };
-    let parts = [Some(volume), batching(&consumer.pace.data, "fetch"), Some(lag)];
+    let parts = [Some(volume), batching(&consumer.pace.data, "non-empty fetch"), Some(lag)];
     section.add("reads", if is_lagging { Weight::Unusual } else { Weight::Work }, joined(parts));
     let (weight, text) = read.beginning();
     section.add("began", weight, text);
@@ -152,6 +156,12 @@ fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: 
     if client.fetched.is_some() {
         committing(facts, client, consumer, &read, section);
     }
+}
+
+/// Whether another member of one of its groups had the partition last.
+fn is_handed_over(client: &Profile<'_>, account: &Account<'_>) -> bool {
+    let mut groups = account.readers.iter().take(MAX_READERS).filter_map(|reader| reader.holder.and(reader.group));
+    account.held_by(client.instance).next().is_none() && groups.any(|group| client.groups.contains(&group))
 }
 
 fn committing(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, read: &Read, section: &mut Section) {

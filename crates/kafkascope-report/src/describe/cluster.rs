@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
-use kafkascope_models::description::{Follower, Node, followers, nodes, percent, replicated, unreachable};
+use kafkascope_models::description::{Follower, Node, followers, is_outdated, nodes, percent, replicated, unreachable};
 use kafkascope_models::model::{Cluster, Leadership, Models, Subject};
 use kafkascope_models::observation::{NodeState, Place};
 use serde_json::{Value, json};
@@ -84,8 +84,9 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
     }
     for (node, lost) in nodes.iter().take(limit) {
         let label = if node.is_controller && !node.is_broker { "controller" } else { "broker" };
-        let lost =
-            lost.map(|time| format!("last attempts to connect failed, from {} on", events::since(facts.start, time)));
+        let lost = lost.map(|time| {
+            format!("not reached since an attempt to connect failed at {}", events::since(facts.start, time))
+        });
         section.add(
             label,
             Weight::Unusual.only_if(is_missing(facts, cluster, node)),
@@ -137,7 +138,7 @@ fn is_missing(facts: &Facts<'_>, cluster: &Cluster, node: &Node<'_>) -> bool {
 }
 
 /// Clients ask for metadata only every few minutes, so the last known state may be long out of date.
-fn as_of(facts: &Facts<'_>, time: Option<Time>) -> String {
+pub(super) fn as_of(facts: &Facts<'_>, time: Option<Time>) -> String {
     format!(
         "when last seen{}",
         time.map(|time| format!(" at {}", events::since(facts.start, time))).unwrap_or_default()
@@ -226,6 +227,10 @@ fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
         Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("{odd} {}", as_of(facts, last_seen))),
         counted(displaced.count() as u64, &format!("{extent}not on their preferred leader")),
         counted(single, "with one replica"),
+        counted(
+            all().filter(|(_, it)| is_outdated(cluster, it)).count() as u64,
+            "not seen since their leader went away",
+        ),
     ];
     section.add("partitions", weight, joined(parts));
 }

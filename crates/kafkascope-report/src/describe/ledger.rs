@@ -6,6 +6,7 @@ use kafkascope_models::model::{Fate, Fates, Subject};
 use kafkascope_models::observation::{Instance, Place, Symbol};
 use kafkascope_models::survey::Blind;
 
+use super::cluster::as_of;
 use super::{Facts, Ordered, Section, Weight, counted, events, joined, listed, number};
 
 /// Lines of one kind in a section, without and with a scope.
@@ -67,6 +68,7 @@ impl Sent {
 #[derive(Debug, Default)]
 pub(super) struct Read {
     pub fetched: Option<u64>,
+    aborted: u64,
     again: Again,
     skipped: Option<u64>,
     jumped: u64,
@@ -82,6 +84,8 @@ pub(super) struct Read {
     with_fetches: u64,
     with_backlog: u64,
     with_lag: u64,
+    /// Those that another client had last.
+    pub handed_over: u64,
     /// Offsets before those at which it began: committed ones, and those of a reset.
     earlier: [u64; 2],
 }
@@ -90,11 +94,17 @@ fn plus(sum: Option<u64>, more: Option<u64>) -> Option<u64> {
     sum.into_iter().chain(more).reduce(u64::saturating_add)
 }
 
+/// ` in 3 of 10 partitions`, unless a sum covers all.
+fn extent(known: u64, all: u64) -> String {
+    if known < all { format!(" in {} of {} partitions", number(known), number(all)) } else { String::new() }
+}
+
 impl Read {
     /// Adds a reader, or the part of one of its clients.
     pub(super) fn add(&mut self, reader: &Reader<'_>, client: Option<Instance>) {
         let share = client.and_then(|client| reader.shares.get(&client));
         self.fetched = plus(self.fetched, share.map(|share| share.records.len()).or(reader.fetched));
+        self.aborted = self.aborted.saturating_add(share.map_or(reader.aborted, |share| share.aborted.len()));
         for share in share.into_iter().chain(reader.shares.values().take_while(|_| client.is_none())) {
             (self.again, self.jumped) = (self.again.plus(share.again), self.jumped.saturating_add(share.jumped));
         }
@@ -129,15 +139,6 @@ impl Read {
         }
     }
 
-    /// ` in 3 of 10 partitions`, unless a sum covers all.
-    fn extent(&self, known: u64) -> String {
-        if known < self.partitions {
-            format!(" in {} of {} partitions", number(known), number(self.partitions))
-        } else {
-            String::new()
-        }
-    }
-
     pub(super) fn weight(&self) -> Weight {
         Weight::Harm.only_if(self.again.stands_out(self.fetched.unwrap_or(0)) || self.skipped > Some(0))
     }
@@ -152,15 +153,16 @@ impl Read {
         let Again { seek, rebalance, restart, concurrent, .. } = self.again;
         let causes = joined([
             counted(seek, "after going back"),
-            counted(rebalance, "after a rebalance"),
+            counted(rebalance, "after a rebalance or rejoin"),
             counted(restart, "on a new connection"),
             counted(concurrent, "also by another client"),
         ]);
-        let (is_exact, extent) = (self.gap.is_none(), self.extent(self.with_fetches));
+        let (is_exact, extent) = (self.gap.is_none(), extent(self.with_fetches, self.partitions));
         let count = format!("{} fetched{extent}", number(fetched));
         joined([
             Some(if let Some(gap) = self.gap { format!("at least {count} ({})", gap.text()) } else { count }),
             counted(self.again.total(), &format!("again ({causes})")).or(is_exact.then(|| "none twice".to_owned())),
+            counted(self.aborted, "more in aborted transactions"),
             (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
             self.skipped.and_then(|skipped| match skipped {
                 0 => (is_exact && self.jumped == 0).then(|| "none skipped".to_owned()),
@@ -181,11 +183,12 @@ impl Read {
     }
 
     pub(super) fn lag_text(&self) -> String {
+        let kept = self.partitions.saturating_sub(self.handed_over);
         joined([
             (self.backlog > 0).then(|| {
-                format!("{} left at the last fetch{}", amount(self.backlog, "offset"), self.extent(self.with_backlog))
+                format!("{} left at the last fetch{}", amount(self.backlog, "offset"), extent(self.with_backlog, kept))
             }),
-            self.lag.map(|lag| format!("lag {}{}", number(lag), self.extent(self.with_lag))),
+            self.lag.map(|lag| format!("lag {}{}", number(lag), extent(self.with_lag, kept))),
         ])
     }
 
@@ -281,13 +284,17 @@ fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> String {
     let replicas = facts.description.models.cluster.leaders.get(place).and_then(|it| {
         Some(joined([
             Some(format!("leader {}", it.leader()?)),
-            (!it.in_sync.is_empty()).then(|| format!("ISR {:?}", it.in_sync)),
+            (!it.in_sync.is_empty()).then(|| format!("ISR {:?}", it.in_sync)).map(|text| {
+                let seen = it.is_under_replicated().then(|| format!(" {}", as_of(facts, Some(it.in_sync_times.1))));
+                text + &seen.unwrap_or_default()
+            }),
         ]))
     });
     let written = (!account.writers.is_empty()).then(|| Sent::of([account]).text());
     let readers = facts.readers(account).take(MAX_LINES[0]).map(|reader| {
         let parts = [
             reader.fetched.map(|it| format!("fetched {}", number(it))),
+            counted(reader.aborted, "more aborted"),
             reader.committed.map(|it| format!("committed {}", it.offset)),
             reader.lag.map(|it| format!("lag {}", number(it))),
         ];

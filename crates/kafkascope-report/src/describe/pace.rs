@@ -1,7 +1,7 @@
 //! The lines about the time of a producer or consumer.
 
 use kafkascope_base::time::Time;
-use kafkascope_base::units::brief;
+use kafkascope_base::units::{amount, brief};
 use kafkascope_models::description::{Profile, Role};
 use kafkascope_models::model::Timestamp;
 
@@ -30,7 +30,7 @@ pub(super) fn ages(role: &Role<'_>, verb: &str, section: &mut Section) {
         if is_queue {
             format!("queue time of batches {figures}, by their first timestamps")
         } else {
-            format!("{figures} when {verb}, by the records' timestamps")
+            format!("{figures} when {verb}, by the first timestamps of batches")
         }
     });
     // The linger time shows in the batch that is due. Younger ones are sent along with it.
@@ -66,7 +66,14 @@ pub(super) fn commits(client: &Profile<'_>, role: &Role<'_>, noun: &str) -> Opti
     let is_stuck = steps.max == Some(0) && client.advance == 0 && client.retreats == 0;
     Some(joined([
         interval.map(|interval| format!("every {}", brief(interval))),
-        Some(role.counted_commits(noun)),
+        Some(match role.pace.aborts {
+            0 => role.counted_commits(noun),
+            aborts => format!(
+                "{} committed and {} aborted",
+                amount(role.pace.commits.requests.count.saturating_sub(aborts), noun),
+                number(aborts)
+            ),
+        }),
         Some(format!("median response {}", brief(latency))),
         is_stuck.then(|| "always of the same offsets".to_owned()),
     ]))

@@ -8,9 +8,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let case =
                 cases.add(Subject::of(*instance), &logins.responses).filter("api=SaslAuthenticate type=response");
             case.with("lifetime", Duration(logins.longest))
-                .with("renewals", Some(logins.renewals).filter(|it| *it > 0));
+                .with("renewals", Some(logins.renewals()).filter(|it| *it > 0));
             // One login may have used the rest of a token, and each new connection needs one.
-            case.severity_if(logins.renewals == 0, Severity::Note);
+            case.severity_if(logins.renewals() == 0, Severity::Note);
         }
     }
 }
@@ -27,6 +27,23 @@ mod tests {
                         after at most 3 s";
         assert_eq!(summaries(&findings, "short-sasl-session"), [expected]);
         assert_eq!(findings[0].evidence[0].field.as_ref().unwrap().path, "sessionLifetimeMs");
+    }
+
+    #[test]
+    fn doesnt_count_new_connections_of_a_client_that_logs_in_again_in_place() {
+        let mut scenario = Scenario::new();
+        for (port, pause) in [(1, 4200), (2, 100), (1, 4200), (3, 0)] {
+            scenario.exchange(
+                Link("shop", port, 1),
+                ApiKey::SASL_AUTHENTICATE,
+                1,
+                &[],
+                &[("sessionLifetimeMs", int(5000))],
+            );
+            scenario.wait(pause);
+        }
+        let summary = summaries(&scenario.findings(), "short-sasl-session").concat();
+        assert!(summary.contains("4 times") && summary.contains(", 1 of them around the end"), "{summary}");
     }
 
     #[test]

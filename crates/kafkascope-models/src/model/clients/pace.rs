@@ -25,6 +25,8 @@ pub struct Pace {
     pub data: Lane,
     /// Commits of offsets or transactions that have succeeded.
     pub commits: Lane,
+    /// Those of them that aborted their transaction instead.
+    pub aborts: u64,
     pub ages: Ages,
     /// Fetches that left records at the broker, and those of them that a limit has cut: that of a partition, and that
     /// of the response.
@@ -152,6 +154,7 @@ impl Pace {
             && matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::END_TXN | ApiKey::SHARE_ACKNOWLEDGE))
         {
             self.commits.add(request, request, request.time..response.time, 0);
+            self.aborts += u64::from(request.top().int(Field::Committed) == Some(0));
             self.step(request);
         }
     }

@@ -15,6 +15,8 @@ pub struct Reading {
     /// The offsets of the records for the application: without markers, and with `read_committed` without aborted
     /// records. The records of a compacted batch stand at its end.
     pub records: Ranges,
+    /// The records that it got but had to drop, because their transactions were aborted.
+    pub aborted: Ranges,
     /// All offsets that it has got past.
     pub covered: Ranges,
     /// The first offset that it asked for, and the request.
@@ -200,6 +202,9 @@ impl Reading {
             let aborted = producer.and_then(|producer| delivery.aborted.get_mut(&(row.place()?, producer)));
             match aborted.filter(|offsets| offsets.last().is_some_and(|first| *first <= batch.offset)) {
                 Some(offsets) if batch.control == Some(0) => drop(offsets.pop()),
+                Some(_) if batch.control.is_none() => {
+                    self.aborted.insert(batch.end().saturating_sub(row.records_from(batch, from).into())..batch.end());
+                }
                 None if batch.control.is_none() && batch.records > 0 && batch.end() > from => {
                     let records @ 1.. = row.records_from(batch, from) else { continue };
                     let known = self.records.insert(batch.end().saturating_sub(records.into())..batch.end());
