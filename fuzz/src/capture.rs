@@ -30,7 +30,7 @@ pub fn run(data: &[u8]) {
     };
     let mut session = MessageReader::new(catalog, Options::default(), sink);
     session.watch();
-    // Without any secret, connections that lack their handshake would be refused at once.
+    // Without any secret, connections whose handshake wasn't captured would be rejected immediately.
     session.learn(format!("CLIENT_TRAFFIC_SECRET_0 {} {}", "00".repeat(32), "5a".repeat(48)).as_bytes());
     let (mut packets, mut errors) = (0, 0);
     loop {

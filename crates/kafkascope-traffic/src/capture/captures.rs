@@ -424,7 +424,7 @@ impl Captures {
         self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live))
     }
 
-    /// Asks whoever reads the captures to keep the hellos of open TLS 1.2 connections there.
+    /// Sets where the reader stores the hello messages of open TLS 1.2 connections.
     pub fn keep_hellos(&mut self, hellos: OpenHellos) {
         self.open_hellos = Some(hellos);
     }

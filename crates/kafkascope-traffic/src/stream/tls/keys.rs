@@ -24,9 +24,11 @@ const KEY_STREAM_COST: u64 = 32;
 const KEY_COST: u64 = 4096;
 /// Key updates that may be missing from the capture. Java makes one after 128 GiB.
 pub(super) const MAX_UPDATES: usize = 1024;
-/// Where numbers have to be tried: the first ones for so many later keys, and at most so many for two keys.
-const FIRST_NUMBERS: u64 = 256;
-const TRIED_UPDATES: usize = 8;
+/// Sequence numbers to try after each key update, for ciphers whose tag doesn't reveal the number.
+pub(super) const FIRST_NUMBERS: u64 = 256;
+/// Key updates to try for these ciphers. They are rare, because ChaCha20 needs none (RFC 8446, section 5.5).
+pub(super) const TRIED_UPDATES: usize = 8;
+/// Maximum number of attempts in the deeper search, which covers two keys.
 const MAX_NUMBERS: u64 = 1 << 22;
 
 impl Budget {

@@ -9,7 +9,7 @@ use crate::stream::Direction;
 
 /// The start of each record with data, in TLS 1.2 and 1.3.
 const DATA: [u8; 3] = [APPLICATION_DATA, 3, 3];
-/// So many bytes of TLS have a whole record and the header of the next one.
+/// Enough bytes to contain a complete TLS record and the next record's header.
 const ENOUGH: usize = 2 * (HEADER + MAX_BODY) + HEADER;
 const MAX_EVENTS: usize = 256;
 /// Of a side's first encrypted records, this many may belong to the handshake, which has other keys.

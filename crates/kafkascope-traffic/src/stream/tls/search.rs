@@ -53,7 +53,7 @@ struct Chain {
     number: u64,
     random: Random,
     label: Label,
-    /// The key log lacks the secret of the other side.
+    /// The key log has no secret for the opposite direction.
     is_alone: bool,
     first: Secret,
     /// The secret of the next key.
