@@ -11,7 +11,7 @@ use std::thread;
 
 use super::cipher::{HEADER, Header, RecordCipher};
 use super::keylog::{KeyLog, Label, MAX_TRAFFIC_SECRETS, Random, Secret};
-use super::keys::{MAX_UPDATES, cipher_1_3, key_1_3, updated};
+use super::keys::{FIRST_NUMBERS, MAX_UPDATES, TRIED_UPDATES, cipher_1_3, key_1_3, updated};
 use super::numbers::{Gcm, KeyStream, Sealed};
 use super::searches::Searches;
 use super::suite::{Protection, Suite};
@@ -26,9 +26,6 @@ const KEY_STREAM: u64 = 250;
 /// Threads take this many secrets at a time.
 const PORTION: usize = 2048;
 const MAX_THREADS: usize = 8;
-/// Later keys of ChaCha20 are rare, because it needs no updates (RFC 8446, section 5.5).
-const CHACHA_UPDATES: usize = 8;
-const FIRST_NUMBERS: u64 = 256;
 
 /// The records by which the secret of a connection is looked for, the shortest first. Each has its header.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -126,7 +123,7 @@ impl Searcher {
             for update in updates.clone() {
                 try_aes(self.chains.make_contiguous(), update, &mut open, |_, _| true, &mut for_aes, &self.progress);
             }
-            for update in 0..=if numbers.start == 0 { CHACHA_UPDATES } else { 0 } {
+            for update in 0..=if numbers.start == 0 { TRIED_UPDATES } else { 0 } {
                 // Later keys mustn't take the effort from the first ones.
                 let mut effort = if update == 0 { for_chacha } else { self.effort / 64 };
                 self.try_chacha(update, &numbers, &mut open, &mut effort);
