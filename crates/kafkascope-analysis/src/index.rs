@@ -21,6 +21,7 @@ mod indexer;
 pub mod matching;
 mod message_index;
 mod notifier;
+pub mod packets;
 mod page;
 mod read;
 pub mod records;

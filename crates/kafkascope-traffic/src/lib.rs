@@ -8,6 +8,7 @@ pub mod capture;
 pub mod conversation;
 pub mod dumps;
 mod holds;
+pub mod packet_tree;
 pub mod pcapng;
 pub mod reading;
 pub mod stream;
