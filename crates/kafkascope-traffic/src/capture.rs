@@ -34,6 +34,7 @@ mod segments;
 mod signals;
 mod source;
 mod stream_numbers;
+mod trace;
 mod window;
 
 #[cfg(target_os = "linux")]
@@ -54,6 +55,7 @@ pub use segments::{Segments, segment};
 pub(crate) use signals::Signals;
 pub use source::{Source, Spool};
 pub use stream_numbers::StreamNumbers;
+pub(crate) use trace::{Header, Step, trace};
 
 #[cfg(test)]
 mod tests;

@@ -1,9 +1,36 @@
 //! A packet as a tree of fields with byte ranges.
+//!
+//! The capture reader says where each header starts, so that both agree. Tables in the modules below name the fields.
+
+mod builder;
+mod context;
+mod dns;
+mod headers;
+mod icmp;
+mod ip;
+mod links;
+mod options;
+mod spec;
+mod tls;
+mod transport;
+mod tunnels;
+
+#[cfg(test)]
+mod tests;
 
 use std::borrow::Cow;
 use std::ops::Range;
 
+use kafkascope_base::units::byte_count;
+
+use self::builder::Builder;
+pub use self::context::Part;
 use crate::capture::LinkType;
+
+/// The field of the node with the payload of the innermost TCP segment.
+const TCP_PAYLOAD: &str = "tcp.payload";
+/// The name of the group with the packet that an ICMP error is about.
+const QUOTED: &str = "Quoted packet";
 
 /// The fields of a packet. Its leaves cover the captured bytes without gaps or overlaps, however damaged they are.
 /// Only [`Kind::Bits`] and [`Kind::Derived`] share the bytes of their parent.
@@ -24,7 +51,7 @@ pub struct Node {
     pub name: Cow<'static, str>,
     /// Wireshark's name, such as `tcp.seq`; empty if there is none.
     pub field: &'static str,
-    /// The value or, of a header, a summary. Text from the wire is escaped.
+    /// The value, such as `6 (TCP)`, or of a group a summary. Text from the wire is escaped.
     pub value: String,
     /// Its bytes in the packet.
     pub bytes: Range<u32>,
@@ -50,7 +77,7 @@ pub enum Kind {
     },
     /// A value that is computed from others, such as a relative sequence number.
     Derived,
-    /// What is wrong at this byte.
+    /// What is wrong at this byte. It has the bytes of the field that is wrong or cut, or none.
     Fault,
     /// Bytes that aren't decoded. They may be secret.
     Payload,
@@ -77,8 +104,71 @@ pub enum Layer {
 }
 
 impl PacketTree {
-    /// Dissects the captured bytes of a packet that was `original_length` bytes long.
-    pub fn new(_link: LinkType, _data: &[u8], _original_length: u32) -> Self {
-        Self::default()
+    /// Dissects the captured bytes of a packet that was `original_length` bytes long. The payload of TCP stays one node,
+    /// and IP fragments aren't reassembled.
+    pub fn new(link: LinkType, data: &[u8], original_length: u32) -> Self {
+        let mut builder = Builder::new(data, 0..data.len(), data.len().max(original_length as usize));
+        builder.group("Packet", "frame", |builder| {
+            headers::read(builder, link);
+            Some(())
+        });
+        let mut tree = Self { nodes: builder.nodes };
+        if let Some(root) = tree.nodes.first_mut() {
+            root.value = match root.bytes.end {
+                captured if captured < original_length => {
+                    format!("{}, {captured} captured", byte_count(original_length))
+                }
+                captured => byte_count(captured),
+            };
+        }
+        tree.link_nodes();
+        tree
+    }
+
+    /// The last node with a name of Wireshark: in a tunnel, the innermost. What an ICMP error quotes doesn't count.
+    pub fn find(&self, field: &str) -> Option<&Node> {
+        self.nodes.get(self.position(field)?)
+    }
+
+    /// The captured payload of the innermost TCP segment, unless it has none.
+    pub fn tcp_payload(&self) -> Option<Range<u32>> {
+        self.find(TCP_PAYLOAD).map(|node| node.bytes.clone())
+    }
+
+    /// The innermost protocol that was dissected, such as `DNS`, `ICMP` or `TLS`, and what it says in one line.
+    pub fn summary(&self) -> Option<(&'static str, &str)> {
+        self.nodes.iter().rev().find_map(|node| match node.name {
+            Cow::Borrowed(name) if node.depth == 1 && node.kind == Kind::Group && name != transport::PAYLOAD => {
+                Some((name, node.value.as_str()))
+            }
+            _ => None,
+        })
+    }
+
+    /// The nodes that share no bytes and together have all.
+    pub fn leaves(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| !matches!(node.kind, Kind::Group | Kind::Bits { .. } | Kind::Derived))
+    }
+
+    fn position(&self, field: &str) -> Option<usize> {
+        let own = self.nodes.iter().take_while(|node| node.name != QUOTED).enumerate();
+        own.filter(|(_, node)| node.field == field).last().map(|(index, _)| index)
+    }
+
+    /// Sets the parents and descendants from the depths.
+    fn link_nodes(&mut self) {
+        let mut ancestors: Vec<usize> = Vec::new();
+        for index in 0..self.nodes.len() {
+            if let Some(node) = self.nodes.get_mut(index) {
+                ancestors.truncate(node.depth.into());
+                (node.parent, node.descendants) = (ancestors.last().map_or(0, |parent| *parent as u32), 0);
+            }
+            for &ancestor in &ancestors {
+                if let Some(node) = self.nodes.get_mut(ancestor) {
+                    node.descendants += 1;
+                }
+            }
+            ancestors.push(index);
+        }
     }
 }

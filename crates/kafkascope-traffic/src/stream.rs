@@ -52,6 +52,7 @@ pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
     TlsDecryptor, TlsVersion,
 };
+pub(crate) use tls::{body_length, starts_record};
 pub use transport::{Obstacle, ObstacleKind, Peer, Sent, Stall, Start, Transport, Unheard, Usage, Waits};
 
 #[cfg(test)]

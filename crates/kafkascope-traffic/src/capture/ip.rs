@@ -11,6 +11,7 @@ use etherparse::{
 };
 
 use super::SkipReason;
+use super::trace::{Header, Tracer};
 
 /// Maximum length of a packet without a length in its header. Segmentation offload makes packets of some hundred
 /// kilobytes.
@@ -45,13 +46,19 @@ pub(super) struct Fragment {
 impl<'a> Ip<'a> {
     /// Parses the headers. `truncated` is the number of bytes missing after `bytes`, which matters only if the
     /// header has no length.
-    pub(super) fn parse(bytes: &'a [u8], truncated: u32, verify_checksum: bool) -> Result<Self, SkipReason> {
+    pub(super) fn parse(
+        bytes: &'a [u8],
+        truncated: u32,
+        verify_checksum: bool,
+        tracer: impl Tracer,
+    ) -> Result<Self, SkipReason> {
+        tracer.enter(Header::Ip, bytes);
         let mut ip = match bytes.first().map(|byte| byte >> 4) {
             Some(4) => Self::version_4(bytes, truncated, verify_checksum),
             Some(6) => Self::version_6(bytes, truncated),
             _ => Err(SkipReason::InvalidHeaders),
         }?;
-        ip.skip_extensions()?;
+        ip.skip_extensions(tracer)?;
         Ok(ip)
     }
 
@@ -106,7 +113,7 @@ impl<'a> Ip<'a> {
     }
 
     /// Skips extension headers, up to a fragment header.
-    pub(super) fn skip_extensions(&mut self) -> Result<(), SkipReason> {
+    pub(super) fn skip_extensions(&mut self, tracer: impl Tracer) -> Result<(), SkipReason> {
         while self.fragment.is_none() {
             let (next, length) = match (self.protocol, self.source) {
                 (
@@ -115,11 +122,13 @@ impl<'a> Ip<'a> {
                     | ip_number::IPV6_DESTINATION_OPTIONS,
                     IpAddr::V6(_),
                 ) => {
+                    tracer.enter(Header::Extension(self.protocol), self.payload);
                     let header =
                         Ipv6RawExtHeaderSlice::from_slice(self.payload).map_err(|_| SkipReason::InvalidHeaders)?;
                     (header.next_header(), header.slice().len())
                 }
                 (ip_number::IPV6_FRAGMENTATION_HEADER, IpAddr::V6(_)) => {
+                    tracer.enter(Header::Extension(self.protocol), self.payload);
                     let header =
                         Ipv6FragmentHeaderSlice::from_slice(self.payload).map_err(|_| SkipReason::InvalidHeaders)?;
                     // A datagram may consist of a single fragment (RFC 6946).
@@ -131,6 +140,7 @@ impl<'a> Ip<'a> {
                     (header.next_header(), header.slice().len())
                 }
                 (ip_number::AUTHENTICATION_HEADER, _) => {
+                    tracer.enter(Header::Extension(self.protocol), self.payload);
                     let header = IpAuthHeaderSlice::from_slice(self.payload).map_err(|_| SkipReason::InvalidHeaders)?;
                     (header.next_header(), header.slice().len())
                 }

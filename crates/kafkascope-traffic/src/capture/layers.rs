@@ -11,6 +11,7 @@ use etherparse::{TcpSlice, ip_number};
 use kafkascope_base::time::Time;
 
 use super::ip::{Fragment, Ip};
+use super::trace::{Header, Tracer};
 use super::{LinkType, Location, Packet, Segment, SkipReason, links};
 
 const ETHER_IPV4: u16 = 0x0800;
@@ -35,19 +36,19 @@ const MAX_DEPTH: u8 = 8;
 
 /// What a packet contains.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Content<'a> {
+pub(super) enum Content<'a, T = ()> {
     Segment(Segment<'a>, Ip<'a>),
     /// DNS or ICMP.
     Notice(Ip<'a>),
     /// A fragment of an IP datagram, and the parser to continue with once the datagram is complete.
-    Fragment(LayerParser<'a>, Ip<'a>, Fragment),
+    Fragment(LayerParser<'a, T>, Ip<'a>, Fragment),
 }
 
-type Parsed<'a> = Result<Content<'a>, SkipReason>;
+type Parsed<'a, T = ()> = Result<Content<'a, T>, SkipReason>;
 
 /// Strips the layers of a packet or reassembled datagram.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct LayerParser<'a> {
+pub(super) struct LayerParser<'a, T = ()> {
     packet: u64,
     time: Time,
     /// All bytes of the packet or datagram.
@@ -59,6 +60,7 @@ pub(super) struct LayerParser<'a> {
     verify_checksums: bool,
     /// Number of tunnels around the current layer.
     depth: u8,
+    tracer: T,
 }
 
 impl<'a> LayerParser<'a> {
@@ -101,6 +103,7 @@ impl<'a> LayerParser<'a> {
             truncated: packet.original_length.saturating_sub(packet.data.len() as u32),
             verify_checksums,
             depth: 0,
+            tracer: (),
         }
     }
 
@@ -108,7 +111,7 @@ impl<'a> LayerParser<'a> {
     pub(super) fn parse_datagram<'b>(self, ip: Ip<'b>, datagram: &'b [u8], place: Location) -> Parsed<'b> {
         let mut ip = Ip { payload: datagram, ..ip };
         let parser = LayerParser { data: datagram, place, ..self.without_data().enter_tunnel()? };
-        ip.skip_extensions()?;
+        ip.skip_extensions(())?;
         parser.ip_payload(ip)
     }
 
@@ -116,18 +119,27 @@ impl<'a> LayerParser<'a> {
     pub(super) fn without_data<'b>(self) -> LayerParser<'b> {
         LayerParser { data: &[], truncated: 0, ..self }
     }
+}
+
+impl<'a, T: Tracer> LayerParser<'a, T> {
+    /// Parses the bytes of a packet, and tells `tracer` of each header.
+    pub(super) fn traced(link: LinkType, data: &'a [u8], truncated: u32, tracer: T) -> Parsed<'a, T> {
+        let (time, place) = (Time::from_nanoseconds(0), Location::UNKNOWN);
+        Self { packet: 0, time, data, place, truncated, verify_checksums: false, depth: 0, tracer }.link(link, data)
+    }
 
     fn enter_tunnel(self) -> Result<Self, SkipReason> {
         if self.depth >= MAX_DEPTH { Err(SkipReason::Tunnel) } else { Ok(Self { depth: self.depth + 1, ..self }) }
     }
 
-    fn link(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a> {
+    fn link(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a, T> {
         match link {
             LinkType::ETHERNET => self.ethernet(frame).map_err(|reason| {
                 if links::is_wifi(frame) { SkipReason::LinkType(LinkType::IEEE802_11.0) } else { reason }
             }),
             LinkType::LINUX_SLL | LinkType::LINUX_SLL2 => self.ether_frame(link, frame),
             LinkType::NULL | LinkType::LOOP => {
+                self.tracer.enter(Header::Loopback, frame);
                 let (&family, payload) = frame.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
                 // In the byte order of the capturing host, which isn't known.
                 let known = [u32::from_be_bytes(family), u32::from_le_bytes(family)]
@@ -136,29 +148,37 @@ impl<'a> LayerParser<'a> {
                 if known { self.ip(payload) } else { Err(SkipReason::NotTcp) }
             }
             LinkType::RAW | LinkType::RAW_12 | LinkType::RAW_14 | LinkType::IPV4 | LinkType::IPV6 => self.ip(frame),
-            LinkType::NFLOG => self.ip(links::nflog(frame)?),
-            LinkType::PKTAP | LinkType::USER2 => match links::pktap(frame) {
-                Ok((link, frame)) => self.enter_tunnel()?.link(link, frame),
-                Err(_) if link == LinkType::USER2 => Err(SkipReason::LinkType(link.0)),
-                Err(reason) => Err(reason),
-            },
+            LinkType::NFLOG => {
+                self.tracer.enter(Header::Nflog, frame);
+                self.ip(links::nflog(frame)?)
+            }
+            LinkType::PKTAP | LinkType::USER2 => {
+                self.tracer.enter(Header::Pktap, frame);
+                match links::pktap(frame) {
+                    Ok((link, frame)) => self.enter_tunnel()?.link(link, frame),
+                    Err(_) if link == LinkType::USER2 => Err(SkipReason::LinkType(link.0)),
+                    Err(reason) => Err(reason),
+                }
+            }
             LinkType(number) => Err(SkipReason::LinkType(number)),
         }
     }
 
-    fn ethernet(&self, frame: &'a [u8]) -> Parsed<'a> {
+    fn ethernet(&self, frame: &'a [u8]) -> Parsed<'a, T> {
         self.ether_frame(LinkType::ETHERNET, frame)
     }
 
-    fn ether_frame(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a> {
+    fn ether_frame(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a, T> {
+        self.tracer.enter(Header::Link(link), frame);
         let (ether_type, payload) = ether_header(link, frame).ok_or(SkipReason::InvalidHeaders)?;
         self.ether_payload(ether_type, payload)
     }
 
     /// Skips VLAN tags (two bytes, then another `EtherType`) and continues with the payload.
-    fn ether_payload(&self, ether_type: u16, payload: &'a [u8]) -> Parsed<'a> {
+    fn ether_payload(&self, ether_type: u16, payload: &'a [u8]) -> Parsed<'a, T> {
         let (mut ether_type, mut payload) = (ether_type, payload);
         while ETHER_VLAN.contains(&ether_type) {
+            self.tracer.enter(Header::Vlan, payload);
             let (&[_, _, next_0, next_1], rest) = payload.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
             ether_type = u16::from_be_bytes([next_0, next_1]);
             payload = rest;
@@ -172,18 +192,23 @@ impl<'a> LayerParser<'a> {
     }
 
     /// Parses an IP packet, which may be followed by padding.
-    fn ip(&self, bytes: &'a [u8]) -> Parsed<'a> {
-        self.ip_payload(Ip::parse(bytes, self.truncated, self.verify_checksums)?)
+    fn ip(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
+        self.ip_payload(Ip::parse(bytes, self.truncated, self.verify_checksums, self.tracer)?)
     }
 
-    fn ip_payload(&self, ip: Ip<'a>) -> Parsed<'a> {
+    fn ip_payload(&self, ip: Ip<'a>) -> Parsed<'a, T> {
         if let Some(fragment) = ip.fragment {
+            self.tracer.enter(Header::Fragment, ip.payload);
             return Ok(Content::Fragment(*self, ip, fragment));
         }
+        self.tracer.enter(Header::Protocol(ip.protocol), ip.payload);
         match ip.protocol {
             ip_number::TCP => self.tcp(&ip).map(|segment| Content::Segment(segment, ip)),
             ip_number::ICMP | ip_number::IPV6_ICMP => Ok(Content::Notice(ip)),
             ip_number::UDP if matches!(ip.payload, [0, PORT_DNS, ..] | [_, _, 0, PORT_DNS, ..]) => {
+                if let Some(message) = ip.payload.get(8..) {
+                    self.tracer.enter(Header::Dns, message);
+                }
                 Ok(Content::Notice(ip))
             }
             ip_number::UDP => self.udp(ip.payload),
@@ -200,7 +225,7 @@ impl<'a> LayerParser<'a> {
 
     /// Detects tunnels by port and a valid header. The length in the UDP header is ignored: it may not be set before
     /// segmentation offload.
-    fn udp(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn udp(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         let Some((&[_, _, port_0, port_1, ..], payload)) = bytes.split_first_chunk::<8>() else {
             return Err(SkipReason::NotTcp);
         };
@@ -212,15 +237,18 @@ impl<'a> LayerParser<'a> {
     }
 
     /// Flags, one of which must be set, then the network identifier between reserved bytes.
-    fn vxlan(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn vxlan(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         match bytes.split_first_chunk::<8>() {
-            Some((&[flags, _, _, _, _, _, _, 0], frame)) if flags & 0x08 != 0 => self.ethernet(frame),
+            Some((&[flags, _, _, _, _, _, _, 0], frame)) if flags & 0x08 != 0 => {
+                self.tracer.enter(Header::Vxlan, bytes);
+                self.ethernet(frame)
+            }
             _ => Err(SkipReason::NotTcp),
         }
     }
 
     /// Version 0 and length of the options in words, flags, `EtherType`, network identifier, a reserved byte.
-    fn geneve(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn geneve(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         const CONTROL: u8 = 0x80;
         const RESERVED: u8 = 0x3f;
         let Some((&[words @ 0..=0x3f, flags, type_0, type_1, _, _, _, 0], rest)) = bytes.split_first_chunk::<8>()
@@ -230,6 +258,7 @@ impl<'a> LayerParser<'a> {
         if flags & (CONTROL | RESERVED) != 0 {
             return Err(SkipReason::NotTcp);
         }
+        self.tracer.enter(Header::Geneve, bytes);
         let payload = rest.get(usize::from(words) * 4..).ok_or(SkipReason::InvalidHeaders)?;
         match u16::from_be_bytes([type_0, type_1]) {
             ETHER_BRIDGED => self.ethernet(payload),
@@ -237,7 +266,7 @@ impl<'a> LayerParser<'a> {
         }
     }
 
-    fn gre(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn gre(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         const CHECKSUM: u8 = 0x80;
         const ROUTING: u8 = 0x40;
         const KEY: u8 = 0x20;
@@ -267,7 +296,8 @@ impl<'a> LayerParser<'a> {
         }
     }
 
-    fn erspan_2(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn erspan_2(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
+        self.tracer.enter(Header::Erspan2, bytes);
         match bytes.split_first_chunk::<8>() {
             Some((&[0x10..=0x1f, ..], frame)) => self.ethernet(frame),
             Some(_) => Err(SkipReason::Tunnel),
@@ -275,7 +305,8 @@ impl<'a> LayerParser<'a> {
         }
     }
 
-    fn erspan_3(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn erspan_3(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
+        self.tracer.enter(Header::Erspan3, bytes);
         let (header, rest) = bytes.split_first_chunk::<12>().ok_or(SkipReason::InvalidHeaders)?;
         let &[0x20..=0x2f, _, _, _, _, _, _, _, _, _, frame_type, last] = header else {
             return Err(SkipReason::Tunnel);
@@ -291,10 +322,11 @@ impl<'a> LayerParser<'a> {
 
     /// Labels of four bytes, up to the one with the bottom-of-stack bit. The payload type isn't specified, so only
     /// IP is recognized.
-    fn mpls(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn mpls(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         const BOTTOM: u8 = 0x01;
         let mut rest = bytes;
         loop {
+            self.tracer.enter(Header::Mpls, rest);
             let (&[_, _, bits, _], after) = rest.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?;
             rest = after;
             if bits & BOTTOM != 0 {
@@ -309,15 +341,18 @@ impl<'a> LayerParser<'a> {
     }
 
     /// Version and type, code (0 for data), session, length, then PPP without framing.
-    fn pppoe(&self, bytes: &'a [u8]) -> Parsed<'a> {
+    fn pppoe(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         const DATA: u8 = 0;
+        self.tracer.enter(Header::Pppoe, bytes);
         let (&[0x11, DATA, _, _, length_0, length_1], rest) =
             bytes.split_first_chunk().ok_or(SkipReason::InvalidHeaders)?
         else {
             return Err(SkipReason::NotTcp);
         };
         let length = usize::from(u16::from_be_bytes([length_0, length_1]));
-        match rest.get(..length).unwrap_or(rest) {
+        let ppp = rest.get(..length).unwrap_or(rest);
+        self.tracer.enter(Header::Ppp, ppp);
+        match ppp {
             // Protocol numbers may be compressed to one byte (RFC 1661).
             [0x00, 0x21 | 0x57, ip @ ..] | [0x21 | 0x57, ip @ ..] => self.ip(ip),
             [0x02, 0x81 | 0x83, labels @ ..] => self.mpls(labels),

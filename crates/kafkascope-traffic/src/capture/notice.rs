@@ -118,7 +118,7 @@ fn undeliverable(ip: &Ip<'_>, (kind, code): (u8, u8), quoted: &[u8]) -> Option<N
         _ => return None,
     };
     let is_tcp = |it: &Ip<'_>| it.protocol == ip_number::TCP && it.fragment.is_none_or(|fragment| fragment.offset == 0);
-    let original = Ip::parse(quoted, 0, false).ok().filter(is_tcp)?;
+    let original = Ip::parse(quoted, 0, false, ()).ok().filter(is_tcp)?;
     let &[a, b, c, d] = original.payload.first_chunk()?;
     let ends = [(original.source, [a, b]), (original.destination, [c, d])]
         .map(|(host, port)| (host, u16::from_be_bytes(port)).into());

@@ -41,6 +41,7 @@ pub(super) use outline::HandshakeReader;
 pub use outline::{Alert, Handshake, Stage};
 pub use searches::Searches;
 pub use suite::{Suite, Tls, TlsVersion};
+pub(crate) use {handshake::body_length, recognition::starts_record};
 
 #[cfg(test)]
 mod tests;

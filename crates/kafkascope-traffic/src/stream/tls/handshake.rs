@@ -25,7 +25,7 @@ const RETRY: Random = [
 pub(super) const MAX_BODY: usize = (1 << 14) + 2048;
 
 /// Returns the length of a record's body, or None if the header is invalid.
-pub(super) fn body_length([content, major, minor, high, low]: Header) -> Option<usize> {
+pub(crate) fn body_length([content, major, minor, high, low]: Header) -> Option<usize> {
     let length = usize::from(u16::from_be_bytes([high, low]));
     ((20..=24).contains(&content) && major == 3 && minor <= 4 && length <= MAX_BODY).then_some(length)
 }

@@ -95,8 +95,12 @@ pub struct Alert {
 impl Alert {
     /// The name of its description (RFC 8446, section 6).
     pub fn name(&self) -> &'static str {
-        let Some(description) = self.description else { return "encrypted" };
-        match description {
+        self.description.map_or("encrypted", |description| Self::name_of(description).unwrap_or("unknown"))
+    }
+
+    pub(crate) fn name_of(description: u8) -> Option<&'static str> {
+        Some(match description {
+            0 => "close_notify",
             10 => "unexpected_message",
             20 => "bad_record_mac",
             22 => "record_overflow",
@@ -114,12 +118,13 @@ impl Alert {
             70 => "protocol_version",
             71 => "insufficient_security",
             80 => "internal_error",
+            90 => "user_canceled",
             109 => "missing_extension",
             112 => "unrecognized_name",
             116 => "certificate_required",
             120 => "no_application_protocol",
-            _ => "unknown",
-        }
+            _ => return None,
+        })
     }
 
     /// The description in the body of an alert, unless it only closes the connection or warns.

@@ -21,7 +21,7 @@ pub(super) fn starts_connection(bytes: &[u8]) -> bool {
 }
 
 /// Whether a segment starts with the header of a record.
-pub(super) fn starts_record(bytes: &[u8]) -> bool {
+pub(crate) fn starts_record(bytes: &[u8]) -> bool {
     let header = bytes.first_chunk::<HEADER>().filter(|header| matches!(header, [20..=23, 3, 1..=3, ..]));
     header.and_then(|header| body_length(*header)).is_some_and(|length| length > 0)
 }

@@ -39,8 +39,8 @@ pub struct Suite(pub u16);
 impl fmt::Display for Suite {
     /// Writes the IANA name, or the number in hexadecimal if it's unknown.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.row() {
-            Some((_, name, _)) => f.write_str(name),
+        match self.name() {
+            Some(name) => f.write_str(name),
             None => write!(f, "0x{:04x}", self.0),
         }
     }
@@ -51,6 +51,10 @@ impl Suite {
     pub(super) const AES_128_GCM: Self = Self(0x1301);
     pub(super) const AES_256_GCM: Self = Self(0x1302);
     pub(super) const CHACHA20: Self = Self(0x1303);
+
+    pub(crate) fn name(self) -> Option<&'static str> {
+        self.row().map(|(_, name, _)| *name)
+    }
 
     /// Returns None if the suite isn't supported.
     pub(super) fn protection(self) -> Option<Protection> {

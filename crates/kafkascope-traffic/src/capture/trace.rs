@@ -1,0 +1,71 @@
+//! Where the headers of a packet are, as the parser of its layers finds them.
+
+use std::cell::RefCell;
+use std::ops::Range;
+
+use etherparse::IpNumber;
+
+use super::layers::LayerParser;
+use super::{LinkType, SkipReason};
+
+/// What the parser expects at a place in a packet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Header {
+    /// Ethernet or a Linux cooked header.
+    Link(LinkType),
+    Loopback,
+    Nflog,
+    Pktap,
+    Vlan,
+    Mpls,
+    Pppoe,
+    Ppp,
+    Ip,
+    Extension(IpNumber),
+    /// The payload of a fragment.
+    Fragment,
+    /// The payload of a whole datagram.
+    Protocol(IpNumber),
+    Vxlan,
+    Geneve,
+    Erspan2,
+    Erspan3,
+    Dns,
+}
+
+/// A header, and its bytes together with those of its payload.
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) header: Header,
+    pub(crate) bytes: Range<usize>,
+}
+
+/// Returns the headers from the outermost to the one at which the parser has stopped, and why, if it found no use for
+/// the packet. Each lies within the one before. `truncated` is the number of bytes that weren't captured.
+pub(crate) fn trace(link: LinkType, data: &[u8], truncated: u32) -> (Vec<Step>, Option<SkipReason>) {
+    let recorder = Recorder { start: data.as_ptr().addr(), steps: RefCell::default() };
+    let reason = LayerParser::traced(link, data, truncated, &recorder).err();
+    (recorder.steps.into_inner(), reason)
+}
+
+/// Is told of each header before it is checked. With `()`, that costs nothing.
+pub(super) trait Tracer: Copy {
+    fn enter(self, header: Header, bytes: &[u8]);
+}
+
+impl Tracer for () {
+    fn enter(self, _: Header, _: &[u8]) {}
+}
+
+struct Recorder {
+    /// The address of the packet's first byte.
+    start: usize,
+    steps: RefCell<Vec<Step>>,
+}
+
+impl Tracer for &Recorder {
+    fn enter(self, header: Header, bytes: &[u8]) {
+        let start = bytes.as_ptr().addr().saturating_sub(self.start);
+        self.steps.borrow_mut().push(Step { header, bytes: start..start + bytes.len() });
+    }
+}

@@ -1,0 +1,112 @@
+//! Adds to a tree what only the packet's connection shows.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use super::builder::Builder;
+use super::{Kind, Layer, Node, PacketTree, TCP_PAYLOAD, tls};
+use crate::stream::starts_record;
+
+/// Some bytes of the payload of TCP.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Part {
+    /// [`Kind::Message`] or [`Kind::Payload`].
+    pub kind: Kind,
+    /// See [`Node::name`].
+    pub name: Cow<'static, str>,
+    /// See [`Node::value`].
+    pub value: String,
+    /// Its bytes in the packet.
+    pub bytes: Range<u32>,
+}
+
+impl PacketTree {
+    /// Whether the payload of TCP starts like a TLS record. `data` are the bytes of the packet.
+    pub fn starts_tls_record(&self, data: &[u8]) -> bool {
+        self.tcp_payload().and_then(|it| data.get(it.start as usize..it.end as usize)).is_some_and(starts_record)
+    }
+
+    /// Dissects the payload of TCP as TLS records. Its first `skip` bytes, which may be all, belong to an earlier record.
+    pub fn dissect_tls(&mut self, data: &[u8], skip: u32) {
+        let Some((index, node)) = self.position(TCP_PAYLOAD).and_then(|index| Some((index, self.nodes.get(index)?)))
+        else {
+            return;
+        };
+        let (bytes, replaced) =
+            (node.bytes.start as usize..node.bytes.end as usize, index..=index + node.descendants as usize);
+        if bytes.end > data.len() {
+            return;
+        }
+        let mut builder = Builder::new(data, bytes, usize::MAX);
+        (builder.is_excerpt, builder.layer, builder.depth) = (true, Layer::Application, node.depth);
+        builder.group("TLS", TCP_PAYLOAD, |builder| {
+            let result = tls::records(builder, skip as usize);
+            builder.undecoded();
+            result
+        });
+        if let Some(group) = builder.nodes.first_mut().filter(|group| group.value.is_empty() && skip > 0) {
+            group.value = "Part of a record".into();
+        }
+        self.nodes.splice(replaced, builder.nodes);
+        self.link_nodes();
+    }
+
+    /// Divides the payload of TCP, or after [`Self::dissect_tls`] the payloads in it: each that has parts becomes
+    /// a group of them, and of payloads for the bytes between them. The parts must ascend, and are cut to fit.
+    pub fn divide_payload(&mut self, parts: &[Part]) {
+        let Some(payload) = self.tcp_payload() else { return };
+        for node in std::mem::take(&mut self.nodes) {
+            let Range { start, end } = node.bytes;
+            let first = parts.partition_point(|part| part.bytes.end <= start);
+            let own = parts.iter().skip(first).take_while(|part| part.bytes.start < end);
+            if node.kind != Kind::Payload || !payload.contains(&start) || own.clone().next().is_none() {
+                self.nodes.push(node);
+                continue;
+            }
+            let other =
+                |bytes| Node { name: "Other bytes".into(), field: "", bytes, depth: node.depth + 1, ..node.clone() };
+            self.nodes.push(Node { kind: Kind::Group, ..node.clone() });
+            let mut at = start;
+            for part in own {
+                let bytes = part.bytes.start.max(at)..part.bytes.end.min(end);
+                if bytes.is_empty() {
+                    continue;
+                }
+                let kind = match part.kind {
+                    Kind::Message { number, offset } => {
+                        Kind::Message { number, offset: offset.saturating_add(bytes.start - part.bytes.start) }
+                    }
+                    kind => kind,
+                };
+                self.nodes.extend((at < bytes.start).then(|| other(at..bytes.start)));
+                at = bytes.end;
+                self.nodes.push(Node { kind, name: part.name.clone(), value: part.value.clone(), ..other(bytes) });
+            }
+            self.nodes.extend((at < end).then(|| other(at..end)));
+        }
+        self.link_nodes();
+    }
+
+    /// Adds a [`Kind::Derived`] below the node that [`Self::find`] finds for `parent`, if there is one: last below
+    /// a header such as `tcp`, or before the headers below the root, `frame`.
+    pub fn add_derived(
+        &mut self,
+        parent: &str,
+        name: impl Into<Cow<'static, str>>,
+        field: &'static str,
+        value: String,
+    ) {
+        let Some((index, parent)) = self.position(parent).and_then(|index| Some((index, self.nodes.get(index)?)))
+        else {
+            return;
+        };
+        let before = match index {
+            0 => self.nodes.iter().skip(1).take_while(|node| node.kind == Kind::Derived).count(),
+            _ => parent.descendants as usize,
+        };
+        let node =
+            Node { kind: Kind::Derived, name: name.into(), field, value, depth: parent.depth + 1, ..parent.clone() };
+        self.nodes.insert(index + 1 + before, node);
+        self.link_nodes();
+    }
+}
