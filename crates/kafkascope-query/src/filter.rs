@@ -16,6 +16,7 @@ mod evaluation;
 mod field;
 pub mod lookup;
 mod matcher;
+mod packets;
 mod parser;
 pub mod record;
 mod rows;
@@ -34,6 +35,7 @@ pub use field::{
     FIELDS, Field, FieldType, Source, entity_field, find as find_field, is_header_name, is_known as is_known_path,
 };
 pub use matcher::Matcher;
+pub use packets::StreamFacts;
 pub use parser::{SPECIAL, literal, pattern_of, quote};
 pub use rows::{RowBits, RowFilter, RowValues};
 pub use time::TimeRange;

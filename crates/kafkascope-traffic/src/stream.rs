@@ -40,6 +40,7 @@ mod sink;
 mod spans;
 mod table;
 mod tls;
+mod trace;
 mod transport;
 
 pub use limits::{Counters, Limits};
@@ -50,9 +51,10 @@ pub use spans::Spans;
 pub use table::Reassembler;
 pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
-    TlsDecryptor, TlsVersion,
+    TlsDecryptor, TlsVersion, tls_record_length,
 };
 pub(crate) use tls::{body_length, starts_record};
+pub use trace::{Anchor, Notes, TlsTrace, Trace, Traced};
 pub use transport::{Obstacle, ObstacleKind, Peer, Sent, Stall, Start, Transport, Unheard, Usage, Waits};
 
 #[cfg(test)]

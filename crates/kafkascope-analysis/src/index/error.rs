@@ -2,7 +2,7 @@
 
 use std::io;
 
-/// Why a message can't be read.
+/// Why a message or packet can't be read.
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
     /// The number is 0 or greater than the number of messages so far.
@@ -10,6 +10,12 @@ pub enum IndexError {
     NoMessage {
         /// The message number.
         index: u64,
+    },
+    /// The number is 0 or greater than the number of packets so far.
+    #[error("there is no packet {number}")]
+    NoPacket {
+        /// The packet number.
+        number: u64,
     },
     /// The capture can't be read, or was truncated after it was indexed.
     #[error("cannot read {name}: {source} (byte {offset})")]

@@ -12,8 +12,9 @@ use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
+use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
-use kafkascope_traffic::stream::{ConnectionId, KeyLog};
+use kafkascope_traffic::stream::{ConnectionId, KeyLog, Traced};
 use kafkascope_traffic::topic_sources;
 
 use super::checker::{CheckedPage, Checker, UncheckedPage};
@@ -33,7 +34,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
     pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
         let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
         session.use_topics(&topic_sources::stored(&captures));
-        session.watch();
+        session.trace();
+        index.packets_mut().are_generated = captures.have_comment(PacketBuilder::COMMENT);
         let mut sources = captures.sources();
         let mut state = index.state_mut();
         state.captures = sources.len();
@@ -121,6 +123,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         let topics = messages.topics().clone();
         let (packets, streams, tls) = (messages.packets(), *messages.streams(), messages.tls());
         let conversation = messages.counters();
+        messages.sink().index.packets_mut().publish();
         let mut state = messages.sink().index.state_mut();
         state.topics = topics;
         let status = &mut state.status;
@@ -158,6 +161,8 @@ struct Writer<'i, 'p> {
     types: HashMap<TypeKey, u32>,
     /// Connections that the index has.
     connections: HashSet<ConnectionId>,
+    /// Streams with a message in the current page.
+    marked: HashSet<(ConnectionId, Side)>,
     /// Packets whose comments wait for earlier messages.
     comments: VecDeque<(u64, CommentsAt)>,
 }
@@ -175,6 +180,7 @@ impl<'i, 'p> Writer<'i, 'p> {
             pool: None,
             types,
             connections,
+            marked: HashSet::new(),
             comments: VecDeque::new(),
         }
     }
@@ -213,6 +219,7 @@ impl<'i, 'p> Writer<'i, 'p> {
             self.add(vec![page]);
         }
         self.current.restart(end);
+        self.marked.clear();
     }
 
     /// Adds the next compressed pages to the index.
@@ -288,6 +295,9 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             has_faults: false,
             has_errors: false,
         };
+        if self.marked.insert((connection, entry.side)) {
+            self.index.packets_mut().mark((connection, entry.side), message.stream_offset, message.index);
+        }
         let message_type = self.message_type(message);
         let (frame_length, proxy_time) = (message.frame.len() as u64, message.proxy_time());
         let record = Record {
@@ -314,6 +324,10 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         while let Some((packet, place)) = self.comments.pop_front_if(|(packet, _)| *packet <= number) {
             self.index.state_mut().comments.push(PacketComments { packet, before: self.current.page.end(), place });
         }
+    }
+
+    fn trace(&mut self, traced: Traced<'_>) {
+        self.index.packets_mut().add(traced);
     }
 
     fn connection(&mut self, event: &ConnectionEvent) {

@@ -19,6 +19,7 @@ use super::error::IndexError;
 use super::events::EventLog;
 use super::find::Wanted;
 use super::notifier::Notifier;
+use super::packets::{MatchedConnections, PacketStore};
 use super::page::{PackedPage, Page};
 use super::read::{IndexedMessage, MessageBuffer, read_comments};
 use super::transports::TransportLog;
@@ -35,6 +36,9 @@ const MAX_LATER_RESPONSES: usize = 16;
 pub struct MessageIndex<'p> {
     catalog: &'p Catalog,
     state: RwLock<State<'p>>,
+    /// It has its own lock, which is taken for each packet, and never together with the other one.
+    packets: RwLock<PacketStore>,
+    pub(super) matched: Mutex<MatchedConnections>,
     notifier: Notifier,
     jobs: Option<NonZeroUsize>,
 }
@@ -157,7 +161,8 @@ impl<'p> MessageIndex<'p> {
             names: Names::default(),
             status: Status::default(),
         };
-        Self { catalog, state: RwLock::new(state), notifier: Notifier::default(), jobs: None }
+        let (packets, matched) = Default::default();
+        Self { catalog, state: RwLock::new(state), packets, matched, notifier: Notifier::default(), jobs: None }
     }
 
     /// Sets the number of threads that build and search the index; by default one per core.
@@ -369,9 +374,11 @@ impl<'p> MessageIndex<'p> {
 
     /// Memory used by the index in bytes, without topic names.
     pub fn memory(&self) -> usize {
+        let packets = self.packet_memory();
         let state = self.state();
         let pages: usize = state.pages.iter().map(PackedPage::memory).sum();
         pages
+            + packets
             + state.last_page.memory()
             + state.unanswered.memory()
             + state.events.memory()
@@ -388,6 +395,14 @@ impl<'p> MessageIndex<'p> {
     pub(super) fn state(&self) -> RwLockReadGuard<'_, State<'p>> {
         // Even after a panic, all messages are complete.
         self.state.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn packets(&self) -> RwLockReadGuard<'_, PacketStore> {
+        self.packets.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn packets_mut(&self) -> RwLockWriteGuard<'_, PacketStore> {
+        self.packets.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn state_mut(&self) -> RwLockWriteGuard<'_, State<'p>> {

@@ -1,4 +1,16 @@
 //! The packets of an index: a row for each, and their trees.
+//!
+//! The index stores where each packet is, its TCP stream, and what reassembly has noted of it. Headers are read again.
+
+mod dissector;
+mod log;
+mod parts;
+mod read;
+mod row;
+mod select;
+mod store;
+mod stream;
+mod visible;
 
 use std::ops::Range;
 
@@ -7,7 +19,16 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::packet_tree::PacketTree;
 
+pub use self::dissector::PacketDissector;
+use self::read::PacketBuffer;
+pub(super) use self::select::MatchedConnections;
+pub(super) use self::store::PacketStore;
 use super::{IndexError, MessageIndex};
+
+/// Flags of TCP.
+const SYN: u8 = 0x02;
+const RST: u8 = 0x04;
+const ACK: u8 = 0x10;
 
 /// A packet in a list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -42,6 +63,8 @@ pub struct TcpRow {
     pub acknowledgment: Option<u32>,
     /// In bytes if the scale is known.
     pub window: u32,
+    /// By how many bits `window` was shifted. `None` if the handshake wasn't captured: the real window may be larger.
+    pub window_scale: Option<u8>,
     /// Bytes of payload.
     pub length: u32,
 }
@@ -73,32 +96,30 @@ pub enum PacketSelection<'a> {
 }
 
 impl<'p> MessageIndex<'p> {
-    /// Number of packets so far. They are numbered from 1.
+    /// Number of packets so far. They are numbered from 1, through all captures in the order of time.
     pub fn packet_count(&self) -> u64 {
-        0
-    }
-
-    /// The numbers of the selected packets within a range.
-    pub fn select_packets(&self, _selection: PacketSelection<'_>, _within: Range<u64>) -> Vec<u64> {
-        Vec::new()
+        self.packets().visible
     }
 
     /// Reads the rows of packets, whose numbers ascend.
-    pub fn packet_rows(&self, _numbers: &[u64]) -> Vec<Result<PacketRow, IndexError>> {
-        Vec::new()
+    ///
+    /// Until the index is finished, a row may change: it names a message once that is complete, and an acknowledgment may
+    /// still come.
+    pub fn packet_rows(&self, numbers: &[u64]) -> Vec<Result<PacketRow, IndexError>> {
+        let mut buffer = PacketBuffer::sequential();
+        numbers.iter().map(|number| self.read_row(*number, &mut buffer).map(|read| read.row)).collect()
     }
 
     /// Reads and dissects a packet.
     ///
     /// # Errors
     /// If there is no such packet, or the capture no longer contains it.
-    pub fn packet(&self, _number: u64, _decoding: DecodeOptions<'p>) -> Result<DecodedPacket, IndexError> {
-        Ok(DecodedPacket::default())
+    pub fn packet(&self, number: u64, decoding: DecodeOptions<'p>) -> Result<DecodedPacket, IndexError> {
+        PacketDissector::new(self, decoding).packet(number)
     }
 
-    /// The packet that carried a byte of a message, and where the byte is in it. For a decrypted byte, that is the
-    /// place of its ciphertext as far as it is known.
-    pub fn packet_with(&self, _message: u64, _offset: u32) -> Option<(u64, u32)> {
-        None
+    /// The part of [`MessageIndex::memory`] that is for packets.
+    pub fn packet_memory(&self) -> usize {
+        self.packets().memory()
     }
 }

@@ -188,6 +188,11 @@ impl Captures {
         self.inputs.iter().flat_map(|input| input.reader.comments()).map(String::as_str)
     }
 
+    /// For each capture, whether it has this comment.
+    pub fn have_comment(&self, text: &str) -> Vec<bool> {
+        self.inputs.iter().map(|input| input.reader.comments().iter().any(|comment| comment == text)).collect()
+    }
+
     /// Adds captures by path.
     ///
     /// # Errors

@@ -146,7 +146,13 @@ impl CommentsAt {
     }
 }
 
-impl Packet<'_> {
+impl<'a> Packet<'a> {
+    /// A packet that was read again. It has only what its bytes are parsed with.
+    pub fn again(link: LinkType, data: &'a [u8], original_length: u32) -> Self {
+        let (time, place, comments) = (Time::default(), Location::default(), Comments::new(&[], ByteOrder::Big, 0));
+        Self { number: 0, time, interface: 0, link, data, place, original_length, comments, secrets: &[] }
+    }
+
     /// Position of the packet's comments, if it has any.
     pub fn comments_at(&self) -> Option<CommentsAt> {
         self.comments.clone().next()?;

@@ -5,6 +5,7 @@ use kafkascope_base::time::Time;
 use super::fragments::FragmentBuffer;
 use super::ip::{Fragment, Ip};
 use super::layers::{Content, LayerParser};
+use super::outline::flags_and_window;
 use super::{Location, Packet, Segment, SkipReason, Spool};
 
 #[cfg(test)]
@@ -32,6 +33,8 @@ pub struct Segments {
     /// Where reassembled datagrams are stored, and the index of that source.
     spool: Option<(Spool, u16)>,
     verify_checksums: bool,
+    /// See [`Segments::take_reassembled`].
+    reassembled: Option<[u8; 4]>,
 }
 
 impl Segments {
@@ -76,7 +79,8 @@ impl Segments {
                     (ip, place) = self.reassemble(&inner_ip, fragment, origin)?;
                     parser = inner.without_data();
                 }
-                Content::Segment(..) => {
+                Content::Segment(_, inner) => {
+                    self.reassembled = Some(flags_and_window(inner.payload));
                     self.datagram = datagram;
                     break;
                 }
@@ -106,6 +110,11 @@ impl Segments {
         let place = Spool::store(&mut self.spool, bytes);
         let ip = Ip { protocol, payload: &[], missing: 0, fragment: None, ..*ip };
         Ok((ip, place.derived_from(origin)))
+    }
+
+    /// The segment that was reassembled since the last call, if any: the bytes of its header with flags and window.
+    pub(crate) fn take_reassembled(&mut self) -> Option<[u8; 4]> {
+        self.reassembled.take()
     }
 
     /// Drops incomplete datagrams at the end of the capture.

@@ -7,8 +7,10 @@ use super::assembler::MessageAssembler;
 use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
-use crate::capture::{Captures, LinkType, Names, Notice, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool};
-use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Transport};
+use crate::capture::{
+    Captures, LinkType, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
+};
+use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
 const MAX_ALERTS: usize = 1 << 12;
 /// For programs that never ask for them.
@@ -22,6 +24,7 @@ pub struct MessageReader<'p, S: ?Sized> {
     /// Whether DNS and ICMP are read, and what they have said.
     is_watching: bool,
     notices: Vec<Notice>,
+    is_tracing: bool,
     /// The stages after TCP reassembly, the first one outermost.
     streams: ProxyHandshakes<TlsDecryptor<MessageAssembler<'p, S>>>,
 }
@@ -46,6 +49,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
             segments,
             is_watching: false,
             notices: Vec::new(),
+            is_tracing: false,
             reassembler: Reassembler::new(Limits::default()),
             streams: ProxyHandshakes::new(TlsDecryptor::new(assembler)),
         }
@@ -80,6 +84,14 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.is_watching = true;
         self.reassembler.watch();
         self.tls_stage().alerts();
+    }
+
+    /// Passes each packet to [`MessageSink::trace`], with what is known of it. This includes [`MessageReader::watch`].
+    pub fn trace(&mut self) {
+        self.watch();
+        self.is_tracing = true;
+        self.reassembler.anchors();
+        self.tls_stage().traces();
     }
 
     /// Makes the states of connections cover only the current [period](kafkascope_base::time::Time::period) of this
@@ -263,15 +275,43 @@ impl DynamicReader<'_, '_> {
         } else if let Err(SkipReason::LinkType(link)) = outcome {
             self.packets.first_unknown_link.get_or_insert(LinkType(link));
         }
+        if self.is_tracing {
+            let segment = outcome.as_ref().ok().map(|segment| (segment, self.reassembler.trace(segment)));
+            let sink = self.streams.sink_mut().sink_mut().sink();
+            match segment {
+                Some((segment, trace)) => sink.trace(Traced::Segment(packet, segment, trace)),
+                None => sink.trace(Traced::Other(packet, stream_in_error(&self.reassembler, packet))),
+            }
+            self.pass_traces_on();
+        }
         self.tls_stage().tick(packet.time);
         let floor = self.shared().order.floor;
         let since = self.reassembler.held_since(floor).into_iter().chain(self.streams.sink().held_since(floor)).min();
         self.shared().release(since);
     }
 
+    #[inline(never)]
+    fn pass_traces_on(&mut self) {
+        if !self.is_tracing {
+            return;
+        }
+        if let Some(header) = self.segments.take_reassembled() {
+            self.sink().trace(Traced::Reassembled(header));
+        }
+        for anchor in self.reassembler.anchors().drain(..) {
+            self.streams.sink_mut().sink_mut().sink().trace(Traced::Anchor(anchor));
+        }
+        if !self.tls_stage().traces().is_empty() {
+            for (id, trace) in std::mem::take(self.tls_stage().traces()) {
+                self.sink().trace(Traced::Tls(id, trace));
+            }
+        }
+    }
+
     fn release(&mut self) {
         self.reassembler.start_streams(&mut self.streams);
         self.tls_stage().release();
+        self.pass_traces_on();
         self.shared().release_all(Urgency::Stalled);
     }
 
@@ -284,8 +324,16 @@ impl DynamicReader<'_, '_> {
         let translated = self.reassembler.translated_servers();
         self.reassembler.finish(&mut self.streams);
         self.tls_stage().finish();
+        self.pass_traces_on();
         self.shared().release_all(Urgency::Now);
         let Shared { cluster_learner, topics, .. } = self.shared();
         cluster_learner.finish(topics, translated);
     }
+}
+
+/// The stream that an ICMP error is about.
+#[inline(never)]
+fn stream_in_error(reassembler: &Reassembler, packet: &Packet<'_>) -> Option<u32> {
+    let NoticeKind::Undeliverable { ends, .. } = Notice::of(packet)?.kind else { return None };
+    reassembler.stream_between(ends)
 }

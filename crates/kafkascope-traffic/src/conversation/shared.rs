@@ -25,7 +25,7 @@ use super::pool::Pool;
 use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
 use crate::capture::Names;
-use crate::stream::{Close, Connection, Direction, End, FirstClose};
+use crate::stream::{Close, Connection, Direction, End, FirstClose, Traced};
 
 /// Receives the messages of a capture.
 pub trait MessageSink<'p> {
@@ -51,6 +51,11 @@ pub trait MessageSink<'p> {
     /// A packet has a comment. Comments come before the messages that the packet completes.
     fn comment(&mut self, packet: u64, text: &str) {
         let _ = (packet, text);
+    }
+
+    /// See [`MessageReader::trace`](super::MessageReader::trace).
+    fn trace(&mut self, traced: Traced<'_>) {
+        let _ = traced;
     }
 
     /// A connection was closed, after its last message, or a client couldn't connect.

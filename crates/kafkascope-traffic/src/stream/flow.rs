@@ -11,7 +11,9 @@ use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::spans::Witnesses;
 use super::transport::{MIN_TIMEOUT, Watch};
-use super::{Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport};
+use super::{
+    Anchor, Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport,
+};
 use crate::capture::{Segment, StreamNumbers};
 
 /// A connection is closed this many packets after a RST.
@@ -49,17 +51,23 @@ impl Key {
     /// Returns the key of a segment, and its sender.
     #[inline(always)]
     pub(super) fn of(segment: &Segment<'_>) -> (Self, Endpoint) {
+        Self::between(&segment.source, &segment.destination)
+    }
+
+    #[inline(always)]
+    pub(super) fn between(source: &SocketAddr, destination: &SocketAddr) -> (Self, Endpoint) {
+        let is_ipv6 = source.is_ipv6();
         let number = |endpoint: &SocketAddr| match endpoint {
             SocketAddr::V4(endpoint) => (endpoint.port(), u128::from(endpoint.ip().to_bits())),
             SocketAddr::V6(endpoint) => (endpoint.port(), endpoint.ip().to_bits()),
         };
-        let (source, destination) = (number(&segment.source), number(&segment.destination));
+        let (source, destination) = (number(source), number(destination));
         let ((low_port, low), (high_port, high), sender) = if source <= destination {
             (source, destination, Endpoint::Low)
         } else {
             (destination, source, Endpoint::High)
         };
-        let ports = u64::from(segment.source.is_ipv6()) << 32 | u64::from(low_port) << 16 | u64::from(high_port);
+        let ports = u64::from(is_ipv6) << 32 | u64::from(low_port) << 16 | u64::from(high_port);
         (Self { low, high, ports }, sender)
     }
 }
@@ -71,6 +79,7 @@ pub(super) struct Flow {
     notifier: ConnectionNotifier,
     initiator: Endpoint,
     halves: Halves,
+    first_packet: u64,
     packets: u64,
     /// SYNs of the initiator, until they are known to have failed.
     syns: u64,
@@ -98,6 +107,10 @@ impl Halves {
             Endpoint::Low => (&mut self.low, &mut self.high),
             Endpoint::High => (&mut self.high, &mut self.low),
         }
+    }
+
+    fn get(&self, side: Endpoint) -> &HalfConnection {
+        if side == Endpoint::Low { &self.low } else { &self.high }
     }
 
     /// Whether both streams may still start earlier.
@@ -156,6 +169,7 @@ impl Flow {
             notifier: ConnectionNotifier::new(connection, stream, numbers),
             initiator: side,
             halves: Halves::default(),
+            first_packet: segment.packet,
             packets: 0,
             syns: 0,
             last_syn: segment.time,
@@ -193,6 +207,32 @@ impl Flow {
     /// Its number in Wireshark.
     pub(super) fn stream(&self) -> u32 {
         self.notifier.stream
+    }
+
+    /// `None` until it has a number.
+    #[inline(never)]
+    pub(super) fn anchor(&self) -> Option<Anchor> {
+        self.notifier.is_numbered().then(|| Anchor {
+            stream: self.stream(),
+            since: self.first_packet,
+            connection: self.id(),
+            responder: self.notifier.connection.responder,
+            is_initiator_first: self.initiator == Endpoint::Low,
+            starts: [self.initiator, self.initiator.opposite()].map(|side| self.halves.get(side).first_sequence()),
+        })
+    }
+
+    /// The number of bytes that were delivered or given up.
+    pub(super) fn delivered(&self, side: Endpoint) -> u64 {
+        self.halves.get(side).delivered()
+    }
+
+    /// Whether a segment after the end of the connection has data or a FIN that was captured before.
+    pub(super) fn repeats(&self, side: Endpoint, segment: &Segment<'_>) -> bool {
+        let half = self.halves.get(side);
+        !segment.rst
+            && (segment.payload.len() > 1 && half.is_old(segment.sequence)
+                || segment.fin && self.reset.is_none() && half.is_next(segment.sequence))
     }
 
     /// Of two connections that turn out to be one, that with the greater value is kept.

@@ -166,6 +166,15 @@ impl HalfConnection {
         matches!(self.start, Start::Assumed | Start::Known)
     }
 
+    /// The sequence number of offset 0, once that is decided.
+    pub(super) fn first_sequence(&self) -> Option<u32> {
+        self.has_started().then(|| self.sequence_at(self.base))
+    }
+
+    pub(super) fn delivered(&self) -> u64 {
+        self.next.saturating_sub(self.base)
+    }
+
     pub(super) fn is_unknown(&self) -> bool {
         self.start == Start::Unknown
     }

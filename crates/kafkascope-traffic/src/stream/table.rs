@@ -11,12 +11,13 @@ use super::flow::{Endpoint, Flow, Key};
 use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::transport::Watcher;
-use super::{Close, Counters, Limits, Spans, StreamSink, Transport};
+use super::{Anchor, Close, Counters, Limits, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals, StreamNumbers};
 use crate::holds::{Hold, Holds};
 
 mod nat;
 mod numbering;
+mod tracing;
 
 /// Number of closed and unused connections to remember.
 const MAX_IDLE: usize = 65_536;
@@ -53,6 +54,7 @@ pub struct Reassembler {
     numbering: numbering::Numbering,
     holds: Holds,
     watcher: Watcher,
+    anchors: Option<Vec<Anchor>>,
 }
 
 /// An entry of the table, which may be free.
@@ -274,6 +276,10 @@ impl Reassembler {
         act(flow, &mut out);
         if was_waiting || flow.is_waiting() {
             self.holds.set(&mut place.hold, flow.held_since());
+            // A stream without SYN may start between the packets of its connection.
+            if let Some(anchors) = &mut self.anchors {
+                anchors.extend(flow.anchor());
+            }
             if flow.is_starting() && self.starting.len() < MAX_STARTING {
                 self.starting.push(slot);
             }

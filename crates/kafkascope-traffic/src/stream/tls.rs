@@ -35,6 +35,7 @@ mod suite;
 pub use certificate::Certificate;
 pub use context::Counters;
 pub use decrypting::TlsDecryptor;
+pub use handshake::tls_record_length;
 pub use hellos::OpenHellos;
 pub use keylog::KeyLog;
 pub(super) use outline::HandshakeReader;

@@ -45,6 +45,13 @@ struct Sighting {
 }
 
 impl Nat {
+    /// For a segment of a copy: the slot of the original, and the sender there.
+    pub(super) fn original(&self, key: Key, side: Endpoint) -> Option<(u32, Endpoint)> {
+        let &(slot, endpoints) = self.originals.get(&key)?;
+        let (source, destination) = oriented(endpoints, side);
+        Some((slot, Key::between(&source, &destination).1))
+    }
+
     fn sighting(&mut self, fingerprint: &Fingerprint) -> Option<&mut Sighting> {
         self.recent.get_mut(fingerprint).or_else(|| self.older.get_mut(fingerprint))
     }

@@ -27,6 +27,10 @@ struct Stream {
 }
 
 impl Numbering {
+    pub(super) fn get(&self, key: Key) -> Option<u32> {
+        self.recent.get(&key).or_else(|| self.older.get(&key)).map(|stream| stream.number)
+    }
+
     /// Returns the stream of a segment. Has to see all SYNs, and all segments that aren't of a known connection.
     #[inline(never)]
     pub(super) fn count(&mut self, segment: &Segment<'_>) -> u32 {

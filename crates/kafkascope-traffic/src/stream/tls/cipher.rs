@@ -65,6 +65,8 @@ struct CbcKey {
 pub(super) struct Decrypted {
     /// Range of the plaintext in the record's body.
     pub(super) plain: Range<usize>,
+    /// Where its ciphertext started there.
+    pub(super) encrypted: usize,
     /// Content type of the plaintext.
     pub(super) content: u8,
 }
@@ -162,18 +164,18 @@ impl RecordCipher {
                 // Plaintext, content type, and any number of zeros.
                 let inner = body.get(..body.len() - TAG)?;
                 let end = inner.iter().rposition(|byte| *byte != 0)?;
-                Some(Decrypted { plain: 0..end, content: *inner.get(end)? })
+                Some(Decrypted { plain: 0..end, encrypted: 0, content: *inner.get(end)? })
             }
             (key, Nonce::Sequence(iv)) => {
                 let length = body.len().checked_sub(TAG)?;
                 key.decrypt(nonce_of(iv, sequence), &associated_data(sequence, header, length), body)?;
-                Some(Decrypted { plain: 0..length, content: header[0] })
+                Some(Decrypted { plain: 0..length, encrypted: 0, content: header[0] })
             }
             (key, Nonce::Explicit(salt)) => {
                 let (explicit, sealed) = body.split_first_chunk_mut::<8>()?;
                 let length = sealed.len().checked_sub(TAG)?;
                 key.decrypt(salted(salt, *explicit), &associated_data(sequence, header, length), sealed)?;
-                Some(Decrypted { plain: 8..8 + length, content: header[0] })
+                Some(Decrypted { plain: 8..8 + length, encrypted: 8, content: header[0] })
             }
             (_, Nonce::Cbc) => None,
         }
@@ -248,7 +250,7 @@ impl CbcKey {
             plain
         };
         body.get_mut(..plain.len())?.copy_from_slice(&plain);
-        Some(Decrypted { plain: 0..plain.len(), content: header[0] })
+        Some(Decrypted { plain: 0..plain.len(), encrypted: BLOCK, content: header[0] })
     }
 
     /// Decrypts everything after the IV and removes the padding.

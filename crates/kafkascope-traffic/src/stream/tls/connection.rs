@@ -13,7 +13,7 @@ use super::records::{Plaintext, RecordReader};
 use super::search::Found;
 use super::suite::{Tls, TlsVersion};
 use crate::capture::Spool;
-use crate::stream::{Close, Connection, ConnectionId, Direction, End, Gap, GapCause, Origin, StreamSink};
+use crate::stream::{Close, Connection, ConnectionId, Direction, End, Gap, GapCause, Origin, StreamSink, TlsTrace};
 
 /// Maximum length of the queue of one connection.
 const MAX_QUEUE: usize = 8 << 20;
@@ -308,7 +308,7 @@ impl TlsConnection {
     fn decrypt<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>, direction: Direction) {
         let Some(readers) = &mut self.readers else { return };
         let reader = of(readers, direction);
-        while let Some(Plaintext { gap, bytes, origin }) = reader.next(&mut context.budget) {
+        while let Some(Plaintext { gap, bytes, origin, encrypted }) = reader.next(&mut context.budget) {
             if !self.is_open {
                 if gap.is_some_and(|gap| gap.cause == GapCause::Undecrypted) {
                     break;
@@ -321,6 +321,8 @@ impl TlsConnection {
                 context.sink.gap(&self.connection, direction, gap);
             }
             if !bytes.is_empty() {
+                let (plain, length) = (origin.offset, bytes.len() as u64);
+                context.trace(self.connection.id, TlsTrace::Decrypted { direction, encrypted, plain, length });
                 let place = Spool::store(&mut context.spool, bytes).derived_from(origin.place);
                 context.sink.data(&self.connection, direction, bytes, Origin { place, ..origin });
             }

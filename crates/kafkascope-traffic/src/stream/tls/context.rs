@@ -10,7 +10,7 @@ use super::keys::Budget;
 use super::outline::Alert;
 use super::suite::Tls;
 use crate::capture::Spool;
-use crate::stream::ConnectionId;
+use crate::stream::{ConnectionId, TlsTrace};
 
 /// TLS connections by outcome, for the closing summary.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -74,6 +74,8 @@ pub(super) struct Context<S: ?Sized> {
     pub(super) alerts: Option<BTreeMap<ConnectionId, Alert>>,
     /// Where the hellos of TLS 1.2 are kept, if they are needed, and their numbers there.
     pub(super) open_hellos: Option<(OpenHellos, HashMap<ConnectionId, u64>)>,
+    /// News for an index, if they are needed.
+    pub(super) traces: Option<Vec<(ConnectionId, TlsTrace)>>,
     pub(super) sink: S,
 }
 
@@ -97,6 +99,12 @@ impl<S: ?Sized> Context<S> {
             Failure::Unsupported(tls) => counters.unsupported.entry(tls).or_default(),
         };
         *counter = counter.saturating_add_signed(change);
+    }
+
+    pub(super) fn trace(&mut self, id: ConnectionId, trace: TlsTrace) {
+        if let Some(traces) = &mut self.traces {
+            traces.push((id, trace));
+        }
     }
 
     /// Forgets the hellos of a connection that has ended.

@@ -16,7 +16,7 @@ use super::matching::Matching;
 use super::outline::Alert;
 use super::recognition::{self, starts_connection, starts_frame};
 use crate::capture::Spool;
-use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
+use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink, TlsTrace};
 
 /// Maximum memory for data that waits for secrets.
 const MAX_QUEUED: usize = 64 << 20;
@@ -60,6 +60,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             queued: 0,
             alerts: None,
             open_hellos: None,
+            traces: None,
         };
         Self {
             context,
@@ -134,6 +135,11 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         self.context.alerts.get_or_insert_default()
     }
 
+    /// News about connections and records. They are kept from the first call on.
+    pub(crate) fn traces(&mut self) -> &mut Vec<(ConnectionId, TlsTrace)> {
+        self.context.traces.get_or_insert_default()
+    }
+
     /// Returns the sink.
     pub fn sink_mut(&mut self) -> &mut S {
         &mut self.context.sink
@@ -190,6 +196,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             self.held.remove(&(time, connection.id));
         }
         if is_tls {
+            self.context.trace(connection.id, TlsTrace::Recognized);
             self.connections.insert(connection.id, State::Tls(Box::new(TlsConnection::new(*connection))));
         } else {
             self.context.sink.open(connection);

@@ -30,6 +30,12 @@ pub(crate) fn body_length([content, major, minor, high, low]: Header) -> Option<
     ((20..=24).contains(&content) && major == 3 && minor <= 4 && length <= MAX_BODY).then_some(length)
 }
 
+/// The length of the TLS record that bytes start with, including its header.
+pub fn tls_record_length(bytes: &[u8]) -> Option<usize> {
+    let header: &Header = bytes.first_chunk()?;
+    body_length(*header).map(|length| header.len() + length)
+}
+
 /// The first message of a side.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Hello {

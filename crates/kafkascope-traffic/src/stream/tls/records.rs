@@ -49,6 +49,8 @@ pub(super) struct Plaintext<'a> {
     pub(super) gap: Option<Gap>,
     pub(super) bytes: &'a [u8],
     pub(super) origin: Origin,
+    /// Offset of the ciphertext of these bytes in the encrypted stream.
+    pub(super) encrypted: u64,
 }
 
 impl RecordReader {
@@ -163,6 +165,7 @@ impl RecordReader {
             }
             self.is_encrypted = true;
             let body_start = self.position + HEADER;
+            let encrypted = self.start + (HEADER + decrypted.encrypted) as u64;
             let mut origin = self.finish_record(length);
             let cause = self.loss.take().map(|(_, cause)| cause);
             let gap = cause.and_then(|cause| self.gap(cause, missing, &origin));
@@ -178,7 +181,7 @@ impl RecordReader {
             let bytes = self.buffer.get(body_start + range.start..body_start + range.end)?;
             origin.offset = self.offset;
             self.offset += bytes.len() as u64;
-            return Some(Plaintext { gap, bytes, origin });
+            return Some(Plaintext { gap, bytes, origin, encrypted });
         }
     }
 
@@ -188,7 +191,7 @@ impl RecordReader {
         self.decryptor = None;
         (self.buffer, self.position) = (Vec::new(), 0);
         self.segments.clear();
-        Plaintext { gap: self.gap(GapCause::Undecrypted, None, &origin), bytes: &[], origin }
+        Plaintext { gap: self.gap(GapCause::Undecrypted, None, &origin), bytes: &[], origin, encrypted: 0 }
     }
 
     /// Creates a gap in the plaintext. `missing` is None if its length is unknown.

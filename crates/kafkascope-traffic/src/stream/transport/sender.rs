@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 
 use super::{Sent, Stall};
 use crate::capture::{Segment, Signals};
+use crate::stream::Notes;
 use crate::stream::sink::Mark;
 
 /// No sender repeats a segment sooner, unless the receiver has reported a gap. Copies in a capture come sooner.
@@ -29,6 +30,8 @@ pub(super) struct Sender {
     acknowledged: i64,
     /// Parts before `next` that weren't captured.
     holes: Vec<Range<i64>>,
+    /// There may be more of them before this position.
+    forgotten: i64,
     /// The newest packet.
     newest: Option<(Signals, Time)>,
     /// The identification of its packets changes.
@@ -111,12 +114,22 @@ impl Sender {
     }
 
     /// Adds a segment of this side. `idle` is the time since the last packet of the connection.
-    pub(super) fn send(&mut self, segment: &Segment<'_>, signals: Signals, idle: i64, is_blocked: bool) {
+    pub(super) fn send(&mut self, segment: &Segment<'_>, signals: Signals, idle: i64, is_blocked: bool) -> Notes {
         let mark = Mark { packet: segment.packet, time: segment.time };
         let is_older = self.is_older(signals);
         let is_late = self.newest.is_none_or(|(_, time)| mark.time.since(time) >= MIN_TIMEOUT);
         // Offloading gives the parts of a copy newer identifications.
         let is_again = is_older.map_or(is_late || self.has_gap, |is_older| !is_older);
+        // Packets without a socket all have the identification 0.
+        let is_twin = is_older == Some(true)
+            && signals.identification != Some(0)
+            && self.newest.is_some_and(|(newest, _)| newest == signals);
+        let mut notes = Notes::COPY.when(is_twin);
+        let repetition = match is_older {
+            _ if is_again => Notes::RETRANSMITTED,
+            Some(_) => Notes::COPY,
+            None => Notes::REPEATED,
+        };
         if is_older != Some(true) {
             self.is_counting |= self.newest.is_some_and(|(newest, _)| newest.identification != signals.identification);
             self.newest = Some((signals, mark.time));
@@ -126,6 +139,7 @@ impl Sender {
         if segment.fin || segment.rst {
             self.sent.closed.get_or_insert(mark);
         } else if segment.syn {
+            notes |= repetition.when(self.sent.syns > 0);
             if is_again {
                 self.sent.syns = self.sent.syns.saturating_add(1);
                 self.syns = Some((self.syns.map_or(mark.time, |(first, _)| first), mark));
@@ -137,11 +151,12 @@ impl Sender {
             self.window(signals.is_window_closed, mark);
         }
         if segment.rst {
-            return;
+            return notes;
         }
+        notes |= Notes::ZERO_WINDOW.when(signals.is_window_closed && !segment.syn && !segment.fin);
         let sequence = segment.sequence.wrapping_add(segment.syn.into());
         self.origin.get_or_insert(sequence);
-        let Some(start) = self.position(sequence).filter(|start| start - self.next < MAX_HOLE) else { return };
+        let Some(start) = self.position(sequence).filter(|start| start - self.next < MAX_HOLE) else { return notes };
         let size = (segment.payload.len() as u32).saturating_add(segment.truncated);
         let end = start + i64::from(size) + i64::from(segment.fin);
         let stall = Stall { start: mark, idle, size, ..Stall::default() };
@@ -150,11 +165,20 @@ impl Sender {
             if is_again && !is_blocked && self.acknowledged >= self.next {
                 self.repeat(Stall { size: 0, ..stall });
             }
-            return;
+            return notes
+                | match size {
+                    // An acknowledgment that later packets have overtaken looks the same.
+                    0 if self.has_fin || is_older == Some(true) && !is_twin => Notes::NONE,
+                    _ if is_blocked => Notes::WINDOW_PROBE,
+                    1 if self.acknowledged < self.next => repetition,
+                    _ => Notes::KEEP_ALIVE,
+                };
         }
         self.sent.segments += u64::from(size > 0 && (end > self.next || is_again));
         if start < self.next && end > start {
-            self.fill(start..end);
+            let may_be_new = self.fill(start..end) || start < self.forgotten;
+            let is_overtaken = may_be_new && (!is_again || start >= self.forgotten && end <= self.acknowledged);
+            notes |= if is_overtaken { Notes::OUT_OF_ORDER } else { repetition };
             if is_again {
                 self.retransmit(start..end, stall);
             }
@@ -162,6 +186,7 @@ impl Sender {
             self.largest = Some((size, end));
         }
         if end > self.next {
+            notes |= Notes::FOLLOWS_GAP.when(start > self.next + 1);
             self.skip_to(start);
             self.next = end;
             if size > 0 {
@@ -173,6 +198,7 @@ impl Sender {
             self.timed.get_or_insert((end, mark.time));
             self.stall = self.stall.filter(|stall| stall.size > 0).or_else(|| Some(self.at_front(stall)));
         }
+        notes
     }
 
     fn pause(&mut self, until: Time) {
@@ -192,6 +218,7 @@ impl Sender {
             if self.holes.len() >= MAX_HOLES {
                 let oldest = self.holes.remove(0);
                 self.sent.not_captured += self.missed(&oldest);
+                self.forgotten = self.forgotten.max(oldest.end);
             }
             self.holes.push(self.next..position);
         }
@@ -202,11 +229,21 @@ impl Sender {
         (hole.end.min(self.acknowledged) - hole.start).max(0).unsigned_abs()
     }
 
-    fn fill(&mut self, data: Range<i64>) {
-        if self.holes.iter().any(|hole| hole.start < data.end && data.start < hole.end) {
+    fn has_hole_in(&self, data: &Range<i64>) -> bool {
+        self.holes.iter().any(|hole| hole.start < data.end && data.start < hole.end)
+    }
+
+    /// Returns whether some of the data wasn't captured before.
+    fn fill(&mut self, data: Range<i64>) -> bool {
+        let is_new = self.has_hole_in(&data);
+        if is_new {
+            if self.holes.len() >= MAX_HOLES {
+                self.forgotten = self.next;
+            }
             let rests = |hole: &Range<i64>| [hole.start..hole.end.min(data.start), hole.start.max(data.end)..hole.end];
             self.holes = self.holes.iter().flat_map(rests).filter(|rest| !rest.is_empty()).take(MAX_HOLES).collect();
         }
+        is_new
     }
 
     /// Describes what the receiver waits for if that wasn't captured.
@@ -256,19 +293,21 @@ impl Sender {
     }
 
     /// Adds a segment of the other side.
-    pub(super) fn receive(&mut self, segment: &Segment<'_>, signals: Signals) {
+    pub(super) fn receive(&mut self, segment: &Segment<'_>, signals: Signals) -> Notes {
         let mark = Mark { packet: segment.packet, time: segment.time };
         if segment.rst {
             if let Some(stall) = self.stall.as_mut().filter(|stall| !stall.is_reset) {
                 (stall.is_reset, stall.duration) = (true, mark.time.since(stall.start.time));
             }
-            return;
+            return Notes::NONE;
         }
+        let mut notes = Notes::REPORTS_GAP.when(signals.reports_gap);
         self.turn.take_if(|_| segment.has_data());
         let position = segment.acknowledgment.and_then(|all| self.position(all));
-        let Some(position) = position.filter(|position| position - self.next < MAX_HOLE) else { return };
+        let Some(position) = position.filter(|position| position - self.next < MAX_HOLE) else { return notes };
         if position > self.acknowledged {
             self.skip_to(position);
+            notes |= Notes::ACKNOWLEDGES_UNSEEN.when(self.has_hole_in(&(self.acknowledged..position)));
             self.advance(position, mark);
         } else if let Some(stall) = &mut self.stall {
             stall.is_heard = true;
@@ -282,6 +321,7 @@ impl Sender {
         if signals.reports_duplicate {
             self.acquit();
         }
+        notes
     }
 
     fn advance(&mut self, position: i64, mark: Mark) {

@@ -58,9 +58,11 @@ impl Pair {
         *next = next.wrapping_add(1);
         let signals = Signals { identification: signals.identification.or(Some(*next)), ..signals };
         let mut watcher = Watcher { period: self.period, signals, ..Watcher::default() };
-        self.watch
-            .get_or_insert_with(|| Watch::new(is_client, &segment, &mut watcher))
-            .segment(is_client, &segment, &watcher);
+        self.watch.get_or_insert_with(|| Watch::new(is_client, &segment, &mut watcher)).segment(
+            is_client,
+            &segment,
+            &mut watcher,
+        );
         self
     }
 

@@ -8,6 +8,7 @@ use super::sender::{MIN_TIMEOUT, Sender};
 use super::turns::{Asker, Voice, Voices};
 use super::{Peer, Sent, Start, Transport};
 use crate::capture::{Segment, Signals};
+use crate::stream::Notes;
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
 use crate::stream::spans::Spans;
 use crate::stream::tls::HandshakeReader;
@@ -23,6 +24,8 @@ pub(in crate::stream) struct Watcher {
     pub(in crate::stream) period: Option<i64>,
     /// Of the current packet.
     pub(in crate::stream) signals: Signals,
+    /// What its watch has found out, if it has one.
+    pub(in crate::stream) notes: Option<Notes>,
     pub(in crate::stream) reports: Vec<Transport>,
     /// Kept even if it isn't enabled.
     pub(in crate::stream) spans: Spans,
@@ -67,7 +70,12 @@ impl Watch {
     }
 
     /// Adds a segment from one of the two `sides`. Returns whether a report is due.
-    pub(in crate::stream) fn segment(&mut self, is_first_side: bool, segment: &Segment<'_>, watcher: &Watcher) -> bool {
+    pub(in crate::stream) fn segment(
+        &mut self,
+        is_first_side: bool,
+        segment: &Segment<'_>,
+        watcher: &mut Watcher,
+    ) -> bool {
         let (idle, signals) = (segment.time.since(self.last), watcher.signals);
         if let Some(period) = watcher.period {
             for _ in (self.last.period(period)..segment.time.period(period)).take(2) {
@@ -89,8 +97,8 @@ impl Watch {
         self.has_acknowledgment |= segment.acknowledgment.is_some();
         let is_first_reset = segment.rst && sender.sent().closed.is_none();
         let before = [sender.end(), receiver.end()];
-        sender.send(segment, signals, idle, receiver.is_window_closed());
-        receiver.receive(segment, signals);
+        let notes = sender.send(segment, signals, idle, receiver.is_window_closed());
+        watcher.notes = Some(notes | receiver.receive(segment, signals));
         self.take_turns(is_first_side, segment, before);
         is_first_reset || segment.time.since(self.reported) >= INTERVAL
     }

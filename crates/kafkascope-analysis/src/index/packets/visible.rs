@@ -1,0 +1,73 @@
+//! Which bytes of a message a packet may show.
+//!
+//! This works by allowing: a byte is visible if it belongs to a field that the decoder has read and not withheld.
+
+use std::ops::Range;
+
+use kafkascope_protocol::dissect::{DecodeOptions, Node, NodeKind, Part, Scope, Tree, dissect};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_traffic::conversation::Message;
+
+/// A decoded message.
+#[derive(Debug)]
+pub(super) struct Fields<'p> {
+    pub(super) number: u64,
+    pub(super) frame: Vec<u8>,
+    catalog: &'p Catalog,
+    tree: Tree<'p>,
+    /// The leaves of the frame in order: their bytes, their nodes, and whether they are visible.
+    leaves: Vec<(Range<u32>, usize, bool)>,
+}
+
+impl<'p> Fields<'p> {
+    pub(super) fn new(message: &Message<'_, 'p>, decoding: DecodeOptions<'p>) -> Self {
+        // Schemas of keys and values change nothing about secrets, and may have to be fetched.
+        let mut tree = Tree::with_options(DecodeOptions { decoders: None, ..decoding });
+        dissect(&message.layout, message.frame, &mut tree);
+        let nodes = tree.nodes();
+        let secret = nodes.iter().find(|node| node.is_withheld);
+        let header = nodes.iter().find(|node| matches!(node.kind, NodeKind::Scope(Scope::Header(..))));
+        let header_end = header.map_or(0, |header| header.span.end());
+        // If lengths may be wrong, even the numbers around a secret may be parts of it.
+        let end = match secret.map(|node| node.span) {
+            Some(span) if span.buffer == 0 && span.start < header_end => span.start,
+            Some(_) if !tree.faults().is_empty() => header_end,
+            _ => u32::MAX,
+        };
+        let is_visible = |node: &Node<'_>| match node.kind {
+            NodeKind::Part(Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_) | Part::UnknownTag(..)) => false,
+            // Compressed bytes often have a secret literally.
+            NodeKind::Part(Part::Compressed(_)) if secret.is_some() => false,
+            _ => !node.is_withheld && node.span.end() <= end,
+        };
+        let leaves = nodes.iter().enumerate().filter(|(_, it)| it.is_leaf() && it.span.buffer == 0 && it.span.len > 0);
+        let leaves = leaves.map(|(index, node)| (node.span.start..node.span.end(), index, is_visible(node))).collect();
+        Self { number: message.index, frame: message.frame.to_vec(), catalog: decoding.catalog, tree, leaves }
+    }
+
+    fn leaves_in(&self, bytes: &Range<u32>) -> &[(Range<u32>, usize, bool)] {
+        let first = self.leaves.partition_point(|(leaf, ..)| leaf.end <= bytes.start);
+        self.leaves.get(first..self.leaves.partition_point(|(leaf, ..)| leaf.start < bytes.end)).unwrap_or_default()
+    }
+
+    /// The visible ones among some bytes of the frame.
+    pub(super) fn visible(&self, bytes: Range<u32>) -> impl Iterator<Item = Range<u32>> {
+        let visible = self.leaves_in(&bytes).iter().filter(|(.., is_visible)| *is_visible);
+        visible.map(move |(leaf, ..)| leaf.start.max(bytes.start)..leaf.end.min(bytes.end))
+    }
+
+    /// The fields of the first and the last of some bytes, such as `from size to Records`.
+    pub(super) fn span(&self, bytes: &Range<u32>) -> Option<String> {
+        let Self { catalog, tree, frame, .. } = self;
+        let formatter =
+            TreeFormatter { catalog, tree, frame, title: ("", ""), sample: false, topics: None, is_brief: true };
+        let name = |leaf: &(Range<u32>, usize, bool)| formatter.line(leaf.1).name;
+        match self.leaves_in(bytes) {
+            [.., (last, ..)] if last.end < bytes.end => None,
+            [only] => Some(format!("in {}", name(only))),
+            [first, .., last] => Some(format!("from {} to {}", name(first), name(last))),
+            [] => None,
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! What a list of packets needs of a TCP header, beyond its segment.
+
+use std::ops::Range;
+
+use etherparse::{TcpOptionElement, TcpOptionsIterator};
+
+use super::layers::{Content, LayerParser};
+use super::{GENERATED_OPTION, Packet, Segment};
+
+/// A segment with the rest of its header.
+#[derive(Clone, Copy, Debug)]
+pub struct TcpOutline<'a> {
+    /// The segment.
+    pub segment: Segment<'a>,
+    /// The bytes of the header with flags and window.
+    pub flags_and_window: [u8; 4],
+    options: &'a [u8],
+}
+
+impl<'a> TcpOutline<'a> {
+    /// `None` for any other packet, also for IP fragments.
+    pub fn of(packet: &Packet<'a>) -> Option<Self> {
+        let Ok(Content::Segment(segment, ip)) = LayerParser::parse(packet, false) else { return None };
+        let options = ip.payload.get(20..ip.payload.len() - segment.payload.len()).unwrap_or_default();
+        Some(Self { segment, flags_and_window: flags_and_window(ip.payload), options })
+    }
+
+    /// Whether a proxy has marked it as generated.
+    pub fn is_generated(&self) -> bool {
+        self.options == GENERATED_OPTION
+    }
+
+    /// The shift of windows that a SYN announces (RFC 7323).
+    pub fn window_scale(&self) -> Option<u8> {
+        self.options().find_map(|it| if let TcpOptionElement::WindowScale(scale) = it { Some(scale) } else { None })
+    }
+
+    /// Whether all options were captured.
+    pub fn has_all_options(&self) -> bool {
+        usize::from(self.flags_and_window[0] >> 4) * 4 == 20 + self.options.len()
+    }
+
+    /// The sequence numbers that it acknowledges selectively (RFC 2018).
+    pub fn selective(&self) -> impl Iterator<Item = Range<u32>> {
+        let blocks = self.options().flat_map(|option| match option {
+            TcpOptionElement::SelectiveAcknowledgement(first, [a, b, c]) => [Some(first), a, b, c],
+            _ => [None; 4],
+        });
+        blocks.flatten().map(|(start, end)| start..end)
+    }
+
+    fn options(&self) -> impl Iterator<Item = TcpOptionElement> {
+        TcpOptionsIterator::from_slice(self.options).map_while(Result::ok)
+    }
+}
+
+pub(super) fn flags_and_window(header: &[u8]) -> [u8; 4] {
+    header.get(12..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default()
+}
