@@ -4,6 +4,7 @@
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
+pub mod bits;
 pub mod json_syntax;
 pub mod quantity;
 pub mod saved_text;

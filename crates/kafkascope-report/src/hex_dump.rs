@@ -18,6 +18,25 @@ pub fn write_hex(out: &mut String, frame: &[u8]) {
     }
 }
 
+/// The rows of a dump like that of `tshark -x`: offset, bytes and text. Withheld bytes are `**`.
+pub fn dump_rows(bytes: &[u8], is_withheld: impl Fn(u32) -> bool) -> impl Iterator<Item = String> {
+    let digits = format!("{:04x}", bytes.len().saturating_sub(1)).len();
+    bytes.chunks(ROW).zip((0..).step_by(ROW)).map(move |(row, start)| {
+        let (mut hex, mut text) = (String::new(), String::new());
+        for (byte, at) in row.iter().zip(start..) {
+            if is_withheld(at) {
+                hex.push_str("** ");
+                text.push('*');
+            } else {
+                // Writing into a string cannot fail.
+                let _ = write!(hex, "{byte:02x} ");
+                text.push(if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' });
+            }
+        }
+        format!("{start:0digits$x}  {hex:width$}  {text}", width = ROW * 3)
+    })
+}
+
 /// Returns the legend of [`write_annotated_hex`] in lines of at most `width` columns.
 pub fn legend(width: usize, colors: Colors) -> Vec<String> {
     let (mut lines, mut line, mut used) = (Vec::new(), String::new(), 0);

@@ -23,6 +23,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use sha2::{Digest, Sha256};
 
+pub(crate) use self::dissection::Privacy;
 pub use self::dissection::{Contents, Focus};
 use super::escape;
 

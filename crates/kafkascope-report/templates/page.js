@@ -99,7 +99,7 @@ class Dissection {
       all(row, "a").forEach((link) => (link.tabIndex = -1));
       if (row.nextElementSibling) {
         row.nextElementSibling.role = "group";
-        item.ariaExpanded = "true";
+        item.ariaExpanded = String(!row.nextElementSibling.querySelector(":scope > li > .bits"));
       }
     }
   }
@@ -119,12 +119,12 @@ class Dissection {
   }
 
   /**
-   * The innermost field of a byte. Faults overlap the fields that they are about.
+   * The innermost field of a byte. Faults and bits overlap the fields that they are about.
    * @param {Byte} byte
    * @returns {Field | undefined}
    */
   owner(byte) {
-    return this.fields.filter((field) => contains(field, byte) && !field.row.classList.contains("fault")).pop();
+    return this.fields.filter((field) => contains(field, byte) && !field.row.matches(".fault, .bits")).pop();
   }
 
   /**

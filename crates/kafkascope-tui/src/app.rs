@@ -28,6 +28,7 @@ use super::jobs::sort::{self, SortBy, SortJob};
 use super::jobs::target::Target;
 use super::jobs::worker::{Threads, Worker};
 use super::message::condition::Condition;
+use super::message::dissection::packet::Packet;
 use super::message::pattern::Pattern;
 use super::panes::help::Help;
 use super::panes::list::ListPane;
@@ -53,6 +54,7 @@ mod filtering;
 mod leaving;
 mod mouse;
 mod navigation;
+mod packet_panes;
 pub(crate) mod rate;
 mod reading;
 mod records;
@@ -151,6 +153,7 @@ pub(super) struct Resent {
 struct Decoders<'p> {
     rows: Worker<Vec<u64>, Vec<rows::ListedRow>>,
     message: Worker<u64, Result<Box<DecodedMessage<'p>>, String>>,
+    packet: Worker<u64, Result<Packet, String>>,
     /// Time to wait for them before drawing.
     timeout: Duration,
 }
@@ -222,6 +225,7 @@ impl<'b, 'p> App<'b, 'p> {
         let message = threads.spawn(move |number, context| {
             selected::decode(index, decoding, number, context);
         });
+        let packet = threads.spawn(move |number, context| context.reply(selected::packet(index, decoding, number)));
         let search = threads.spawn(move |job, context| {
             search::search(index, decoding, &job, context);
         });
@@ -272,7 +276,7 @@ impl<'b, 'p> App<'b, 'p> {
             resent: Resent { worker: resent, has_started: false, requests: HashSet::new() },
             export: Export { worker: export, progress: None, pending: None },
             reading: Reading::new(compare),
-            decoders: Decoders { rows, message, timeout: DECODE_TIMEOUT },
+            decoders: Decoders { rows, message, packet, timeout: DECODE_TIMEOUT },
             answers: Vec::new(),
             mode: Mode::Normal,
             typeahead: Typeahead::default(),
@@ -357,7 +361,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     fn act(&mut self, action: Action) {
-        if self.act_while_reading(action) || self.act_on_page(action) {
+        if self.act_while_reading(action) || self.act_on_page(action) || self.act_on_packet(action) {
             return;
         }
         match action {
@@ -368,8 +372,8 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Open if self.panes.focus != Pane::Tree => self.panes.focus(Pane::Tree),
             Action::Toggle if self.panes.focus == Pane::List => self.toggle_row(),
             Action::ToggleAll if self.panes.focus == Pane::List => self.panes.focus(Pane::Tree),
-            Action::Open if self.message.view.as_ref().is_some_and(|view| view.tree.is_leaf(&view.message)) => {
-                self.view_value();
+            Action::Open if self.message.shown().is_some_and(|view| view.tree.is_leaf(&view.message)) => {
+                self.act(Action::View);
             }
             Action::View => self.view_value(),
             Action::SelectRange => self.toggle_range(),
@@ -377,12 +381,12 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Compare => self.compare_with_mark(),
             Action::Sort => self.sort(SortBy::next(self.sorting.by)),
             Action::Open | Action::Toggle => {
-                if let Some(view) = &mut self.message.view {
+                if let Some(view) = self.message.shown_mut() {
                     view.tree.toggle(&view.message);
                 }
             }
             Action::ToggleAll => {
-                if let Some(view) = &mut self.message.view {
+                if let Some(view) = self.message.shown_mut() {
                     view.tree.toggle_all(&view.message);
                 }
             }
@@ -417,14 +421,15 @@ impl<'b, 'p> App<'b, 'p> {
                 self.message.hex.width = self.message.hex.width.next();
                 self.resize(self.panes.areas.window());
                 let (hex, area) = (self.message.hex, self.panes.areas.hex);
-                let view = self.message.view.as_ref().filter(|_| !area.is_empty());
+                let view = self.message.shown().filter(|_| !area.is_empty());
                 let shown = view.map(|view| view.hex.bytes_per_row(&view.message, area, hex));
                 let text = hex.width.describe(shown);
                 self.notify(text);
             }
             Action::Offsets => {
-                self.message.hex.offsets = self.message.hex.offsets.next();
-                self.notify(self.message.hex.offsets.name());
+                let is_packet = self.message.packet.is_some();
+                self.message.hex.offsets = self.message.hex.offsets.next(is_packet);
+                self.notify(self.message.hex.offsets.name(is_packet));
             }
             Action::TimeFormat => self.next_time_format(),
             Action::Columns => self.mode = Mode::ColumnMenu,
@@ -518,8 +523,8 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     fn motion(&mut self, motion: Motion) {
-        let areas = self.panes.areas;
-        match (self.panes.focus, &mut self.message.view) {
+        let (areas, hex) = (self.panes.areas, self.message.hex);
+        match (self.panes.focus, self.message.shown_mut()) {
             (Pane::List, _) if motion == Motion::Right => self.panes.focus(Pane::Tree),
             (Pane::List, _) => self.move_in_list(motion),
             (Pane::Tree, Some(view)) => {
@@ -528,7 +533,7 @@ impl<'b, 'p> App<'b, 'p> {
                 self.message.remember_field();
             }
             (Pane::Hex, Some(view)) => {
-                view.hex.apply(&view.message, motion, areas.hex, self.message.hex);
+                view.hex.apply(&view.message, motion, areas.hex, hex);
                 view.sync_tree(areas.tree.height);
                 self.message.remember_field();
             }
@@ -586,7 +591,7 @@ impl<'b, 'p> App<'b, 'p> {
         } else if self.export.worker.is_busy() {
             self.export.worker.cancel();
             self.notify("cancelled");
-        } else if let Some(view) = self.message.view.as_mut().filter(|view| view.hex.anchor.is_some()) {
+        } else if let Some(view) = self.message.shown_mut().filter(|view| view.hex.anchor.is_some()) {
             view.hex.anchor = None;
         } else if self.panes.layout.zoomed {
             self.panes.layout.zoomed = false;
@@ -627,14 +632,14 @@ impl<'b, 'p> App<'b, 'p> {
 
     /// Starts to select bytes at the cursor, or clears the selection.
     fn toggle_range(&mut self) {
-        let Some(view) = &mut self.message.view else { return };
+        let Some(view) = self.message.shown_mut() else { return };
         view.hex.anchor = view.hex.anchor.xor(Some(view.hex.cursor));
         self.capture.follow = false;
         self.panes.focus(Pane::Hex);
     }
 
     fn next_buffer(&mut self) {
-        let Some(view) = &mut self.message.view else { return };
+        let Some(view) = self.message.shown_mut() else { return };
         if view.message.buffers() == 1 {
             self.notify("this message has no compressed data");
             return;
@@ -685,7 +690,7 @@ impl<'b, 'p> App<'b, 'p> {
             self.navigation.last = selected.or(self.navigation.last);
             match selected {
                 Some(number) => self.decoders.message.start(number),
-                None => self.message.view = None,
+                None => self.message.clear(),
             }
         }
         self.list.counterpart = selected.and_then(|number| self.counterpart(number));
@@ -759,6 +764,7 @@ impl<'b, 'p> App<'b, 'p> {
         if !missing.is_empty() && !self.decoders.rows.is_busy() {
             self.decoders.rows.start(missing);
         }
+        self.load_packet();
         for message in self.decoders.message.replies() {
             match message {
                 Ok(message) => {
@@ -769,7 +775,7 @@ impl<'b, 'p> App<'b, 'p> {
                     self.name_mistake();
                 }
                 Err(error) => {
-                    self.message.view = None;
+                    self.message.clear();
                     let error = format!("#{}: {error}", self.message.wanted.unwrap_or_default());
                     self.message.unreadable = Some(sanitize(&error));
                     self.fail(error);

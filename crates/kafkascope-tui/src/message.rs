@@ -1,7 +1,8 @@
-//! The selected message: its fields and their texts.
+//! The selected message or packet: its fields and their texts.
 
 pub(crate) mod condition;
 pub(crate) mod copy;
+pub(crate) mod dissection;
 pub(crate) mod node_info;
 pub(crate) mod pattern;
 pub(crate) mod readings;

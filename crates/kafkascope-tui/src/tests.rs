@@ -38,6 +38,7 @@ mod export;
 mod filter;
 mod input;
 mod navigation;
+mod panes;
 mod picture;
 mod reading;
 mod records;
@@ -301,7 +302,7 @@ fn every_byte_has_a_node_and_every_leaf_is_found_by_its_bytes() {
     let mut buffer = MessageBuffer::default();
     for number in 1..=index.len() {
         let message = index.message(number, &mut buffer).unwrap();
-        let decoded = DecodedMessage::new(&message, DecodeOptions::new(&catalog), &index, &Arc::default());
+        let decoded = Arc::new(DecodedMessage::new(&message, DecodeOptions::new(&catalog), &index, &Arc::default()));
         for buffer in 0..decoded.buffers() {
             let len = decoded.buffer(buffer).len() as u32;
             for offset in 0..len {

@@ -17,8 +17,9 @@ use kafkascope_protocol::render::tree_text::write_span;
 use self::grid::{Grid, Line};
 use self::outline::Entry;
 pub use self::privacy::Contents;
-use self::privacy::Privacy;
+pub(crate) use self::privacy::Privacy;
 use super::shortened;
+use crate::message::bits::{Bits, bits};
 
 /// Characters of a value, or of a note that may come from the capture or a registry.
 const MAX_TEXT: usize = 300;
@@ -28,11 +29,12 @@ const FAULT: &str = " fault";
 const FAILED: &str = " failed";
 const HIDDEN: &str = " hidden";
 const CITED: &str = " cited";
+const BITS: &str = " bits";
 
 /// What to show of a message.
 #[derive(Debug, Clone, Copy)]
 pub struct Focus {
-    /// Larger trees lose elements of their arrays.
+    /// Larger trees lose elements of their arrays. As many rows again may be bits.
     pub(crate) rows: usize,
     pub(crate) contents: Contents,
     /// Offset and length of a field that is marked, and never left out.
@@ -58,6 +60,8 @@ struct Dissection {
 struct Row {
     /// Its address in the page.
     id: String,
+    /// Which bits of its parent it stands for. Empty if it has bytes of its own.
+    mask: String,
     line: NodeLine,
     span: Span,
     class: String,
@@ -97,7 +101,16 @@ impl Dissection {
         let cited = focus.cited.and_then(|(start, len)| cited_node(formatter, Span { buffer: 0, start, len }));
         let entries = outline::entries(formatter, &privacy, cited, focus.rows);
         let mut builder = RowBuilder { formatter, anchor, privacy: &privacy, cited, known: Known::default() };
-        let mut rows: Vec<Row> = entries.iter().filter_map(|entry| builder.row(entry)).collect();
+        let (mut rows, mut room_for_bits) = (Vec::new(), focus.rows);
+        for entry in &entries {
+            let Some(row) = builder.row(entry) else { continue };
+            let bits = builder.bit_rows(entry, &row);
+            rows.push(row);
+            if let Some(left) = room_for_bits.checked_sub(bits.len()) {
+                room_for_bits = left;
+                rows.extend(bits);
+            }
+        }
         let mut next_depth = 0;
         for row in rows.iter_mut().rev() {
             row.has_children = next_depth > row.depth;
@@ -177,7 +190,38 @@ impl RowBuilder<'_, '_, '_> {
                 (self.child_id(node, "more"), NodeLine { name, ..NodeLine::default() }, span, "data more".to_owned())
             }
         };
-        Some(Row { id, line, span, class, depth: node.depth, has_children: false, closed_levels: 0 })
+        Some(Row {
+            id,
+            mask: String::new(),
+            line,
+            span,
+            class,
+            depth: node.depth,
+            has_children: false,
+            closed_levels: 0,
+        })
+    }
+
+    /// The rows below a bit field.
+    fn bit_rows(&mut self, entry: &Entry, field: &Row) -> Vec<Row> {
+        let index = match *entry {
+            Entry::Node(index) if !self.privacy.is_hidden(index) => index,
+            _ => return Vec::new(),
+        };
+        let row = |Bits { mask, name, value, about }| {
+            let is_new = self.known.descriptions.insert((name.clone(), about.clone()));
+            Row {
+                id: format!("{}.{}", field.id, name.to_lowercase().replace(' ', "_")),
+                mask,
+                line: NodeLine { name, value, note: if is_new { about } else { String::new() }, ty: String::new() },
+                span: field.span,
+                class: format!("{}{BITS}", region_class(self.formatter, index)),
+                depth: field.depth + 1,
+                has_children: false,
+                closed_levels: 0,
+            }
+        };
+        bits(self.formatter, index).into_iter().map(row).collect()
     }
 
     fn line(&mut self, index: usize, node: &Node<'_>) -> NodeLine {

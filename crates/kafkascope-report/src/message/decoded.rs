@@ -165,6 +165,14 @@ impl<'p> DecodedMessage<'p> {
         self.tree.buffers().len() as u32 + 1
     }
 
+    /// Where the compressed bytes that a buffer came from start in the frame.
+    pub fn compressed_start(&self, buffer: u32) -> Option<u32> {
+        // They are the last leaf of the frame before the decompressed nodes.
+        let (frame, first) = (self.leaves.first()?, self.leaves.get(buffer as usize)?.first()?);
+        let compressed = frame.get(frame.partition_point(|leaf| leaf < first).checked_sub(1)?)?;
+        self.span(*compressed).map(|span| span.start)
+    }
+
     /// The captured chunk that contains a byte of the frame.
     pub fn chunk(&self, offset: u32) -> Option<&Chunk> {
         let at = self.stream_offset + u64::from(offset);
@@ -205,15 +213,6 @@ impl<'p> DecodedMessage<'p> {
         self.span(leaf).filter(|span| span.start <= offset).map(|_| leaf)
     }
 
-    /// The innermost node that contains a range.
-    pub fn node_with(&self, Span { buffer, start, len }: Span) -> Option<u32> {
-        let mut node = self.node_at(buffer, start)?;
-        while self.span(node).is_some_and(|span| span.buffer != buffer || span.end() < start.saturating_add(len)) {
-            node = self.parent(node)?;
-        }
-        Some(node)
-    }
-
     /// Whether a leaf is a secret that must not be shown.
     pub fn is_secret(&self, leaf: u32) -> bool {
         self.tree.nodes().get(leaf as usize).is_some_and(|node| node.is_withheld)
@@ -233,7 +232,7 @@ impl<'p> DecodedMessage<'p> {
     }
 
     /// The offset of the first secret byte in a range.
-    fn first_secret(&self, buffer: u32, start: u32, end: u32) -> Option<u32> {
+    pub fn first_secret(&self, buffer: u32, start: u32, end: u32) -> Option<u32> {
         let mut at = start;
         while self.has_secrets && at < end {
             let leaf = self.node_at(buffer, at)?;
@@ -243,13 +242,6 @@ impl<'p> DecodedMessage<'p> {
             at = self.span(leaf).map_or(end, Span::end).max(at + 1);
         }
         None
-    }
-
-    /// The bytes from an offset to the end of the buffer, or to the next secret.
-    pub fn bytes_from(&self, buffer: u32, start: u32) -> &[u8] {
-        let bytes = self.buffer(buffer);
-        let end = self.first_secret(buffer, start, u32::MAX).map_or(bytes.len(), |end| end as usize);
-        bytes.get(start as usize..end).unwrap_or_default()
     }
 
     /// The bytes of a node; none if they contain a secret.
@@ -290,13 +282,6 @@ impl<'p> DecodedMessage<'p> {
     /// The parent of a node; `None` for the root.
     pub fn parent(&self, node: u32) -> Option<u32> {
         self.tree.nodes().get(node as usize).map(|found| found.parent).filter(|parent| *parent != node)
-    }
-
-    /// The first fault after a node, or the last one before it.
-    pub fn next_fault(&self, node: u32, forward: bool) -> Option<u32> {
-        let count = self.tree.nodes().len() as u32;
-        let is_fault = |node: &u32| matches!(self.kind(*node), Some(NodeKind::Fault(_)));
-        if forward { (node + 1..count).find(is_fault) } else { (0..count.min(node)).rfind(is_fault) }
     }
 
     /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't
@@ -342,30 +327,6 @@ impl<'p> DecodedMessage<'p> {
         let parent = self.parent(node)?;
         let is_array = matches!(self.kind(parent), Some(NodeKind::Scope(Scope::Array(..))));
         is_array.then(|| format!("{}[{position}]", self.name(parent)))
-    }
-
-    /// The names from the root's child down to a node.
-    pub fn path(&self, node: u32) -> Vec<String> {
-        let mut names = Vec::new();
-        let mut at = node;
-        while let Some(parent) = self.parent(at) {
-            names.push(self.name(at));
-            at = parent;
-        }
-        names.reverse();
-        names
-    }
-
-    /// The node with a path, or its closest ancestor that exists.
-    pub fn find(&self, path: &[String]) -> u32 {
-        let mut node = 0;
-        for name in path {
-            match self.tree.children(node).find(|child| self.name(*child as u32) == *name) {
-                Some(child) => node = child,
-                None => break,
-            }
-        }
-        node as u32
     }
 
     /// The part of the message that a node belongs to, which determines its color.

@@ -20,7 +20,7 @@ use crate::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
 use crate::input::prompt::{Prompt, Question};
 use crate::jobs::save::{help_of, name_of, tables};
 use crate::message::condition::Condition;
-use crate::message::copy::{COPY_MENU, Source, range_menu};
+use crate::message::copy::copy_menu;
 use crate::panes::columns::Columns;
 use crate::panes::list::ListOptions;
 use crate::panes::{detail, inspector, menu};
@@ -144,16 +144,17 @@ impl App<'_, '_> {
     fn draw_message(&mut self, buffer: &mut Buffer) {
         let (areas, theme) = (self.panes.areas, self.theme);
         let has_focus = |pane| self.panes.focus == pane;
-        let Some(view) = &mut self.message.view else {
+        let options = self.message.hex;
+        let Some(view) = self.message.shown_mut() else {
             draw_title(&["tree".to_owned()], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
             draw_title(&["bytes".to_owned()], 0, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
-            if let Some(error) = &self.message.unreadable {
+            if let Some(error) = self.message.error() {
                 let area = if areas.tree.is_empty() { areas.hex } else { areas.tree };
                 draw_wrapped(error, theme.warning(), area, buffer);
             }
             return;
         };
-        let message = &*view.message;
+        let message = &view.message;
         let key = self.keymap.keys_of(Action::NextPane).into_iter().next();
         let hint = match key.filter(|_| areas.hex_title.is_empty() && !areas.list.is_empty()) {
             Some(key) if has_focus(Pane::Tree) => format!(" bytes: {key} "),
@@ -161,23 +162,22 @@ impl App<'_, '_> {
             None => String::new(),
         };
         let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
-        view.tree.draw(message, areas.tree, buffer, self.message.hex.offsets, (theme, has_focus(Pane::Tree)));
+        view.tree.draw(message, areas.tree, buffer, options.offsets, (theme, has_focus(Pane::Tree)));
         draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
         let (names, at) = view.hex_titles(areas.hex_title.width.into());
         draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
         let selected = view.tree.selected();
         let style = (theme, has_focus(Pane::Hex));
-        view.hex.draw_ruler(message, areas.ruler, buffer, self.message.hex, style);
-        view.hex.draw(message, selected, areas.hex, buffer, self.message.hex, style);
+        view.hex.draw_ruler(message, areas.ruler, buffer, options, style);
+        view.hex.draw(message, selected, areas.hex, buffer, options, style);
         let is_list = self.panes.focus == Pane::List && self.views.shown.is_list();
         if is_list && areas.detail.height == 1 {
             self.list.draw_status(areas.detail, buffer, theme);
         } else if has_focus(Pane::Hex) {
-            inspector::draw(view, self.message.hex.offsets, areas.detail, buffer, theme);
+            inspector::draw(view, options.offsets, areas.detail, buffer, theme);
         } else if !areas.detail.is_empty() {
-            let node = (selected, self.message.hex.offsets);
-            detail::draw(self.decoding.catalog, message, node, areas.detail, buffer, theme);
+            detail::draw(view, options.offsets, areas.detail, buffer, theme);
         }
     }
 
@@ -287,9 +287,9 @@ impl App<'_, '_> {
                 return;
             }
             Mode::CopyMenu => {
-                let Some(view) = &self.message.view else { return };
+                let Some(view) = self.message.shown() else { return };
                 let source = self.copy_source(view);
-                let menu = if matches!(source, Source::Range(_)) { range_menu() } else { COPY_MENU };
+                let menu = copy_menu(source, self.message.packet.is_some());
                 let title = format!("Copy {}", sanitize(&source.label(&view.message)));
                 (title, items(&menu), "capital letter: save to a file; Esc: close")
             }

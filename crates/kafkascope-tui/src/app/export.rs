@@ -12,20 +12,18 @@ use crate::input::prompt::Question;
 use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
 use crate::jobs::target::Target;
-use crate::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD, Source, copy};
-use crate::panes::view::View;
+use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu, node_json};
+use crate::panes::view::AnyView;
 
 impl App<'_, '_> {
     pub(super) fn open_copy_menu(&mut self) {
-        let Some(number) = self.selected() else { return };
-        match self.message.decoded(number) {
-            Some(_) => self.mode = Mode::CopyMenu,
-            None => self.fail("this message isn't decoded"),
+        if self.has_fields() {
+            self.mode = Mode::CopyMenu;
         }
     }
 
     /// The selected range of bytes, or else the selected field. The viewer hides the range.
-    pub(super) fn copy_source(&self, view: &View<'_>) -> Source {
+    pub(super) fn copy_source(&self, view: &AnyView<'_>) -> Source {
         let range = view.hex.selection().filter(|_| !self.reading.is_open());
         range.map_or(Source::Node(view.tree.selected()), Source::Range)
     }
@@ -34,27 +32,41 @@ impl App<'_, '_> {
     pub(super) fn copy(&mut self, letter: char) {
         let (index, decoding) = (self.index, self.decoding.impatient());
         let form = letter.to_ascii_lowercase();
-        let Some(view) = self.message.view.as_ref().filter(|_| COPY_MENU.iter().any(|(known, _)| *known == form))
-        else {
-            return;
-        };
+        let Some(view) = self.message.shown() else { return };
         let source = self.copy_source(view);
+        if !copy_menu(source, self.message.packet.is_some()).iter().any(|(known, _)| *known == form) {
+            return;
+        }
         let json = |number| {
             let mut buffer = MessageBuffer::default();
             let message = index.message(number, &mut buffer).map_err(|error| error.to_string())?;
             let mut json = Vec::new();
             NdjsonWriter::new(decoding).message(&mut json, &message);
-            Ok(json)
+            Ok::<_, String>(json)
         };
         let (is_file, rows) = (letter != form, &self.sorting.rows);
-        let copied = if form == 'm' && !rows.is_empty() {
-            rows.iter().copied().map(json).collect::<Result<Vec<_>, _>>().map(|lines| Copied {
-                what: format!("{} as NDJSON", counted(rows.len() as u64, "message", "messages")),
-                file_name: "selected.ndjson".to_owned(),
-                content: lines.concat(),
-            })
-        } else {
-            copy(form, &view.message, source, || json(view.message.number), is_file)
+        let copied = match (self.message.packet, self.message.view.as_ref().map(|view| &view.message)) {
+            (Some(number), _) => {
+                let json = |_| Err("a packet has no JSON".to_owned());
+                copy(form, (&view.message, &format!("packet-{number}")), source, json, is_file)
+            }
+            (None, None) => return,
+            _ if form == 'm' && !rows.is_empty() => {
+                rows.iter().copied().map(json).collect::<Result<Vec<_>, _>>().map(|lines| Copied {
+                    what: format!("{} as NDJSON", counted(rows.len() as u64, "message", "messages")),
+                    file_name: "selected.ndjson".to_owned(),
+                    content: lines.concat(),
+                })
+            }
+            (None, Some(message)) if form == 'm' => json(message.number).map(|content| Copied {
+                what: format!("message {} as NDJSON", message.number),
+                file_name: format!("message-{}.ndjson", message.number),
+                content,
+            }),
+            (None, Some(message)) => {
+                let json = |node| Ok(node_json(message, node, &json(message.number)?));
+                copy(form, (message, &format!("message-{}", message.number)), source, json, is_file)
+            }
         };
         match copied {
             Ok(copied) => self.deliver(copied, is_file),

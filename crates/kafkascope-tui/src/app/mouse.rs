@@ -75,11 +75,10 @@ impl App<'_, '_> {
             return;
         }
         let Some((pane, inside)) = self.panes.pane_at(at) else { return };
-        let selected = |app: &Self| {
-            (app.panes.focus, app.list.scroll.cursor, app.message.view.as_ref().map(|view| view.tree.selected()))
-        };
-        let before = selected(self);
-        let is_hit = match (pane, &mut self.message.view) {
+        let selected =
+            |app: &Self| (app.panes.focus, app.list.scroll.cursor, app.message.shown().map(|view| view.tree.cursor()));
+        let (before, hex) = (selected(self), self.message.hex);
+        let is_hit = match (pane, self.message.shown_mut()) {
             (Pane::List, _) => self.click_list(inside),
             (Pane::Tree, Some(view)) => {
                 let is_hit = view.tree.click(inside.y);
@@ -88,7 +87,7 @@ impl App<'_, '_> {
             }
             (Pane::Hex, Some(view)) => {
                 (view.hex.anchor, self.panes.selecting) = (None, Some(Pane::Hex));
-                view.hex.point(&view.message, at, areas.hex, self.message.hex);
+                view.hex.point(&view.message, at, areas.hex, hex);
                 view.sync_tree(areas.tree.height);
                 false
             }
@@ -105,11 +104,11 @@ impl App<'_, '_> {
 
     /// Extends a range from where the button was pressed.
     fn select_to(&mut self, at: Position) {
-        let areas = self.panes.areas;
-        match (self.panes.selecting, &mut self.message.view) {
+        let (areas, hex) = (self.panes.areas, self.message.hex);
+        match (self.panes.selecting, self.message.shown_mut()) {
             (Some(Pane::Hex), Some(view)) => {
                 let before = view.hex.cursor;
-                view.hex.point(&view.message, at, areas.hex, self.message.hex);
+                view.hex.point(&view.message, at, areas.hex, hex);
                 view.hex.anchor = view.hex.anchor.or(Some(before).filter(|before| *before != view.hex.cursor));
                 view.sync_tree(areas.tree.height);
             }
@@ -196,8 +195,8 @@ impl App<'_, '_> {
             };
         }
         let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
-        let areas = self.panes.areas;
-        match (pane, &mut self.message.view) {
+        let (areas, hex) = (self.panes.areas, self.message.hex);
+        match (pane, self.message.shown_mut()) {
             (Pane::List, _) => {
                 self.capture.follow = false;
                 self.list.scroll.scroll(down, WHEEL.into(), self.list.len(), self.list_height());
@@ -207,7 +206,7 @@ impl App<'_, '_> {
                 view.sync_hex();
             }
             (Pane::Hex, Some(view)) => {
-                view.hex.scroll(down, WHEEL.into(), &view.message, areas.hex, self.message.hex);
+                view.hex.scroll(down, WHEEL.into(), &view.message, areas.hex, hex);
                 view.sync_tree(areas.tree.height);
             }
             (_, None) => {}

@@ -8,7 +8,7 @@ use super::App;
 use crate::draw::layout::Pane;
 use crate::input::place::{Offset, Place, message_at};
 use crate::message::pattern::Pattern;
-use crate::panes::view::Destination;
+use crate::panes::view::{AnyView, Destination};
 use crate::views::ViewKind;
 use crate::views::page::Target;
 
@@ -59,6 +59,20 @@ impl App<'_, '_> {
         number
     }
 
+    /// Whether the panes show the selected message or packet. Shows a notice if they don't.
+    pub(super) fn has_fields(&mut self) -> bool {
+        let (is_shown, error) = if self.message.packet.is_some() {
+            (self.message.shown().is_some() && !self.message.is_loading(), "this packet isn't decoded")
+        } else {
+            let Some(number) = self.selected() else { return false };
+            (self.message.decoded(number).is_some(), "this message isn't decoded")
+        };
+        if !is_shown {
+            self.fail(error);
+        }
+        is_shown
+    }
+
     pub(super) fn back(&mut self) {
         match self.navigation.history.pop() {
             Some(number) => self.select(number),
@@ -90,7 +104,7 @@ impl App<'_, '_> {
         if let Some(view) = self.message.decoded(number)
             && let Some(problem) = view.message.next_problem(view.tree.selected(), step == Step::Forward)
         {
-            view.select(problem, height);
+            AnyView::select(view, problem, height);
         } else if let Some(other) = self.next(number, step, Wanted::Problem) {
             self.message.destination = Some((other, Destination::Problem(step)));
             self.jump(other);
@@ -187,9 +201,8 @@ impl App<'_, '_> {
     }
 
     fn go_to_offset(&mut self, offset: Offset) {
-        let Some(number) = self.selected() else { return };
-        let offsets = self.message.hex.offsets;
-        let Some(view) = self.message.decoded(number) else { return self.fail("this message isn't decoded") };
+        let (has_fields, offsets) = (self.has_fields(), self.message.hex.offsets);
+        let Some(view) = self.message.shown_mut().filter(|_| has_fields) else { return };
         if let Err(error) = view.hex.go_to(&view.message, offset, offsets) {
             return self.fail(error);
         }

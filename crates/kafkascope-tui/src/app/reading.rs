@@ -17,6 +17,7 @@ use super::{App, Mode};
 use crate::input::prompt::Question;
 use crate::jobs::worker::Worker;
 use crate::panes::comparison::Comparison;
+use crate::panes::view::AnyView;
 use crate::panes::viewer::Viewer;
 
 /// What covers the panes.
@@ -132,7 +133,7 @@ impl App<'_, '_> {
         let height = self.panes.areas.tree.height;
         let Some(view) = &mut self.message.view else { return };
         let Some(viewer) = Viewer::new(&view.message, node) else { return };
-        view.select(node, height);
+        AnyView::select(view, node, height);
         self.reading.viewer = Some(viewer);
         self.message.remember_field();
         self.capture.follow = false;

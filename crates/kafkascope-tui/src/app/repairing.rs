@@ -1,7 +1,5 @@
 //! The mistake in a malformed message, and its repairs.
 
-use std::sync::Arc;
-
 use kafkascope_config::action::Action;
 use kafkascope_protocol::repair::Diagnosis;
 
@@ -10,9 +8,8 @@ use super::App;
 impl App<'_, '_> {
     /// Says what is wrong with the message that was just shown, unless there is something else to say.
     pub(super) fn name_mistake(&mut self) {
-        let Some(message) = self.message.view.as_ref().filter(|_| self.notice.is_none()).map(|it| &it.original) else {
-            return;
-        };
+        let is_wanted = self.notice.is_none() && self.message.packet.is_none();
+        let Some(message) = self.message.original.as_ref().filter(|_| is_wanted) else { return };
         let Some(diagnosis) = message.diagnosis.as_ref().filter(|it| !it.repairs.is_empty()) else { return };
         let key = self.keymap.keys_of(Action::Repair).into_iter().next().filter(|_| !message.repaired.is_empty());
         let start = key.map_or_else(|| "mistake".to_owned(), |key| format!("{key} repairs"));
@@ -20,7 +17,7 @@ impl App<'_, '_> {
     }
 
     pub(super) fn next_repair(&mut self) {
-        let Some(original) = self.message.view.as_ref().map(|view| Arc::clone(&view.original)) else { return };
+        let Some(original) = self.message.original.clone() else { return };
         let repairs = original.diagnosis.as_ref().map(|it| it.repairs.as_slice());
         match repairs {
             Some([]) if original.diagnosis.as_ref().is_some_and(Diagnosis::is_unexplained) => {

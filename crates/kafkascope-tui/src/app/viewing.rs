@@ -85,7 +85,7 @@ impl App<'_, '_> {
             ViewKind::Records if is_list => &RECORDS_HINTS,
             _ if is_list => &LIST_HINTS,
             _ if self.panes.focus == Pane::Tree => &TREE_HINTS,
-            _ if self.message.view.as_ref().is_some_and(|view| view.hex.anchor.is_some()) => &RANGE_HINTS,
+            _ if self.message.shown().is_some_and(|view| view.hex.anchor.is_some()) => &RANGE_HINTS,
             _ => &BYTES_HINTS,
         }
     }

@@ -23,10 +23,10 @@ impl Pane {
 
 /// The default for a window size. If the user wants long rows of bytes, they may need the whole width.
 fn fitting_arrangement(window: Rect, hex_width: HexWidth) -> Arrangement {
-    let hex = if matches!(hex_width, HexWidth::Fixed(16..)) { WIDE_HEX } else { NARROW_HEX };
+    let beside = if matches!(hex_width, HexWidth::Fixed(16..)) { ROW_OF_16 } else { ROW_OF_8 };
     match (window.width, window.height) {
         (..40, _) | (_, ..16) => Arrangement::Alone,
-        (width, _) if width >= NARROW_TREE + hex => Arrangement::Beside,
+        (width, _) if width >= beside.tree + beside.narrow => Arrangement::Beside,
         (_, 34..) => Arrangement::Stacked,
         _ => Arrangement::Shared,
     }
@@ -164,11 +164,25 @@ pub(crate) struct Areas {
 pub(crate) const TWO_COLUMNS: u16 = 100;
 /// Width of the tree from which its rows have room for offsets.
 pub(crate) const WIDE_TREE: u16 = 76;
-/// Width of the tree in which names and values are still readable.
-const NARROW_TREE: u16 = 48;
-/// Width of 16 bytes per row with their text, and of 8 without it. Both include the divider.
-const WIDE_HEX: u16 = 76;
+/// Width of 8 bytes per row without their text, including the divider.
 const NARROW_HEX: u16 = 32;
+
+/// What rows of bytes with their text need.
+#[derive(Debug, Clone, Copy)]
+struct RowWidth {
+    bytes: u32,
+    /// The least that they leave for the tree.
+    tree: u16,
+    /// Their width including the divider, and that with room for gaps or long offsets.
+    narrow: u16,
+    wide: u16,
+}
+
+const ROW_OF_32: RowWidth = RowWidth { bytes: 32, tree: 48, narrow: 144, wide: 144 };
+/// These two fit into windows of 120 and 80 columns.
+const ROW_OF_16: RowWidth = RowWidth { bytes: 16, tree: 46, narrow: 74, wide: 76 };
+const ROW_OF_8: RowWidth = RowWidth { bytes: 8, tree: 41, narrow: 39, wide: 41 };
+
 /// Rows that the tree and the bytes keep, with their title, before the list gets more than a third.
 const LOWER_PANES: u16 = 8;
 const MIN_HEIGHT: u16 = 3;
@@ -240,22 +254,18 @@ impl Layout {
     }
 }
 
-/// The width that the bytes leave for the tree. Values matter more than long rows of bytes, unless the user has asked
+/// The width that the bytes leave for the tree. Its offsets matter more than rows of 32 bytes, unless the user has asked
 /// for those.
 fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
-    /// Bytes per row, and their width with offsets, text and the divider.
-    const WITH_TEXT: [(u32, u16); 3] = [(32, 144), (16, WIDE_HEX), (8, 41)];
-    let fits = |(bytes, width): &(u32, u16)| {
-        let tree = window.saturating_sub(*width);
-        match hex_width {
-            HexWidth::Auto if *bytes > 8 => tree >= WIDE_TREE,
-            HexWidth::Fixed(wanted) if *bytes > wanted => false,
-            _ => tree >= NARROW_TREE,
-        }
+    let fits = |row: &RowWidth| match hex_width {
+        HexWidth::Auto if row.bytes > 16 => window >= WIDE_TREE + row.narrow,
+        HexWidth::Fixed(wanted) if row.bytes > wanted => false,
+        _ => window >= row.tree + row.narrow,
     };
-    let hex = WITH_TEXT.into_iter().find(fits).map_or(NARROW_HEX, |(_, width)| width);
-    let tree = window.saturating_sub(hex);
-    if hex == NARROW_HEX { tree.max(window / 2) } else { tree }
+    match [ROW_OF_32, ROW_OF_16, ROW_OF_8].into_iter().find(fits) {
+        Some(row) => window.saturating_sub(row.wide).max(row.tree),
+        None => window.saturating_sub(NARROW_HEX).max(window / 2),
+    }
 }
 
 impl Areas {

@@ -1,4 +1,4 @@
-//! Decodes the selected message.
+//! Decodes the selected message or packet.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -9,6 +9,7 @@ use kafkascope_protocol::values::FailureKind;
 use kafkascope_report::message::decoded::DecodedMessage;
 
 use super::worker::JobContext;
+use crate::message::dissection::packet::Packet;
 
 /// Time between checks for answers of the schema registry.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -38,4 +39,8 @@ pub(crate) fn decode<'p>(
             sleep(POLL_INTERVAL);
         }
     }
+}
+
+pub(crate) fn packet<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, number: u64) -> Result<Packet, String> {
+    index.packet(number, decoding.impatient()).map(Packet::new).map_err(|error| format!("packet {number}: {error}"))
 }

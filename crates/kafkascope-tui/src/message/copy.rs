@@ -7,6 +7,8 @@ use kafkascope_report::message::node_path;
 use kafkascope_report::message::notation::Notation;
 use kafkascope_report::tree_json;
 
+use super::dissection::Dissection;
+
 /// The copy menu.
 pub(crate) const COPY_MENU: [(char, &str); 9] = [
     ('h', "hex"),
@@ -20,14 +22,18 @@ pub(crate) const COPY_MENU: [(char, &str); 9] = [
     ('m', "the message, or all selected ones, as NDJSON"),
 ];
 
-/// The menu for a range of bytes. It has the same keys.
-pub(crate) fn range_menu() -> [(char, &'static str); COPY_MENU.len()] {
-    COPY_MENU.map(|(key, text)| match key {
-        'v' => (key, "text, or the bytes themselves in a file"),
-        'p' => (key, "path of the field that contains them"),
-        'j' => (key, "JSON array of numbers"),
-        _ => (key, text),
-    })
+/// The menu for a source. A range of bytes has the same keys, and a packet has no JSON.
+pub(crate) fn copy_menu(source: Source, is_packet: bool) -> Vec<(char, &'static str)> {
+    let is_range = matches!(source, Source::Range(_));
+    let item = |(key, text)| match key {
+        'v' if is_range => Some((key, "text, or the bytes themselves in a file")),
+        'p' if is_range => Some((key, "path of the field that contains them")),
+        'j' if is_range => Some((key, "JSON array of numbers")),
+        'p' if is_packet => Some((key, "name in Wireshark, or path")),
+        'j' | 'm' if is_packet => None,
+        _ => Some((key, text)),
+    };
+    COPY_MENU.into_iter().filter_map(item).collect()
 }
 
 /// What is copied.
@@ -38,20 +44,18 @@ pub(crate) enum Source {
 }
 
 impl Source {
-    pub(crate) fn label(self, message: &DecodedMessage<'_>) -> String {
+    pub(crate) fn label(self, message: &dyn Dissection) -> String {
         match self {
-            Self::Node(0) => message.title.0.clone(),
+            Self::Node(0) => message.type_name().to_owned(),
             Self::Node(node) => message.name(node),
             Self::Range(_) => "the selection".to_owned(),
         }
     }
 
-    fn bytes<'m>(self, message: &'m DecodedMessage<'_>, label: &str) -> Result<&'m [u8], String> {
+    fn bytes<'m>(self, message: &'m dyn Dissection, label: &str) -> Result<&'m [u8], String> {
         let (bytes, has_secret) = match self {
             Self::Node(node) => (message.bytes(node), message.contains_secret(node)),
-            Self::Range(span) => {
-                (message.tree.bytes(&message.frame, span), message.overlaps_secret(span.buffer, span.start, span.len))
-            }
+            Self::Range(span) => (message.bytes_in(span), message.first_secret(span).is_some()),
         };
         match bytes {
             _ if has_secret => Err(format!("{label} contains a secret; use --show-secrets to copy it")),
@@ -75,30 +79,26 @@ pub(crate) struct Copied {
     pub(crate) content: Vec<u8>,
 }
 
-/// Renders a source in one of the [`COPY_MENU`]. `json` is the whole message as NDJSON. `is_file` allows binary content.
+/// Renders a source in a form of its [`copy_menu`], except for whole messages. `stem` starts the name of the file, and
+/// `json` renders a node. `is_file` allows binary content.
 ///
 /// # Errors
 /// Why the source doesn't have this form, as a sentence.
 pub(crate) fn copy(
     form: char,
-    message: &DecodedMessage<'_>,
+    (message, stem): (&dyn Dissection, &str),
     source: Source,
-    json: impl FnOnce() -> Result<Vec<u8>, String>,
+    json: impl FnOnce(u32) -> Result<Vec<u8>, String>,
     is_file: bool,
 ) -> Result<Copied, String> {
     let label = source.label(message);
-    let number = message.number;
     let copied = |what: &str, extension: &str, content: Vec<u8>| {
         let name = match source {
             Source::Node(0) => String::new(),
             Source::Node(_) => format!("-{}", file_name(&label)),
             Source::Range(_) => "-bytes".to_owned(),
         };
-        Ok(Copied {
-            what: format!("{what} of {label}"),
-            file_name: format!("message-{number}{name}.{extension}"),
-            content,
-        })
+        Ok(Copied { what: format!("{what} of {label}"), file_name: format!("{stem}{name}.{extension}"), content })
     };
     let code = |what: &str, extension: &str, notation: Notation| {
         copied(what, extension, notation.text(source.bytes(message, &label)?).into_bytes())
@@ -109,8 +109,8 @@ pub(crate) fn copy(
         _ if is_file => copied("value", "bin", content),
         _ => copied("binary value (as hex)", "hex", Notation::Hex.text(&content).into_bytes()),
     };
-    let path = |node: u32| match node_path::path(message, node) {
-        path if path.is_empty() => Err("the whole message has no path".to_owned()),
+    let path = |node: u32| match message.path_to_copy(node) {
+        path if path.is_empty() => Err(format!("{label} has no path")),
         path => copied("path", "txt", path.into_bytes()),
     };
     match (form, source) {
@@ -119,29 +119,27 @@ pub(crate) fn copy(
         ('g', _) => code("Go code", "go", Notation::Go),
         ('y', _) => code("Python code", "py", Notation::Python),
         ('c', _) => code("C code", "c", Notation::C),
-        ('v', Source::Node(node)) => text(value(message, node)?),
+        ('v', Source::Node(node)) => text(message.value_to_copy(node)?),
         ('v', Source::Range(_)) => text(source.bytes(message, &label)?.to_vec()),
         ('p', Source::Node(node)) => path(node),
         ('p', Source::Range(span)) => path(message.node_with(span).unwrap_or(0)),
-        ('j', Source::Node(node)) => {
-            // Fields that aren't part of the message's JSON, such as lengths, are copied as tree nodes.
-            let mut content = node_path::find_json(message, node, &json()?).unwrap_or_default().into_bytes();
-            if content.is_empty() {
-                tree_json::write_subtree(&mut content, &message.describer(), node as usize);
-            }
-            copied("JSON", "json", content)
-        }
-        ('j', Source::Range(_)) => copied("JSON", "json", format!("{:?}", source.bytes(message, &label)?).into_bytes()),
-        _ => Ok(Copied {
-            what: format!("message {number} as NDJSON"),
-            file_name: format!("message-{number}.ndjson"),
-            content: json()?,
-        }),
+        (_, Source::Node(node)) => copied("JSON", "json", json(node)?),
+        (_, Source::Range(_)) => copied("JSON", "json", format!("{:?}", source.bytes(message, &label)?).into_bytes()),
     }
 }
 
+/// The JSON of a node, taken from that of the whole message.
+pub(crate) fn node_json(message: &DecodedMessage<'_>, node: u32, whole: &[u8]) -> Vec<u8> {
+    let mut content = node_path::find_json(message, node, whole).unwrap_or_default().into_bytes();
+    // Fields that aren't part of the message's JSON, such as lengths, are copied as tree nodes.
+    if content.is_empty() {
+        tree_json::write_subtree(&mut content, &message.describer(), node as usize);
+    }
+    content
+}
+
 /// The value of a node without quotes or length.
-fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, String> {
+pub(super) fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, String> {
     let (bytes, name) = (message.bytes(node), message.name(node));
     if message.is_secret(node) {
         return Err(format!("{name} is a secret; use --show-secrets to copy it"));

@@ -1,38 +1,33 @@
 //! Details of the selected field: one line, or a pane.
 
 use kafkascope_base::table::wrap;
-use kafkascope_base::text::one_line;
-use kafkascope_protocol::dissect::{Member, NodeKind, Span};
-use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::render::encoding;
+use kafkascope_protocol::dissect::Span;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_report::message::decoded::DecodedMessage;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
 use super::hex::Offsets;
+use super::view::AnyView;
 use crate::draw::layout::TWO_COLUMNS;
 use crate::draw::text::{Pen, draw_title, keep_end};
 use crate::draw::theme::Theme;
-use crate::message::node_info::{Info, describe_encoding, describe_meaning};
+use crate::message::dissection::Dissection;
+use crate::message::node_info::Info;
 
 /// Width of the labels.
 const LABELS: usize = 8;
 /// Minimum height for showing bytes even if other texts don't fit.
 const MIN_HEIGHT_FOR_BYTES: usize = 4;
 
-/// Draws the details of a node.
-pub(crate) fn draw(
-    catalog: &Catalog,
-    message: &DecodedMessage<'_>,
-    (node, offsets): (u32, Offsets),
-    area: Rect,
-    buffer: &mut Buffer,
-    theme: Theme,
-) {
-    let line = message.describer().line(node as usize);
+/// Draws the details of the selected node.
+pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let (message, node) = (&view.message, view.tree.selected());
+    let mut line = message.line(node);
+    if let Some(bits) = view.tree.selected_bits(message).filter(|bits| !bits.about.is_empty()) {
+        line.note = bits.about;
+    }
     if area.height <= 1 {
         draw_line(message, (node, offsets), &line, &mut Pen::new(buffer, area), theme);
         return;
@@ -42,8 +37,7 @@ pub(crate) fn draw(
     let mut pen = Pen::new(buffer, rows(area.y + 1, 1));
     let used = draw_head(message, (node, offsets), &line, &mut pen, theme);
     let below = rows(area.y + 2, area.height - 2);
-    let mut meaning = describe_meaning(catalog, message, node, &line);
-    let mut encoding = describe_encoding(message, node);
+    let (mut meaning, mut encoding) = message.details(node, &line);
     if used > usize::from(area.width) {
         // The first line doesn't have all of it.
         encoding.insert(0, ("value", line.value));
@@ -62,7 +56,7 @@ pub(crate) fn draw(
 }
 
 /// Draws the path of a node as the title of the pane.
-pub(super) fn draw_path(message: &DecodedMessage<'_>, node: u32, area: Rect, buffer: &mut Buffer, theme: Theme) {
+pub(super) fn draw_path(message: &dyn Dissection, node: u32, area: Rect, buffer: &mut Buffer, theme: Theme) {
     let path = message.path(node).join(" / ");
     let path = if path.is_empty() { message.name(0) } else { path };
     let title = keep_end(&path, usize::from(area.width.saturating_sub(4)));
@@ -71,13 +65,13 @@ pub(super) fn draw_path(message: &DecodedMessage<'_>, node: u32, area: Rect, buf
 
 /// Draws name, type, value and position of a node. Returns the width that they would need.
 pub(super) fn draw_head(
-    message: &DecodedMessage<'_>,
+    message: &dyn Dissection,
     (node, offsets): (u32, Offsets),
     line: &NodeLine,
     pen: &mut Pen<'_>,
     theme: Theme,
 ) -> usize {
-    let is_fault = matches!(message.kind(node), Some(NodeKind::Fault(_)));
+    let is_fault = message.is_fault(node);
     let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
     let span = message.span(node).map(place).unwrap_or_default();
     let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
@@ -101,17 +95,14 @@ pub(super) fn draw_head(
 
 /// Draws everything in one line.
 fn draw_line(
-    message: &DecodedMessage<'_>,
+    message: &dyn Dissection,
     (node, offsets): (u32, Offsets),
     line: &NodeLine,
     pen: &mut Pen<'_>,
     theme: Theme,
 ) {
     draw_head(message, (node, offsets), line, pen, theme);
-    let ty = message.kind(node).and_then(NodeKind::member).map(Member::ty);
-    let reading = ty.and_then(|ty| encoding::interpretations(ty, message.bytes(node)).into_iter().next());
-    let comments = message.comments.iter().filter(|_| node == 0).map(|comment| one_line(comment));
-    for text in reading.into_iter().chain([line.note.clone()]).chain(comments).filter(|text| !text.is_empty()) {
+    for text in message.remarks(node, line).into_iter().filter(|text| !text.is_empty()) {
         pen.put(" · ", theme.faint());
         pen.put(&text, Style::new());
     }

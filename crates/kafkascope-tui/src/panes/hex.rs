@@ -1,9 +1,8 @@
-//! The hex pane: the bytes of a frame or of decompressed data, colored by the part of the message that they belong to.
+//! The hex pane: the bytes of a frame, of decompressed data or of a packet, colored by the part that they belong to.
 
 use kafkascope_config::action::Motion;
 use kafkascope_config::screen::HexWidth;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_report::message::decoded::DecodedMessage;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -12,6 +11,7 @@ use ratatui::symbols::line::VERTICAL;
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
 use crate::input::place::Offset;
+use crate::message::dissection::Dissection;
 
 /// The visible bytes and the cursor.
 #[derive(Debug, Clone, Copy, Default)]
@@ -38,26 +38,27 @@ pub(crate) struct HexOptions {
 /// What offsets are relative to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Offsets {
-    /// The frame or the decompressed data.
+    /// The frame, the decompressed data or the packet.
     #[default]
     Frame,
-    /// The TCP stream.
+    /// The TCP stream. The headers of a packet aren't in it, so a packet keeps its own offsets.
     Stream,
     /// The capture file.
     File,
 }
 
 impl Offsets {
-    pub(crate) fn next(self) -> Self {
+    pub(crate) fn next(self, is_packet: bool) -> Self {
         match self {
-            Self::Frame => Self::Stream,
-            Self::Stream => Self::File,
+            Self::Frame if !is_packet => Self::Stream,
+            Self::Frame | Self::Stream => Self::File,
             Self::File => Self::Frame,
         }
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn name(self, is_packet: bool) -> &'static str {
         match self {
+            Self::Frame | Self::Stream if is_packet => "offsets in the packet",
             Self::Frame => "offsets in the frame",
             Self::Stream => "offsets in the TCP stream",
             Self::File => "offsets in the capture file, after decompression",
@@ -65,29 +66,29 @@ impl Offsets {
     }
 
     /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
-    pub(crate) fn label(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> Option<u64> {
+    pub(crate) fn label(self, message: &dyn Dissection, buffer: u32, offset: u32) -> Option<u64> {
         match self {
-            Self::Stream if buffer == 0 => Some(message.stream_offset + u64::from(offset)),
+            Self::Stream if buffer == 0 => Some(message.stream_offset().unwrap_or(0) + u64::from(offset)),
             Self::File if buffer == 0 => message.file_offset(offset),
             _ => Some(offset.into()),
         }
     }
 
     /// The offset as at least `width` hex digits, or as many question marks.
-    pub(crate) fn digits(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32, width: usize) -> String {
+    pub(crate) fn digits(self, message: &dyn Dissection, buffer: u32, offset: u32, width: usize) -> String {
         self.label(message, buffer, offset).map_or_else(|| "?".repeat(width), |label| format!("{label:0width$x}"))
     }
 
     /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
-    pub(crate) fn text(self, message: &DecodedMessage<'_>, buffer: u32, offset: u32) -> String {
+    pub(crate) fn text(self, message: &dyn Dissection, buffer: u32, offset: u32) -> String {
         let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
         format!("{name}0x{}", self.digits(message, buffer, offset, 4))
     }
 
     /// The heading of the offsets, if they don't count from the start of the shown buffer.
-    fn heading(self, buffer: u32) -> &'static str {
+    fn heading(self, message: &dyn Dissection, buffer: u32) -> &'static str {
         match self {
-            Self::Stream if buffer == 0 => "TCP",
+            Self::Stream if buffer == 0 && message.stream_offset().is_some() => "TCP",
             Self::File if buffer == 0 => "file",
             _ => "",
         }
@@ -123,7 +124,7 @@ impl Grid {
 }
 
 impl HexPane {
-    fn grid(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> Grid {
+    fn grid(self, message: &dyn Dissection, area: Rect, options: HexOptions) -> Grid {
         let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
         let width = |offset| options.offsets.digits(message, self.buffer, offset, 4).len();
         let digits = width(last).max(width(0)).next_multiple_of(2);
@@ -139,7 +140,7 @@ impl HexPane {
             .unwrap_or(Grid { bytes: 4, digits, gap: 1, has_text: false })
     }
 
-    pub(crate) fn bytes_per_row(self, message: &DecodedMessage<'_>, area: Rect, options: HexOptions) -> u32 {
+    pub(crate) fn bytes_per_row(self, message: &dyn Dissection, area: Rect, options: HexOptions) -> u32 {
         self.grid(message, area, options).bytes
     }
 
@@ -162,11 +163,11 @@ impl HexPane {
         self.anchor.map(span)
     }
 
-    pub(crate) fn next_buffer(&mut self, message: &DecodedMessage<'_>) {
+    pub(crate) fn next_buffer(&mut self, message: &dyn Dissection) {
         *self = Self { buffer: (self.buffer + 1) % message.buffers(), ..Self::default() };
     }
 
-    pub(crate) fn apply(&mut self, message: &DecodedMessage<'_>, motion: Motion, area: Rect, options: HexOptions) {
+    pub(crate) fn apply(&mut self, message: &dyn Dissection, motion: Motion, area: Rect, options: HexOptions) {
         let row = self.bytes_per_row(message, area, options);
         let page = row * u32::from(area.height.saturating_sub(1).max(1));
         let half = row * u32::from((area.height / 2).max(1));
@@ -196,31 +197,26 @@ impl HexPane {
     ///
     /// # Errors
     /// If there is no such byte.
-    pub(crate) fn go_to(&mut self, message: &DecodedMessage<'_>, to: Offset, offsets: Offsets) -> Result<(), String> {
+    pub(crate) fn go_to(&mut self, message: &dyn Dissection, to: Offset, offsets: Offsets) -> Result<(), String> {
         let offset = match (to, offsets) {
             (Offset::By(distance), _) => u64::from(self.cursor).checked_add_signed(distance),
-            (Offset::At(offset), Offsets::Stream) if self.buffer == 0 => offset.checked_sub(message.stream_offset),
-            (Offset::At(offset), Offsets::File) if self.buffer == 0 => message.frame_offset(offset),
+            (Offset::At(offset), Offsets::Stream) if self.buffer == 0 => {
+                offset.checked_sub(message.stream_offset().unwrap_or(0))
+            }
+            (Offset::At(offset), Offsets::File) if self.buffer == 0 => message.offset_of(offset),
             (Offset::At(offset), _) => Some(offset),
         };
         let len = message.buffer(self.buffer).len() as u32;
         let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
             let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, self.buffer, offset));
-            return Err(format!("no byte at this offset; #{} has {first} to {last}", message.number));
+            return Err(format!("no byte at this offset; {} has {first} to {last}", message.reference()));
         };
         self.cursor = offset as u32;
         Ok(())
     }
 
     /// Scrolls without the cursor, which only moves to stay visible.
-    pub(crate) fn scroll(
-        &mut self,
-        down: bool,
-        rows: u32,
-        message: &DecodedMessage<'_>,
-        area: Rect,
-        options: HexOptions,
-    ) {
+    pub(crate) fn scroll(&mut self, down: bool, rows: u32, message: &dyn Dissection, area: Rect, options: HexOptions) {
         let row = self.bytes_per_row(message, area, options);
         let len = message.buffer(self.buffer).len() as u32;
         let height = u32::from(area.height);
@@ -232,7 +228,7 @@ impl HexPane {
 
     /// Moves the cursor to the byte that is closest to a position in the window. Above or below the area, that is in
     /// the next hidden row, so that dragging scrolls.
-    pub(crate) fn point(&mut self, message: &DecodedMessage<'_>, at: Position, area: Rect, options: HexOptions) {
+    pub(crate) fn point(&mut self, message: &dyn Dissection, at: Position, area: Rect, options: HexOptions) {
         let grid = self.grid(message, area, options);
         let (x, (hex, text)) = (usize::from(at.x.saturating_sub(area.x)), grid.starts());
         let column = if grid.has_text && x >= text {
@@ -251,7 +247,7 @@ impl HexPane {
     /// Draws the distance of each column from the start of its row.
     pub(crate) fn draw_ruler(
         self,
-        message: &DecodedMessage<'_>,
+        message: &dyn Dissection,
         area: Rect,
         buffer: &mut Buffer,
         options: HexOptions,
@@ -259,7 +255,7 @@ impl HexPane {
     ) {
         let grid = self.grid(message, area, options);
         let mut pen = Pen::new(buffer, area);
-        pen.put(&format!("{:1$}", options.offsets.heading(self.buffer), grid.starts().0), theme.faint());
+        pen.put(&format!("{:1$}", options.offsets.heading(message, self.buffer), grid.starts().0), theme.faint());
         for column in 0..grid.bytes {
             pen.skip(u16::from(column > 0) + u16::from(column > 0 && column % 8 == 0));
             let is_at_cursor = has_focus && column == self.cursor % grid.bytes;
@@ -270,7 +266,7 @@ impl HexPane {
     /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked.
     pub(crate) fn draw(
         &mut self,
-        message: &DecodedMessage<'_>,
+        message: &dyn Dissection,
         selected: u32,
         area: Rect,
         buffer: &mut Buffer,
@@ -319,7 +315,8 @@ impl HexPane {
                         () if contains(parent, at) => colored(theme.parent_bytes(), region),
                         () => region,
                     };
-                    (Some(*byte).filter(|_| !leaf.is_some_and(|leaf| message.is_secret(leaf))), style)
+                    let secret = message.first_secret(Span { buffer: self.buffer, start: at, len: 1 });
+                    (secret.is_none().then_some(*byte), style)
                 })
                 .collect();
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });

@@ -8,26 +8,25 @@ use ratatui::style::Style;
 
 use super::detail::{draw_head, draw_path};
 use super::hex::Offsets;
-use super::view::View;
+use super::view::AnyView;
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
-use crate::message::node_info::captured_at;
 use crate::message::readings::{self, Reading};
 
 /// Width of the column with the numbers. A narrower pane has one column.
 const NUMBERS: u16 = 37;
 const TWO_COLUMNS: u16 = 64;
 
-pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
-    let (message, node) = (&*view.message, view.tree.selected());
+pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let (message, node) = (&view.message, view.tree.selected());
     // A range is read from its start, although the cursor is usually at its end.
     let span = view.hex.selection().unwrap_or(Span { buffer: view.hex.buffer, start: view.hex.cursor, len: 1 });
-    let bytes = message.bytes_from(span.buffer, span.start);
+    let bytes = message.bytes_in(Span { len: u32::MAX, ..span });
     // Next to a secret, the reason why a type doesn't fit may be that its bytes are withheld.
     let ends_at_secret = span.start as usize + bytes.len() < message.buffer(span.buffer).len();
     let is_shown = |(_, value): &Reading| value.is_ok() || !ends_at_secret;
     let numbers: Vec<_> = readings::numbers(bytes).into_iter().filter(is_shown).collect();
-    let line = message.describer().line(node as usize);
+    let line = message.line(node);
 
     let has_title = area.height > 1;
     let mut pen = Pen::new(buffer, Rect { y: area.y + u16::from(has_title), height: area.height.min(1), ..area });
@@ -47,7 +46,7 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
     draw_path(message, node, area, buffer, theme);
     let mut others: Vec<_> = readings::others(bytes).into_iter().filter(is_shown).collect();
     others.extend(Some(("about", Ok(line.note))).filter(|(_, note)| note.as_ref().is_ok_and(|note| !note.is_empty())));
-    others.extend((span.buffer == 0).then(|| ("location", Ok(captured_at(message, span)))));
+    others.extend((span.buffer == 0).then(|| ("location", Ok(message.captured_at(span)))));
     let below = Rect { y: area.y + 2, height: area.height - 2, ..area };
     if area.width < TWO_COLUMNS {
         draw_readings(&[numbers, others].concat(), below, buffer, theme);
@@ -58,8 +57,8 @@ pub(crate) fn draw(view: &View<'_>, offsets: Offsets, area: Rect, buffer: &mut B
 }
 
 /// Draws the offset of the cursor, the selected range, and the position in the selected node.
-fn draw_cursor(view: &View<'_>, offsets: Offsets, pen: &mut Pen<'_>, theme: Theme) {
-    let (message, buffer, cursor) = (&*view.message, view.hex.buffer, view.hex.cursor);
+fn draw_cursor(view: &AnyView<'_>, offsets: Offsets, pen: &mut Pen<'_>, theme: Theme) {
+    let (message, buffer, cursor) = (&view.message, view.hex.buffer, view.hex.cursor);
     let (hex, decimal) = (offsets.text(message, buffer, cursor), offsets.label(message, buffer, cursor));
     pen.put(&decimal.map_or_else(|| format!(" {hex}"), |decimal| format!(" {hex} ({decimal})")), theme.heading());
     if let Some(range) = view.hex.selection() {

@@ -1,11 +1,11 @@
-//! The tree pane: the fields of a message.
+//! The tree pane: the fields of a message or packet.
 
 use std::collections::HashSet;
 
 use kafkascope_config::action::Motion;
-use kafkascope_protocol::dissect::{NodeKind, Scope, Span};
-use kafkascope_report::message::contents::{Piece, contents};
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_protocol::dissect::Span;
+use kafkascope_report::message::bits::Bits;
+use kafkascope_report::message::contents::Piece;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -16,75 +16,94 @@ use crate::draw::layout::WIDE_TREE;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, short_size};
 use crate::draw::theme::Theme;
+use crate::message::dissection::{Dissection, Look};
 
 /// The unfolded part of a tree, and the selected node.
 #[derive(Debug)]
 pub(crate) struct TreePane {
-    /// Visible nodes by row. Nodes are numbered from top to bottom, so this is sorted.
-    rows: Vec<u32>,
+    /// Nodes are numbered from top to bottom, so this is sorted.
+    rows: Vec<Row>,
     unfolded: HashSet<u32>,
     scroll: Scroll,
+    /// The selected node was just unfolded, so what is in it is scrolled into view as far as the cursor allows.
+    has_opened: bool,
 }
 
-/// A new tree is unfolded level by level up to this number of rows.
-const INITIAL_ROWS: usize = 40;
+/// A visible node, or one of the bits that it is unfolded into.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Row {
+    node: u32,
+    bit: Option<u8>,
+}
+
+impl Row {
+    fn of(node: u32) -> Self {
+        Self { node, bit: None }
+    }
+
+    fn bits(self, message: &dyn Dissection) -> Option<Bits> {
+        self.bit.and_then(|bit| message.bits(self.node).into_iter().nth(bit.into()))
+    }
+}
+
 /// Faults that a new tree is unfolded for.
 const INITIAL_FAULTS: usize = 3;
 /// In a narrower tree, the values need all the room.
 const MIN_WIDTH_FOR_SIZES: u16 = 56;
+/// Columns that a mask leaves for the name and the value of its bits.
+const AFTER_MASK: usize = 24;
 
 impl TreePane {
-    pub(crate) fn new(message: &DecodedMessage<'_>) -> Self {
-        let mut pane = Self { rows: vec![0], unfolded: HashSet::new(), scroll: Scroll::default() };
-        pane.unfold(message, 0);
-        let is_body = |node: &u32| matches!(message.kind(*node), Some(NodeKind::Scope(Scope::Body(_))));
-        let mut level: Vec<u32> = pane.rows.iter().copied().filter(is_body).collect();
-        while !level.is_empty() {
-            let children: Vec<u32> = level
-                .iter()
-                .flat_map(|node| message.tree.children(*node as usize))
-                .take(INITIAL_ROWS + 1)
-                .map(|child| child as u32)
-                .collect();
-            if pane.rows.len() + children.len() > INITIAL_ROWS {
-                break;
-            }
-            for node in level {
-                pane.unfold(message, node);
-            }
-            level = children;
+    pub(crate) fn new(message: &dyn Dissection) -> Self {
+        let mut pane =
+            Self { rows: vec![Row::of(0)], unfolded: HashSet::new(), scroll: Scroll::default(), has_opened: false };
+        for node in [0].into_iter().chain(message.unfolded()).filter(|node| message.descendants(*node) > 0) {
+            pane.unfold(message, node);
         }
-        let mut fault = message.next_fault(0, true);
-        for _ in 0..INITIAL_FAULTS {
-            let Some(node) = fault else { break };
-            pane.reveal(message, node);
-            fault = message.next_fault(node, true);
+        let faults = std::iter::successors(message.next_fault(0, true), |fault| message.next_fault(*fault, true));
+        for fault in faults.take(INITIAL_FAULTS) {
+            pane.reveal(message, fault);
         }
         pane
     }
 
-    pub(crate) fn selected(&self) -> u32 {
+    fn row(&self) -> Row {
         self.rows.get(self.scroll.cursor as usize).copied().unwrap_or_default()
     }
 
+    /// The number of the selected row.
+    pub(crate) fn cursor(&self) -> u64 {
+        self.scroll.cursor
+    }
+
+    /// The selected node, or the one whose bits are selected.
+    pub(crate) fn selected(&self) -> u32 {
+        self.row().node
+    }
+
+    pub(crate) fn selected_bits(&self, message: &dyn Dissection) -> Option<Bits> {
+        self.row().bits(message)
+    }
+
     /// Whether the selected node can't be unfolded.
-    pub(crate) fn is_leaf(&self, message: &DecodedMessage<'_>) -> bool {
-        !has_children(message, self.selected())
+    pub(crate) fn is_leaf(&self, message: &dyn Dissection) -> bool {
+        !can_unfold(message, self.selected())
     }
 
     /// Selects a node and unfolds its ancestors.
-    pub(crate) fn select(&mut self, message: &DecodedMessage<'_>, node: u32, height: u16) {
+    pub(crate) fn select(&mut self, message: &dyn Dissection, node: u32, height: u16) {
         self.reveal(message, node);
-        let row = self.rows.binary_search(&node).unwrap_or_default();
+        let row = self.rows.binary_search(&Row::of(node)).unwrap_or_default();
         self.scroll.jump(row as u64, self.rows.len() as u64, height.into());
     }
 
-    pub(crate) fn apply(&mut self, message: &DecodedMessage<'_>, motion: Motion, height: u16) {
-        let node = self.selected();
+    pub(crate) fn apply(&mut self, message: &dyn Dissection, motion: Motion, height: u16) {
+        let Row { node, bit } = self.row();
         match motion {
-            Motion::Right if !has_children(message, node) => {}
+            Motion::Right if bit.is_some() || !can_unfold(message, node) => {}
+            Motion::Left if bit.is_some() => self.select(message, node, height),
             Motion::Right if self.unfolded.contains(&node) => self.apply(message, Motion::Down, height),
-            Motion::Right => self.unfold(message, node),
+            Motion::Right => self.toggle(message),
             Motion::Left if self.unfolded.contains(&node) => self.fold(message, node),
             Motion::Left => {
                 if let Some(parent) = message.parent(node) {
@@ -109,58 +128,68 @@ impl TreePane {
         exists
     }
 
-    pub(crate) fn toggle(&mut self, message: &DecodedMessage<'_>) {
+    pub(crate) fn toggle(&mut self, message: &dyn Dissection) {
         let node = self.selected();
         if self.unfolded.contains(&node) {
             self.fold(message, node);
         } else {
             self.unfold(message, node);
+            self.has_opened = true;
         }
     }
 
-    /// Unfolds the selected node and everything in it, or folds it if that is already unfolded.
-    pub(crate) fn toggle_all(&mut self, message: &DecodedMessage<'_>) {
+    /// Unfolds the selected node and everything in it, or folds it if that is already unfolded. Bits only unfold
+    /// at their own field.
+    pub(crate) fn toggle_all(&mut self, message: &dyn Dissection) {
         let node = self.selected();
-        let parents: Vec<u32> =
-            (node..=node + descendants(message, node)).filter(|node| has_children(message, *node)).collect();
+        let parents: Vec<u32> = (node..=node + message.descendants(node))
+            .filter(|at| *at == node || message.descendants(*at) > 0)
+            .collect();
         let is_unfolded = parents.iter().all(|node| self.unfolded.contains(node));
         self.fold(message, node);
         if is_unfolded {
-            self.unfolded.retain(|node| parents.binary_search(node).is_err());
+            self.unfolded.retain(|at| !(node..=node + message.descendants(node)).contains(at));
         } else {
             self.unfolded.extend(parents.into_iter().filter(|parent| *parent != node));
             self.unfold(message, node);
         }
     }
 
-    fn reveal(&mut self, message: &DecodedMessage<'_>, node: u32) {
+    fn reveal(&mut self, message: &dyn Dissection, node: u32) {
         let ancestors: Vec<u32> = std::iter::successors(message.parent(node), |node| message.parent(*node)).collect();
         for node in ancestors.into_iter().rev() {
             self.unfold(message, node);
         }
     }
 
-    fn unfold(&mut self, message: &DecodedMessage<'_>, node: u32) {
-        if !has_children(message, node) || !self.unfolded.insert(node) {
+    fn unfold(&mut self, message: &dyn Dissection, node: u32) {
+        if !can_unfold(message, node) || !self.unfolded.insert(node) {
             return;
         }
-        let Ok(row) = self.rows.binary_search(&node) else { return };
+        let Ok(row) = self.rows.binary_search(&Row::of(node)) else { return };
         let mut rows = Vec::new();
-        let mut next = node + 1;
-        while next <= node + descendants(message, node) {
-            rows.push(next);
-            next += if self.unfolded.contains(&next) { 1 } else { 1 + descendants(message, next) };
+        let mut next = node;
+        while next <= node + message.descendants(node) {
+            rows.extend((next != node).then_some(Row::of(next)));
+            if self.unfolded.contains(&next) {
+                rows.extend((0..message.bits(next).len() as u8).map(|bit| Row { node: next, bit: Some(bit) }));
+                next += 1;
+            } else {
+                next += 1 + message.descendants(next);
+            }
         }
         let below = row + 1;
         self.rows.splice(below..below, rows);
     }
 
-    fn fold(&mut self, message: &DecodedMessage<'_>, node: u32) {
+    fn fold(&mut self, message: &dyn Dissection, node: u32) {
         if self.unfolded.remove(&node) {
-            let end = node + descendants(message, node);
-            let first = self.rows.partition_point(|row| *row <= node);
-            let last = self.rows.partition_point(|row| *row <= end);
+            let end = node + message.descendants(node);
+            let first = self.rows.partition_point(|row| *row <= Row::of(node));
+            let last = self.rows.partition_point(|row| row.node <= end);
             self.rows.drain(first..last);
+            // The cursor may have been on one of its bits.
+            self.scroll.cursor = first.saturating_sub(1) as u64;
         }
     }
 
@@ -172,31 +201,40 @@ impl TreePane {
     /// Draws the visible rows.
     pub(crate) fn draw(
         &mut self,
-        message: &DecodedMessage<'_>,
+        message: &dyn Dissection,
         area: Rect,
         buffer: &mut Buffer,
         offsets: Offsets,
         (theme, has_focus): (Theme, bool),
     ) {
+        if std::mem::take(&mut self.has_opened) {
+            let last = self.selected() + message.descendants(self.selected());
+            let end = self.rows.partition_point(|row| row.node <= last) as u64;
+            self.scroll.top = self.scroll.top.max(end.saturating_sub(area.height.into()));
+        }
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
-        let nodes: Vec<u32> =
+        let rows: Vec<Row> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let depth = |node: &u32| message.tree.nodes().get(*node as usize).map_or(0, |node| node.depth);
-        let indentation = Indentation::new(nodes.iter().map(depth), area.width / 6);
-        let places = places(message, &nodes, offsets, area.width);
-        for (y, (node, place)) in (area.y..).zip(nodes.iter().zip(places)) {
+        let depth = |row: &Row| message.outline(row.node).map_or(0, |node| node.depth) + u16::from(row.bit.is_some());
+        let indentation = Indentation::new(rows.iter().map(depth), area.width / 6);
+        let places = places(message, &rows, offsets, area.width);
+        for (y, (row, place)) in (area.y..).zip(rows.iter().zip(places)) {
             let line = Rect { y, height: 1, ..area };
             let mut pen = Pen::new(buffer, line);
             pen.reserve(if place.is_empty() { 0 } else { place.len() as u16 + 1 });
-            pen.skip(indentation.of(depth(node)));
-            let sign = match (has_children(message, *node), self.unfolded.contains(node)) {
-                (false, _) => "  ",
-                (true, false) => "> ",
-                (true, true) => "v ",
-            };
-            draw_node(message, *node, sign, &mut pen, theme);
+            pen.skip(indentation.of(depth(row)));
+            if let Some(Bits { mask, name, value, .. }) = row.bits(message) {
+                draw_bits(&mask, (&name, theme.region(message.region(row.node))), &value, &mut pen, theme);
+            } else {
+                let sign = match (can_unfold(message, row.node), self.unfolded.contains(&row.node)) {
+                    (false, _) => "  ",
+                    (true, false) => "> ",
+                    (true, true) => "v ",
+                };
+                draw_node(message, row.node, sign, &mut pen, theme);
+            }
             pen.put_right(&place, theme.faint());
-            if *node == self.selected() {
+            if *row == self.row() {
                 theme.select_line(line, has_focus, buffer);
             }
         }
@@ -226,34 +264,36 @@ impl Indentation {
 }
 
 /// Where the bytes of nodes are, as far as a tree of this width has room to say: `[0x0004, 2B]`, `2B`, or nothing.
-fn places(message: &DecodedMessage<'_>, nodes: &[u32], offsets: Offsets, width: u16) -> Vec<String> {
-    let size = |node: &u32| short_size(message.span(*node).map_or(0, |span| span.len));
-    let sizes = nodes.iter().map(|node| size(node).len()).max().unwrap_or_default();
-    let place = |node: &u32| match message.span(*node) {
+/// Bits have those of their field.
+fn places(message: &dyn Dissection, rows: &[Row], offsets: Offsets, width: u16) -> Vec<String> {
+    let size = |row: &Row| short_size(message.span(row.node).map_or(0, |span| span.len));
+    let sizes = rows.iter().map(|row| size(row).len()).max().unwrap_or_default();
+    let place = |row: &Row| match message.span(row.node) {
+        _ if row.bit.is_some() || message.mask(row.node).is_some() => String::new(),
         Some(Span { buffer, start, .. }) if width >= WIDE_TREE => {
-            format!("[{}, {:>sizes$}]", offsets.text(message, buffer, start), size(node))
+            format!("[{}, {:>sizes$}]", offsets.text(message, buffer, start), size(row))
         }
-        _ if width >= MIN_WIDTH_FOR_SIZES => size(node),
+        _ if width >= MIN_WIDTH_FOR_SIZES => size(row),
         _ => String::new(),
     };
-    nodes.iter().map(place).collect()
+    rows.iter().map(place).collect()
 }
 
 /// Draws a node after a sign that says whether it's unfolded: its name, then what it contains, or type and value.
-pub(crate) fn draw_node(message: &DecodedMessage<'_>, node: u32, sign: &str, pen: &mut Pen<'_>, theme: Theme) {
-    let Some(kind) = message.kind(node) else { return };
-    let line = message.describer().line(node as usize);
-    pen.put(sign, theme.faint());
-    let is_fault = matches!(kind, NodeKind::Fault(_));
-    let is_error = message.is_failure(node);
-    let name = match () {
-        () if is_fault => theme.warning(),
-        () if is_error => theme.error(),
-        () => theme.region(message.region(node)),
+pub(crate) fn draw_node(message: &dyn Dissection, node: u32, sign: &str, pen: &mut Pen<'_>, theme: Theme) {
+    let (line, look) = (message.line(node), message.look(node, sign == "v "));
+    let is_fault = look == Look::Fault;
+    let (name, value) = match look {
+        Look::Fault => (theme.warning(), theme.warning()),
+        Look::Failure => (theme.error(), theme.error()),
+        _ => (theme.region(message.region(node)), Style::new()),
     };
+    if let Some(mask) = message.mask(node) {
+        return draw_bits(&mask, (&line.name, name), &line.value, pen, theme);
+    }
+    pen.put(sign, theme.faint());
     pen.put(&message.name(node), name);
-    let contents = if has_children(message, node) { contents(message, node, sign == "v ") } else { Vec::new() };
-    if !contents.is_empty() {
+    if let Look::Contents(contents) = look {
         pen.put(" ", theme.faint());
         for piece in contents {
             match piece {
@@ -271,18 +311,27 @@ pub(crate) fn draw_node(message: &DecodedMessage<'_>, node: u32, sign: &str, pen
     }
     if !line.value.is_empty() {
         pen.put(if is_fault { " " } else { " = " }, theme.faint());
-        pen.put(&line.value, if is_fault || is_error { name } else { Style::new() });
+        pen.put(&line.value, value);
     }
-    if is_fault || matches!(kind, NodeKind::Scope(Scope::Inflated(_))) {
+    if is_fault || look == Look::Annotated {
         pen.skip(2);
         pen.put(&line.note, theme.faint());
     }
 }
 
-fn has_children(message: &DecodedMessage<'_>, node: u32) -> bool {
-    descendants(message, node) > 0
+/// Draws `...1 .... = transactional: true`. In a narrow tree, the mask starts at the first byte that has its bits.
+fn draw_bits(mut mask: &str, (name, style): (&str, Style), value: &str, pen: &mut Pen<'_>, theme: Theme) {
+    while mask.len() + AFTER_MASK > pen.room().into()
+        && let Some(rest) = mask.strip_prefix(".... .... ")
+    {
+        mask = rest;
+    }
+    pen.put(&format!("{mask} = "), theme.faint());
+    pen.put(name, style);
+    pen.put(": ", theme.faint());
+    pen.put(value, Style::new());
 }
 
-fn descendants(message: &DecodedMessage<'_>, node: u32) -> u32 {
-    message.tree.nodes().get(node as usize).map_or(0, |node| node.descendants)
+fn can_unfold(message: &dyn Dissection, node: u32) -> bool {
+    message.descendants(node) > 0 || !message.bits(node).is_empty()
 }

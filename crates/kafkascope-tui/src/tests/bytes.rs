@@ -57,11 +57,12 @@ fn all_offsets_change_at_once() {
         let frame = ui.app.message.view.as_ref().unwrap().message.frame.clone();
         let start = file.windows(frame.len()).position(|window| window == frame).unwrap();
         let (field, cursor, text) = (start + 0x28, start + 0x2a, start + 0x32);
+        ui.terminal.backend_mut().resize(152, 35);
         ui.press(r#": "0x2a" enter o o"#);
         ui.assert_shown(&[
             &format!("{cursor:#06x} ({cursor}), byte 3 of 4 in ControllerId int32 = 1  [{field:#06x}, 4B]"),
             &format!("[{field:#06x},  4B]│"),
-            &format!("{field:04x} │00 00 00 01│"),
+            &format!("│ {:04x} ", start + 0x20),
             "file  +0 +1",
         ]);
         ui.press(&format!(r#": "{text:x}" enter v"#));

@@ -24,10 +24,10 @@ impl TestUi<'_, '_> {
     pub(super) fn select(&mut self, number: u64, path: &str) {
         self.app.jump(number);
         self.settle();
-        let view = self.app.message.view.as_mut().unwrap();
+        let view = self.app.message.view.as_ref().unwrap();
         let count = view.message.tree.nodes().len() as u32;
         let node = (0..count).find(|node| node_path::path(&view.message, *node) == path).unwrap();
-        view.select(node, 10);
+        self.app.message.shown_mut().unwrap().select(node, 10);
     }
 
     fn clipboard(&mut self) -> String {
@@ -235,7 +235,7 @@ fn secrets_are_never_copied() {
                 ];
                 for selected in [node, 0] {
                     for (form, _) in COPY_MENU {
-                        ui.app.message.view.as_mut().unwrap().select(selected, 10);
+                        ui.app.message.shown_mut().unwrap().select(selected, 10);
                         ui.press(&format!("c {form}"));
                         if let Some(Request::Copy(content)) = ui.app.request.take() {
                             let copied = String::from_utf8(content).unwrap();

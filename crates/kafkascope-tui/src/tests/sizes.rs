@@ -8,9 +8,9 @@ const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
     for (size, place, bytes) in [
-        ((80, 24), "", "0080 │00│0c│6b 65 79 2d 33 36"),
+        ((80, 24), "", "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
         ((100, 30), "6B", "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
-        ((120, 35), "[0x0082,   6B]", "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
+        ((120, 35), "", "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
         ((152, 40), "[0x0082,   6B]", "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
     ] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {

@@ -22,14 +22,14 @@ enum Visibility {
 
 /// What may be shown of each node.
 #[derive(Debug)]
-pub(super) struct Privacy {
+pub(crate) struct Privacy {
     nodes: Vec<Visibility>,
     /// From this node on, the data may be misaligned, so that even names and numbers can be parts of records.
     pub(super) end: usize,
 }
 
 impl Privacy {
-    pub(super) fn new(formatter: &TreeFormatter<'_, '_>, contents: Contents) -> Self {
+    pub(crate) fn new(formatter: &TreeFormatter<'_, '_>, contents: Contents) -> Self {
         let nodes = formatter.tree.nodes();
         let first_secret = nodes.iter().position(|node| node.is_withheld);
         // The client id is withheld if the message may be another one, with a secret anywhere.
@@ -62,7 +62,7 @@ impl Privacy {
         Self { nodes: nodes.iter().enumerate().map(visibility).collect(), end }
     }
 
-    pub(super) fn is_hidden(&self, index: usize) -> bool {
+    pub(crate) fn is_hidden(&self, index: usize) -> bool {
         self.nodes.get(index) != Some(&Visibility::Shown)
     }
 

@@ -1,0 +1,186 @@
+//! What the tree, the bytes and the details show: a message or a packet.
+
+mod message;
+pub(crate) mod packet;
+
+use std::iter::successors;
+
+use kafkascope_protocol::dissect::Span;
+use kafkascope_protocol::render::regions::Region;
+use kafkascope_protocol::render::tree_formatter::NodeLine;
+use kafkascope_report::message::bits::Bits;
+use kafkascope_report::message::contents::Piece;
+
+use super::node_info::Info;
+
+/// Where a node is in its tree and in the bytes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Outline {
+    pub(crate) span: Span,
+    /// The root is its own parent.
+    pub(crate) parent: u32,
+    pub(crate) depth: u16,
+    /// The number of nodes below it, which follow it directly.
+    pub(crate) descendants: u32,
+}
+
+/// How a node is drawn in the tree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Look {
+    /// With its type and value.
+    Field,
+    /// An error code.
+    Failure,
+    Fault,
+    /// With its note, too.
+    Annotated,
+    /// With a summary instead of type and value.
+    Contents(Vec<Piece>),
+}
+
+/// Bytes with a tree of fields. Nodes are numbered from top to bottom, and the root is 0.
+pub(crate) trait Dissection {
+    /// `#20` or `packet 34`.
+    fn reference(&self) -> String;
+
+    /// Titles for the tree, the longest first.
+    fn titles(&self) -> Vec<String>;
+
+    /// The name of its type. The selected field stays from one to the next of the same type.
+    fn type_name(&self) -> &str;
+
+    /// What buffer 0 is called. Further buffers have decompressed data.
+    fn bytes_name(&self) -> &'static str;
+
+    fn buffers(&self) -> u32 {
+        1
+    }
+
+    /// The bytes, including those that must not be shown.
+    fn buffer(&self, number: u32) -> &[u8];
+
+    /// The offset of the first byte in a range that must not be shown.
+    fn first_secret(&self, span: Span) -> Option<u32>;
+
+    fn contains_secret(&self, node: u32) -> bool;
+
+    /// The position of the first byte in its TCP stream, if all bytes are in one.
+    fn stream_offset(&self) -> Option<u64>;
+
+    /// Converts an offset in buffer 0 to one in the capture file.
+    fn file_offset(&self, offset: u32) -> Option<u64>;
+
+    /// The reverse of [`Dissection::file_offset`].
+    fn offset_of(&self, file_offset: u64) -> Option<u64>;
+
+    /// Where a range of buffer 0 was captured.
+    fn captured_at(&self, span: Span) -> String;
+
+    fn outline(&self, node: u32) -> Option<Outline>;
+
+    /// The innermost node that has a byte as its own.
+    fn node_at(&self, buffer: u32, offset: u32) -> Option<u32>;
+
+    /// The nodes that are unfolded at first, besides the root.
+    fn unfolded(&self) -> Vec<u32>;
+
+    fn name(&self, node: u32) -> String;
+
+    fn line(&self, node: u32) -> NodeLine;
+
+    fn look(&self, node: u32, is_unfolded: bool) -> Look;
+
+    fn is_fault(&self, node: u32) -> bool;
+
+    /// Determines the color.
+    fn region(&self, node: u32) -> Region;
+
+    /// The bits that a leaf unfolds into.
+    fn bits(&self, _node: u32) -> Vec<Bits> {
+        Vec::new()
+    }
+
+    /// The mask of a node that stands for some bits of its parent.
+    fn mask(&self, _node: u32) -> Option<String> {
+        None
+    }
+
+    /// What follows a node if its details have only one line.
+    fn remarks(&self, node: u32, line: &NodeLine) -> Vec<String>;
+
+    /// The details of a node: its meaning, and its encoding and location.
+    fn details(&self, node: u32, line: &NodeLine) -> (Info, Info);
+
+    /// The value to copy.
+    ///
+    /// # Errors
+    /// Why there is none, as a sentence.
+    fn value_to_copy(&self, node: u32) -> Result<Vec<u8>, String>;
+
+    /// The path to copy. Empty for the root.
+    fn path_to_copy(&self, node: u32) -> String;
+}
+
+impl dyn Dissection + '_ {
+    pub(crate) fn span(&self, node: u32) -> Option<Span> {
+        self.outline(node).map(|outline| outline.span)
+    }
+
+    /// `None` for the root.
+    pub(crate) fn parent(&self, node: u32) -> Option<u32> {
+        self.outline(node).map(|outline| outline.parent).filter(|parent| *parent != node)
+    }
+
+    pub(crate) fn descendants(&self, node: u32) -> u32 {
+        self.outline(node).map_or(0, |outline| outline.descendants)
+    }
+
+    pub(crate) fn children(&self, node: u32) -> impl Iterator<Item = u32> {
+        let last = node + self.descendants(node);
+        successors(Some(node + 1), |child| Some(child + 1 + self.descendants(*child)))
+            .take_while(move |child| *child <= last)
+    }
+
+    /// The names from the root's child down to a node.
+    pub(crate) fn path(&self, node: u32) -> Vec<String> {
+        let nodes = successors(Some(node), |node| self.parent(*node)).take_while(|node| *node != 0);
+        let mut names: Vec<String> = nodes.map(|node| self.name(node)).collect();
+        names.reverse();
+        names
+    }
+
+    /// The node with a path, or its closest ancestor that exists.
+    pub(crate) fn find(&self, path: &[String]) -> u32 {
+        let mut node = 0;
+        for name in path {
+            let Some(child) = self.children(node).find(|child| self.name(*child) == *name) else { break };
+            node = child;
+        }
+        node
+    }
+
+    /// The innermost node that contains a range.
+    pub(crate) fn node_with(&self, range: Span) -> Option<u32> {
+        let contains = |span: Span| span.buffer == range.buffer && span.end() >= range.end();
+        successors(self.node_at(range.buffer, range.start), |node| self.parent(*node))
+            .find(|node| self.span(*node).is_some_and(contains))
+    }
+
+    /// The first fault after a node, or the last one before it.
+    pub(crate) fn next_fault(&self, node: u32, forward: bool) -> Option<u32> {
+        let is_fault = |node: &u32| self.is_fault(*node);
+        if forward { (node + 1..=self.descendants(0)).find(is_fault) } else { (0..node).rfind(is_fault) }
+    }
+
+    /// The bytes of a range, up to the first secret.
+    pub(crate) fn bytes_in(&self, span: Span) -> &[u8] {
+        let bytes = self.buffer(span.buffer);
+        let end = self.first_secret(span).unwrap_or(span.end());
+        bytes.get(span.start as usize..bytes.len().min(end as usize)).unwrap_or_default()
+    }
+
+    /// The bytes of a node; none if they contain a secret.
+    pub(crate) fn bytes(&self, node: u32) -> &[u8] {
+        self.span(node).filter(|_| !self.contains_secret(node)).map(|span| self.bytes_in(span)).unwrap_or_default()
+    }
+}
