@@ -17,7 +17,7 @@ const MAX_NODES: usize = 10_000;
 /// The most values of one field in a summary.
 const MAX_LISTED: usize = 6;
 
-/// The parts of a group's summary: a text, and the field below the group whose values follow it. A part without values
+/// The parts of a group's summary: a text, and the field or name of the nodes whose values follow it. A part without values
 /// is left out.
 pub(super) type Summary = &'static [(&'static str, &'static str)];
 
@@ -239,8 +239,9 @@ impl<'a> Builder<'a> {
 fn summarize(summary: Summary, nodes: &[Node]) -> String {
     let mut text = String::new();
     for (before, field) in summary {
-        let found =
-            nodes.iter().filter(|node| node.field == *field && node.kind != Kind::Fault && !node.value.is_empty());
+        let found = nodes.iter().filter(|node| {
+            (node.field == *field || node.name == *field) && node.kind != Kind::Fault && !node.value.is_empty()
+        });
         for (index, node) in found.enumerate().take(MAX_LISTED + 1) {
             // Of `6 (TCP)`, the name is enough.
             let name = node.value.strip_suffix(')').and_then(|value| value.split_once(" ("));

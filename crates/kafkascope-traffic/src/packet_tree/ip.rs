@@ -6,7 +6,7 @@ use etherparse::IpNumber;
 
 use super::builder::Builder;
 use super::options::Options;
-use super::spec::Format::{Address, Decimal, Hex, Secret, Size};
+use super::spec::Format::{Address, Decimal, Hex, Offset, Secret, Size};
 use super::spec::{Spec, bits, field, flag, packed};
 
 const ECN: &[(u16, &str)] = &[(0, "Not-ECT"), (1, "ECT(1)"), (2, "ECT(0)"), (3, "congestion experienced")];
@@ -52,7 +52,7 @@ pub(super) fn version_4(b: &mut Builder<'_>) -> Option<()> {
         flag("Reserved", "ip.flags.rb", 0x8000),
         flag("Don't fragment", "ip.flags.df", 0x4000),
         flag("More fragments", "ip.flags.mf", 0x2000),
-        bits("Fragment offset", "ip.frag_offset", 0x1fff, Size(8)),
+        bits("Fragment offset", "ip.frag_offset", 0x1fff, Offset),
     ];
 
     let start = b.at;
@@ -65,7 +65,8 @@ pub(super) fn version_4(b: &mut Builder<'_>) -> Option<()> {
     let claimed = packet_length(b, &field("Total length", "ip.len", 2, Size(1)), start, header)?;
     b.field(&field("Identification", "ip.id", 2, Hex))?;
     if b.field(&packed("Flags and fragment offset", "", 2, FRAGMENT))? & 0x3fff != 0 {
-        b.summary = &[("", "ip.src"), (" → ", "ip.dst"), (", fragment of ", "ip.id"), (" after ", "ip.frag_offset")];
+        b.summary =
+            &[("", "ip.src"), (" → ", "ip.dst"), (", fragment of ", "ip.id"), (" at offset ", "ip.frag_offset")];
     }
     b.fields(&[
         field("Time to live", "ip.ttl", 1, Decimal),
@@ -159,10 +160,10 @@ fn extension(
 
 pub(super) fn fragment(b: &mut Builder<'_>) -> Option<()> {
     const OFFSET: &[Spec] = &[
-        bits("Fragment offset", "ipv6.fraghdr.offset", 0xfff8, Size(8)),
+        bits("Fragment offset", "ipv6.fraghdr.offset", 0xfff8, Offset),
         flag("More fragments", "ipv6.fraghdr.more", 1),
     ];
-    b.summary = &[("fragment of ", "ipv6.fraghdr.ident"), (" after ", "ipv6.fraghdr.offset")];
+    b.summary = &[("fragment of ", "ipv6.fraghdr.ident"), (" at offset ", "ipv6.fraghdr.offset")];
     b.fields(&[
         protocol("Next header", "ipv6.fraghdr.nxt"),
         field("Reserved", "ipv6.fraghdr.reserved_octet", 1, Hex),

@@ -3,7 +3,7 @@
 //! References: the link-layer header types of tcpdump.org, IEEE 802.3 and 802.1Q.
 
 use super::builder::Builder;
-use super::spec::Format::{Decimal, Hex, Mac, Size, Terminated};
+use super::spec::Format::{Bytes, Decimal, Hex, Mac, Size, Terminated};
 use super::spec::{Spec, bits, field, flag, packed};
 use crate::capture::ByteOrder;
 
@@ -29,7 +29,7 @@ pub(super) const fn ether_type(wireshark: &'static str) -> Spec {
 }
 
 pub(super) fn ethernet(b: &mut Builder<'_>) -> Option<()> {
-    b.summary = &[("", "eth.src"), (" → ", "eth.dst")];
+    b.summary = &[("", "eth.src"), (" → ", "eth.dst"), (", ", "eth.type")];
     b.fields(&[field("Destination", "eth.dst", 6, Mac), field("Source", "eth.src", 6, Mac)])?;
     let is_length = b.rest().first_chunk().is_some_and(|number| matches!(u16::from_be_bytes(*number), 1..=1500));
     b.fields(&[if is_length { field("Length", "eth.len", 2, Size(1)) } else { ether_type("eth.type") }])
@@ -58,14 +58,14 @@ const DEVICE_TYPE: Spec =
     field("Device type", "sll.hatype", 2, Decimal).named(&[(1, "Ethernet"), (772, "loopback"), (0xfffe, "none")]);
 
 pub(super) fn cooked(b: &mut Builder<'_>) -> Option<()> {
-    b.summary = &[("", "sll.pkttype")];
+    b.summary = &[("", "sll.etype"), (" ", "sll.pkttype")];
     b.fields(&[field("Packet type", "sll.pkttype", 2, Decimal).named(PACKET_TYPES), DEVICE_TYPE])?;
     cooked_address(b, 2)?;
     b.fields(&[ether_type("sll.etype")])
 }
 
 pub(super) fn cooked_2(b: &mut Builder<'_>) -> Option<()> {
-    b.summary = &[("", "sll.pkttype"), (", interface ", "sll.ifindex")];
+    b.summary = &[("", "sll.etype"), (" ", "sll.pkttype"), (", interface ", "sll.ifindex")];
     b.fields(&[
         ether_type("sll.etype"),
         field("Reserved", "", 2, Hex),
@@ -169,7 +169,7 @@ pub(super) fn pktap(b: &mut Builder<'_>) -> Option<()> {
         field("Effective process ID", "pktap.epid", 4, Decimal),
         field("Effective command", "pktap.ecmdname", 20, Terminated),
     ];
-    const FIELDS_2: &[Spec] = &[field("Offsets of optional fields", "", 5, Hex), field("Link type", "", 2, Decimal)];
+    const FIELDS_2: &[Spec] = &[field("Offsets of optional fields", "", 5, Bytes), field("Link type", "", 2, Decimal)];
 
     b.summary = &[("interface ", "pktap.ifname"), (", command ", "pktap.cmdname")];
     b.order = ByteOrder::Little;

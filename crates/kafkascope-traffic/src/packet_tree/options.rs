@@ -3,6 +3,10 @@
 use super::builder::{Builder, Summary};
 use super::spec::Spec;
 
+const BLOCK: &str = "Block";
+/// The summary of an option whose fields repeat, as the edges of SACK do.
+pub(super) const BLOCKS: Summary = &[("", BLOCK)];
+
 /// The options of a protocol.
 pub(super) struct Options {
     pub(super) kind: Spec,
@@ -35,6 +39,7 @@ impl Options {
     }
 
     fn data(&self, b: &mut Builder<'_>, name: &'static str, fields: &[Spec]) -> Option<()> {
+        let summary = b.summary;
         let (length, header) = (b.length(&self.length)?, if self.is_ipv6 { 0 } else { 2 });
         let most = header + b.claimed.saturating_sub(b.at);
         if !(header..=most).contains(&length) {
@@ -45,9 +50,15 @@ impl Options {
                 b.padding("Data", "");
                 return Some(());
             }
-            b.fields(fields)?;
-            // Only the blocks of SACK repeat.
-            if name == "SACK" { b.repeat(|b| b.fields(fields)) } else { Some(()) }
+            if summary == BLOCKS {
+                return b.repeat(|b| {
+                    b.group(BLOCK, "", |b| {
+                        b.summary = &[("", "Left edge"), (" to ", "Right edge")];
+                        b.fields(fields)
+                    })
+                });
+            }
+            b.fields(fields)
         })
     }
 }

@@ -27,6 +27,8 @@ pub(super) enum Format {
     Hex,
     /// A length in units of so many bytes.
     Size(u64),
+    /// A number of units of eight bytes.
+    Offset,
     /// Hexadecimal, with the names of the single bits that are set.
     Flags,
     /// A single bit.
@@ -101,6 +103,8 @@ impl Spec {
                 format!("0x{number:0digits$x}", digits = self.mask.count_ones().div_ceil(4) as usize)
             }
             Format::Size(unit) => byte_count(number.saturating_mul(unit)),
+            Format::Offset if number == 0 => "0".into(),
+            Format::Offset => format!("{number} ({})", byte_count(number.saturating_mul(8))),
             Format::Bytes => hex(bytes, ""),
             Format::Mac => hex(bytes, ":"),
             Format::Address => match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {

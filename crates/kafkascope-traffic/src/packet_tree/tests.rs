@@ -91,6 +91,14 @@ fn summarizes_the_innermost_protocol() {
 }
 
 #[test]
+fn summarizes_options() {
+    for (index, expected) in [(0, "MSS 1460, window shift 7, timestamp 1, echo 2"), (1, "SACK 16 to 32, 48 to 64")] {
+        let data = sample("eth:ip:tcp", index);
+        assert_eq!(dissect(LinkType::ETHERNET, &data, data.len()).find("tcp.options").unwrap().value, expected);
+    }
+}
+
+#[test]
 fn faults_are_at_their_byte() {
     // A SYN with 20 bytes of options.
     let syn = sample("eth:ip:tcp", 0);

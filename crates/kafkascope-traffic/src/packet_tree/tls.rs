@@ -4,6 +4,7 @@
 
 use kafkascope_base::units::byte_count;
 
+use super::Kind;
 use super::builder::Builder;
 use super::spec::Format::{Bytes, Decimal, Hex, Size, Text};
 use super::spec::{Spec, field};
@@ -162,11 +163,18 @@ fn message(b: &mut Builder<'_>) -> Option<()> {
     b.claimed = usize::MAX;
     let result = b.within("Handshake message", size, |b| match kind {
         CLIENT_HELLO | SERVER_HELLO => hello(b, kind == CLIENT_HELLO),
-        CERTIFICATE => b.prefixed("Certificates", &length("tls.handshake.certificates_length", 3), |b| {
-            b.repeat(|b| {
-                opaque(b, "Certificate", "tls.handshake.certificate", &length("tls.handshake.certificate_length", 3))
+        CERTIFICATE => {
+            b.prefixed("Certificates", &field("List length", "tls.handshake.certificates_length", 3, Size(1)), |b| {
+                b.repeat(|b| {
+                    opaque(
+                        b,
+                        "Certificate",
+                        "tls.handshake.certificate",
+                        &field("Certificate length", "tls.handshake.certificate_length", 3, Size(1)),
+                    )
+                })
             })
-        }),
+        }
         _ => Some(()),
     });
     b.claimed = record_end;
@@ -209,9 +217,7 @@ fn hello(b: &mut Builder<'_>, is_client: bool) -> Option<()> {
         })?;
     }
     // The first version only counts if no extension has another.
-    if !is_client
-        && b.nodes.iter().skip(first).all(|node| node.field != VERSION.field && node.kind != super::Kind::Fault)
-    {
+    if !is_client && b.nodes.iter().skip(first).all(|node| node.field != VERSION.field && node.kind != Kind::Fault) {
         b.summary = &[
             ("", MESSAGE.field),
             (" chooses ", SUITE.field),
@@ -227,21 +233,33 @@ fn extension(b: &mut Builder<'_>, is_client: bool) -> Option<()> {
     b.summary = &[("", SERVER_NAME.field), ("", VERSION.field), ("", PROTOCOL.field), ("", GROUP.field)];
     let kind = b.field(&EXTENSION)?;
     b.prefixed("Extension", &length("tls.handshake.extension.len", 2), |b| match (kind, is_client) {
-        (0, true) => b.prefixed("Server names", &length("tls.handshake.extensions_server_name_list_len", 2), |b| {
-            b.field(
-                &field("Name type", "tls.handshake.extensions_server_name_type", 1, Decimal).named(&[(0, "host name")]),
-            )?;
-            let size = b.length(&length("tls.handshake.extensions_server_name_len", 2))?;
-            b.fields(&[SERVER_NAME.sized(size)])
-        }),
-        (10, true) => list(b, &length("tls.handshake.extensions_supported_groups_length", 2), &GROUP),
-        (16, _) => b.prefixed("Protocols", &length("tls.handshake.extensions_alpn_len", 2), |b| {
-            b.repeat(|b| {
-                let size = b.length(&length("tls.handshake.extensions_alpn_str_len", 1))?;
-                b.fields(&[PROTOCOL.sized(size)])
+        (0, true) => b.prefixed(
+            "Server names",
+            &field("List length", "tls.handshake.extensions_server_name_list_len", 2, Size(1)),
+            |b| {
+                b.field(
+                    &field("Name type", "tls.handshake.extensions_server_name_type", 1, Decimal)
+                        .named(&[(0, "host name")]),
+                )?;
+                let size = b.length(&field("Name length", "tls.handshake.extensions_server_name_len", 2, Size(1)))?;
+                b.fields(&[SERVER_NAME.sized(size)])
+            },
+        ),
+        (10, true) => {
+            list(b, &field("List length", "tls.handshake.extensions_supported_groups_length", 2, Size(1)), &GROUP)
+        }
+        (16, _) => {
+            b.prefixed("Protocols", &field("List length", "tls.handshake.extensions_alpn_len", 2, Size(1)), |b| {
+                b.repeat(|b| {
+                    let size =
+                        b.length(&field("Protocol length", "tls.handshake.extensions_alpn_str_len", 1, Size(1)))?;
+                    b.fields(&[PROTOCOL.sized(size)])
+                })
             })
-        }),
-        (43, true) => list(b, &length("tls.handshake.extensions.supported_versions_len", 1), &VERSION),
+        }
+        (43, true) => {
+            list(b, &field("List length", "tls.handshake.extensions.supported_versions_len", 1, Size(1)), &VERSION)
+        }
         (43, false) => b.fields(&[VERSION]),
         _ => Some(()),
     })

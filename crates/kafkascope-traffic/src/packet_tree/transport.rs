@@ -5,7 +5,7 @@
 use kafkascope_base::units::byte_count;
 
 use super::builder::Builder;
-use super::options::Options;
+use super::options::{BLOCKS, Options};
 use super::spec::Format::{Decimal, Hex, Secret, Size};
 use super::spec::{Spec, bits, field, flag, packed};
 
@@ -44,7 +44,7 @@ const OPTIONS: Options = Options {
         (2, "Maximum segment size", "tcp.options.mss", &[MSS], &[("", MSS.field)]),
         (3, "Window scale", "tcp.options.wscale", &[SHIFT], &[("shift ", SHIFT.field)]),
         (4, "SACK permitted", "tcp.options.sack_perm", &[], &[]),
-        (5, "SACK", "tcp.options.sack", &[LEFT, RIGHT], &[("from ", LEFT.field), (" to ", RIGHT.field)]),
+        (5, "SACK", "tcp.options.sack", &[LEFT, RIGHT], BLOCKS),
         (8, "Timestamps", "tcp.options.timestamp", &[VALUE, ECHO], &[("", VALUE.field), (", echo ", ECHO.field)]),
         (19, "MD5 signature", "tcp.options.md5", &[field("Digest", "tcp.options.md5.digest", 16, Secret)], &[]),
         (28, "User timeout", "tcp.options.user_to", &[], &[]),

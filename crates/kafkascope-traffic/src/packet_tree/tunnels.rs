@@ -5,7 +5,7 @@
 
 use super::builder::Builder;
 use super::links::ether_type;
-use super::spec::Format::{Decimal, Hex, Secret, Size};
+use super::spec::Format::{Bytes, Decimal, Hex, Secret, Size};
 use super::spec::{Spec, bits, field, flag, packed};
 
 pub(super) fn mpls(b: &mut Builder<'_>) -> Option<()> {
@@ -153,5 +153,5 @@ pub(super) fn erspan_3(b: &mut Builder<'_>) -> Option<()> {
         field("Security group tag", "erspan.sgt", 2, Decimal),
     ])?;
     let has_subheader = b.field(&packed("Flags", "", 2, FLAGS))? & 1 == 1;
-    b.fields(&[field("Platform subheader", "", if has_subheader { 8 } else { 0 }, Hex)])
+    b.fields(&[field("Platform subheader", "", if has_subheader { 8 } else { 0 }, Bytes)])
 }
