@@ -3,6 +3,7 @@
 pub mod capture;
 pub mod filter;
 pub mod frame;
+pub mod packet;
 pub mod paste;
 pub mod proxy;
 pub mod repair;

@@ -13,6 +13,7 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("frame", targets::frame::run),
         ("repair", targets::repair::run),
         ("capture", targets::capture::run),
+        ("packet", targets::packet::run),
         ("paste", targets::paste::run),
         ("schema", targets::schema::run),
         ("stream", targets::stream::run),
