@@ -401,6 +401,8 @@ pub(crate) enum ShowFormat {
     Text,
     /// A web page with the bytes beside each tree
     Html,
+    /// The bytes with offsets and text, like `tshark -x`
+    Dump,
     /// The bytes in hex
     Hex,
     /// The bytes as Rust code

@@ -33,7 +33,7 @@ const fn kind(
 
 const KINDS: [Kind; 18] = [
     kind(&[PCAPNG, "pcap", "cap", "snoop"], "a capture", &[PCAPNG], "to save packets, use `kafkascope slice`"),
-    kind(&["txt", "text"], "text", &["text", "hex", "markdown"], "use `kafkascope list` or `kafkascope show`"),
+    kind(&["txt", "text"], "text", &["text", "hex", "dump", "markdown"], "use `kafkascope list` or `kafkascope show`"),
     kind(&["sarif"], "SARIF", &["sarif"], "use `kafkascope check --format sarif`"),
     kind(&["json", "ndjson", "jsonl"], "JSON", &["json", "ndjson", "tree", "sarif"], "use `kafkascope export`"),
     kind(&["csv"], "CSV", &["csv"], "use `kafkascope export --format csv`"),
@@ -41,7 +41,7 @@ const KINDS: [Kind; 18] = [
     kind(&["html", "htm"], "a web page", &["html"], "`show`, `describe` and `check` have --format html"),
     kind(&["md", "markdown"], "Markdown", &["markdown"], "`stats`, `describe` and `check` have --format markdown"),
     kind(&["xml"], "XML", &["junit"], "use `kafkascope check --format junit`"),
-    kind(&["hex"], "hex", &["hex"], "use `kafkascope show --format hex`"),
+    kind(&["hex"], "hex", &["hex", "dump"], "use `kafkascope show --format hex`"),
     kind(&["rs"], "Rust code", &["rust"], "use `kafkascope show --format rust`"),
     kind(&["go"], "Go code", &["go"], "use `kafkascope show --format go`"),
     kind(&["py"], "Python code", &["python"], "use `kafkascope show --format python`"),

@@ -1,6 +1,7 @@
 //! `kafkascope show`: the trees of messages, as text or as a web page, or their bytes.
 
 use kafkascope_report::html::messages;
+use kafkascope_report::message::dump;
 use kafkascope_report::message::notation::{self, Notation};
 use kafkascope_report::tree_text;
 
@@ -17,6 +18,12 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
         input::read_as(FormatTraits::default(), numbers, write, common)
     };
     match arguments.format {
+        ShowFormat::Dump => input::read_as(
+            FormatTraits::default(),
+            numbers,
+            &|input, options, out| dump::write(input, options, out),
+            common,
+        ),
         ShowFormat::Hex => bytes(Notation::Hex),
         ShowFormat::Rust => bytes(Notation::Rust),
         ShowFormat::Go => bytes(Notation::Go),

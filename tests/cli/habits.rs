@@ -45,7 +45,7 @@ fn the_line_in_the_error_does_what_was_meant() {
         ("-r @ -qz conv,tcp,tcp.stream==1", "stats --by connection -f tcp.stream==1 @"),
         ("stats @ -o csv", "stats --by api --format csv @"),
         ("-r @ -V -c2", "show -c2 @"),
-        ("-XX -r @ -c2", "show -c2 --format hex @"),
+        ("-XX -r @ -c2", "show -c2 --format dump @"),
         ("-r @ -T fields -e frame.number -e ip.src -E header=y", "export --format csv --columns packets @"),
         ("-r @ -d tcp.port==19092,kafka -t ud", "list --time absolute @"),
         ("-ttt -r @ dst port 9092", "list --time delta -f 'request broker=:9092' @"),

@@ -14,6 +14,7 @@ mod cookbook;
 mod decode;
 mod describe;
 mod diff;
+mod dump;
 mod escapes;
 mod exchanges;
 mod explain;

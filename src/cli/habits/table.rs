@@ -56,7 +56,7 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-V", "", "show", ""),
     row(TSHARK, "-O", "*", "show", ""),
     row(TSHARK, "-j -J", "kafka*", "", ""),
-    row(SNIFFERS, "-x -X", "", "show --format=hex", "without --format, `show` prints the field at each offset"),
+    row(SNIFFERS, "-x -X", "", "show --format=dump", "without --format, `show` prints the field at each offset"),
     row(TCPDUMP, "-A", "", "show", ""),
     row(TSHARK, "-z", "conv,tcp,* conv,ip,*", "stats --by=connection -f={}", ""),
     row(TSHARK, "-z", "conv,*", "stats --by=connection", ""),
@@ -66,7 +66,8 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-z", "io,stat,#", "stats --interval={}s", ""),
     row(TSHARK, "-z", "expert*", "check", ""),
     row(TSHARK, "-z", "follow,tcp,ascii,# follow,tls,ascii,#", "show -f=tcp.stream=={}", ""),
-    row(TSHARK, "-z", "follow,tcp,hex,# follow,tcp,raw,#", "show --format=hex -f=tcp.stream=={}", ""),
+    row(TSHARK, "-z", "follow,tcp,hex,#", "show --format=dump -f=tcp.stream=={}", ""),
+    row(TSHARK, "-z", "follow,tcp,raw,#", "show --format=hex -f=tcp.stream=={}", ""),
     row(TSHARK, "-z", "*", "stats", "choose other statistics with --by, --interval and -f"),
     // Times and names.
     row(TSHARK, "-t", "a ad adoy", "--time=absolute --time-zone=local", "lines have no date; `export` has"),
