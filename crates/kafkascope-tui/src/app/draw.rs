@@ -220,7 +220,8 @@ impl App<'_, '_> {
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
             _ => {
                 for (action, hint) in self.hints().iter().copied() {
-                    let Some(key) = self.keymap.keys_of(action).into_iter().next() else { continue };
+                    let key = self.keymap.keys_of(action).into_iter().next();
+                    let Some(key) = key.filter(|_| !self.is_for_messages(action)) else { continue };
                     if usize::from(pen.room()) < key.width() + hint.len() + 3 {
                         break;
                     }

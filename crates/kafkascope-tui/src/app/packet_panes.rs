@@ -4,6 +4,26 @@ use kafkascope_base::text::sanitize;
 use kafkascope_config::action::Action;
 
 use super::App;
+use crate::draw::layout::Pane;
+
+/// What makes no sense for a packet.
+const FOR_MESSAGES: &[Action] = &[
+    Action::View,
+    Action::Repair,
+    Action::NextBuffer,
+    Action::Include,
+    Action::Exclude,
+    Action::SideBySide,
+    Action::Compare,
+    Action::Pair,
+    Action::NextInConnection,
+    Action::PreviousInConnection,
+    Action::SetMark,
+    Action::Search,
+    Action::SearchNext,
+    Action::SearchPrevious,
+    Action::Save,
+];
 
 impl App<'_, '_> {
     /// Starts to load the wanted packet, and shows it once it's there.
@@ -19,6 +39,11 @@ impl App<'_, '_> {
             self.message.show_packet(packet.map_err(|error| sanitize(&error)), height);
         }
         self.message.go_to_destination(height);
+    }
+
+    /// Whether the focused pane shows a packet, to which an action doesn't apply.
+    pub(super) fn is_for_messages(&self, action: Action) -> bool {
+        self.message.packet.is_some() && self.panes.focus != Pane::List && FOR_MESSAGES.contains(&action)
     }
 
     /// Runs an action if a packet is shown. Returns false if it's the same as for a message.
@@ -37,21 +62,7 @@ impl App<'_, '_> {
                     }
                 }
             }
-            Action::NextBuffer => self.notify("a packet has no decompressed data"),
-            Action::View
-            | Action::Repair
-            | Action::Include
-            | Action::Exclude
-            | Action::SideBySide
-            | Action::Compare
-            | Action::Pair
-            | Action::NextInConnection
-            | Action::PreviousInConnection
-            | Action::SetMark
-            | Action::Search
-            | Action::SearchNext
-            | Action::SearchPrevious
-            | Action::Save => self.notify("this key is for messages, not for packets"),
+            _ if FOR_MESSAGES.contains(&action) => self.notify("this key is for messages, not for packets"),
             _ => return false,
         }
         true

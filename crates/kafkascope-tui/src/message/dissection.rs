@@ -17,6 +17,8 @@ use super::node_info::Info;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Outline {
     pub(crate) span: Span,
+    /// It is computed, and the span is only that of its parent.
+    pub(crate) is_derived: bool,
     /// The root is its own parent.
     pub(crate) parent: u32,
     pub(crate) depth: u16,
@@ -124,6 +126,11 @@ pub(crate) trait Dissection {
 impl dyn Dissection + '_ {
     pub(crate) fn span(&self, node: u32) -> Option<Span> {
         self.outline(node).map(|outline| outline.span)
+    }
+
+    /// The span to print for a node.
+    pub(crate) fn place(&self, node: u32) -> Option<Span> {
+        self.outline(node).filter(|outline| !outline.is_derived).map(|outline| outline.span)
     }
 
     /// `None` for the root.

@@ -73,7 +73,7 @@ pub(super) fn draw_head(
 ) -> usize {
     let is_fault = message.is_fault(node);
     let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
-    let span = message.span(node).map(place).unwrap_or_default();
+    let span = message.place(node).map(place).unwrap_or_default();
     let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
     let equals = match line.value.as_str() {
         "" => "",

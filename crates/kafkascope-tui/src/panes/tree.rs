@@ -268,12 +268,12 @@ impl Indentation {
 fn places(message: &dyn Dissection, rows: &[Row], offsets: Offsets, width: u16) -> Vec<String> {
     let size = |row: &Row| short_size(message.span(row.node).map_or(0, |span| span.len));
     let sizes = rows.iter().map(|row| size(row).len()).max().unwrap_or_default();
-    let place = |row: &Row| match message.span(row.node) {
+    let place = |row: &Row| match message.place(row.node) {
         _ if row.bit.is_some() || message.mask(row.node).is_some() => String::new(),
         Some(Span { buffer, start, .. }) if width >= WIDE_TREE => {
             format!("[{}, {:>sizes$}]", offsets.text(message, buffer, start), size(row))
         }
-        _ if width >= MIN_WIDTH_FOR_SIZES => size(row),
+        Some(_) if width >= MIN_WIDTH_FOR_SIZES => size(row),
         _ => String::new(),
     };
     rows.iter().map(place).collect()
@@ -319,12 +319,18 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, sign: &str, pen: &m
     }
 }
 
-/// Draws `...1 .... = transactional: true`. In a narrow tree, the mask starts at the first byte that has its bits.
-fn draw_bits(mut mask: &str, (name, style): (&str, Style), value: &str, pen: &mut Pen<'_>, theme: Theme) {
-    while mask.len() + AFTER_MASK > pen.room().into()
+/// Draws `.... .... ...1 .... = transactional: true`. In a narrow tree, `…` replaces dots at the ends of the mask.
+fn draw_bits(whole: &str, (name, style): (&str, Style), value: &str, pen: &mut Pen<'_>, theme: Theme) {
+    let (room, mut mask) = (usize::from(pen.room()), whole);
+    // This doesn't depend on the name, so that the masks of a field stay aligned.
+    while mask.len() + AFTER_MASK > room
         && let Some(rest) = mask.strip_prefix(".... .... ")
     {
         mask = rest;
+    }
+    let mut mask = if mask.len() < whole.len() { format!("… {mask}") } else { mask.to_owned() };
+    if format!("{mask} = {name}: {value}").width() > room && mask.ends_with(" ....") {
+        mask = format!("{} …", mask.trim_end_matches(" ...."));
     }
     pen.put(&format!("{mask} = "), theme.faint());
     pen.put(name, style);

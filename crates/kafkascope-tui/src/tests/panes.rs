@@ -68,7 +68,7 @@ fn packet_takes_the_place_of_the_message() {
             "packet 7",
             "> IPv4 a to b",
             "> Flags = 0x012",
-            "#20 part 2 of 2",
+            "#20 (part 2 of 2)",
             "** ** ** **",
             "user****",
         ]);
@@ -160,7 +160,7 @@ fn attributes_unfold_into_bits() {
         ui.assert_shown(&["[0x0054, 2B]", "Whether the batch is part of a transaction"]);
         ui.terminal.backend_mut().resize(80, 40);
         ui.settle();
-        ui.assert_shown(&["  ...1 .... = transactional: true"]);
+        ui.assert_shown(&["… ...1 .... = transactional: true"]);
         ui.press("enter");
         ui.assert_shown(&["> attributes"]);
         assert_eq!(copied(ui, "v"), "16");

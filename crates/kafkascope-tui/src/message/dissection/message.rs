@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::text::one_line;
-use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Span};
+use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span};
 use kafkascope_protocol::render::encoding;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
@@ -69,8 +69,8 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn outline(&self, node: u32) -> Option<Outline> {
-        let node = self.tree.nodes().get(node as usize)?;
-        Some(Outline { span: node.span, parent: node.parent, depth: node.depth, descendants: node.descendants })
+        let Node { span, parent, depth, descendants, .. } = *self.tree.nodes().get(node as usize)?;
+        Some(Outline { span, is_derived: false, parent, depth, descendants })
     }
 
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32> {

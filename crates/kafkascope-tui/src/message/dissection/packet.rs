@@ -100,9 +100,15 @@ impl Dissection for Packet {
     }
 
     fn outline(&self, node: u32) -> Option<Outline> {
-        let Node { bytes, parent, depth, descendants, .. } = self.node(node)?;
+        let Node { kind, bytes, parent, depth, descendants, .. } = self.node(node)?;
         let span = Span { buffer: 0, start: bytes.start, len: bytes.len() as u32 };
-        Some(Outline { span, parent: *parent, depth: *depth, descendants: *descendants })
+        Some(Outline {
+            span,
+            is_derived: *kind == Kind::Derived,
+            parent: *parent,
+            depth: *depth,
+            descendants: *descendants,
+        })
     }
 
     fn node_at(&self, _: u32, offset: u32) -> Option<u32> {
@@ -135,7 +141,8 @@ impl Dissection for Packet {
         let Some(node) = self.node(number) else { return Look::Field };
         match node.kind {
             Kind::Fault => Look::Fault,
-            Kind::Group | Kind::Message { .. } => Look::Contents(vec![Piece::Value(node.value.clone())]),
+            Kind::Group => Look::Contents(vec![Piece::Value(node.value.clone())]),
+            Kind::Message { .. } => Look::Contents(vec![Piece::Value(format!("({})", node.value))]),
             _ => Look::Field,
         }
     }
