@@ -20,6 +20,7 @@ mod live;
 mod manual;
 mod normalize;
 mod open;
+mod packets;
 mod parser;
 mod proxy;
 mod recording;
@@ -75,6 +76,8 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         Command::Live(live) => live::run(live, common),
         Command::Proxy(proxy) => proxy::run(proxy, common),
         Command::List(list) => input::read(&[], list.format(), common),
+        Command::Packets(arguments) => packets::list(arguments, common),
+        Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, common),
         Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {
             let write: input::Write<'_> = &|input, options, out| records::write(input, *format, options, out);

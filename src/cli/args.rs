@@ -268,8 +268,10 @@ pub(crate) enum Command {
     Proxy(ProxyArgs),
     /// Print one line per message (default when output is piped)
     List(ListArgs),
-    /// Print messages as annotated trees
+    /// Print messages or packets as annotated trees
     Show(ShowArgs),
+    /// Print one line per packet, with sequence numbers and retransmissions
+    Packets(super::packets::PacketsArgs),
     /// Print one line per produced or fetched record
     Records(RecordsArgs),
     /// Write messages as JSON, CSV or Parquet
@@ -389,9 +391,19 @@ pub(crate) struct ShowArgs {
     pub(super) files: Files,
     #[command(flatten)]
     pub(crate) selection: SelectionArgs,
+    /// Packets with these numbers instead of messages: 5, 5-9, 5-, or 1,5-9
+    ///
+    /// Numbers are those of `packets` and of Wireshark. The formats are text, dump and json.
+    #[arg(long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',', conflicts_with = "message",
+          value_parser = packet_numbers, required_if_eq("format", "json"))]
+    pub(crate) packet: Vec<Numbers>,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
     pub(crate) format: ShowFormat,
+}
+
+fn packet_numbers(text: &str) -> Result<Numbers, String> {
+    text.parse().map_err(|error: &str| error.replace("messages", "packets"))
 }
 
 /// Output formats of `show`.
@@ -413,6 +425,8 @@ pub(crate) enum ShowFormat {
     Python,
     /// The bytes as C code
     C,
+    /// With --packet: nested nodes with byte ranges
+    Json,
 }
 
 /// Selection of messages by number.

@@ -128,7 +128,11 @@ impl Formats {
             Command::Slice(_) => Self::only(PCAPNG),
             Command::Live(live) => Self::of_session(&live.session, true),
             Command::Proxy(proxy) => Self::of_session(&proxy.session, proxy.command.is_empty()),
+            Command::Show(show) if show.packet.is_empty() => {
+                Self::choice(&show.format).or("json", "use `kafkascope export`")
+            }
             Command::Show(show) => Self::choice(&show.format),
+            Command::Packets(packets) => Self::choice(&packets.format),
             Command::Records(it) => {
                 Self::choice(&it.format).or("csv", records("csv")).or("parquet", records("parquet"))
             }

@@ -18,6 +18,7 @@ use super::describe::DescribeArgs;
 use super::diff::DiffArgs;
 use super::habits::{self, Rewrite};
 use super::normalize::normalize;
+use super::packets::PacketsArgs;
 use super::{topics, values};
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
@@ -73,6 +74,7 @@ fn parse_normalized(
     if let Command::Open(files)
     | Command::List(ListArgs { files, .. })
     | Command::Show(ShowArgs { files, .. })
+    | Command::Packets(PacketsArgs { files, .. })
     | Command::Export(ExportArgs { files, .. })
     | Command::Records(RecordsArgs { files, .. })
     | Command::Describe(DescribeArgs { files, .. })
@@ -125,6 +127,10 @@ fn show_options(command: clap::Command) -> clap::Command {
 /// The help of a common option whose meaning depends on the command.
 fn own_help(command: &str, option: &str) -> Option<&'static str> {
     match (command, option) {
+        ("packets", "count") => Some("Stop after COUNT packets"),
+        ("packets", "filter") => Some("Only the connections that match FILTER: packet=35, tcp.stream==1, topic=orders"),
+        ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s"),
+        ("packets", "to") => Some("Only packets before TIME"),
         ("records", "count") => Some("Stop after COUNT records"),
         ("records", "filter") => Some("Only records that match FILTER: 'topic=orders records.key=user-42'"),
         ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
@@ -142,6 +148,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "live" => &["read", "follow"],
         "proxy" => &["read", "follow", "keylog", "check_checksums"],
         "list" => &["max_inflate", "verbose"],
+        "packets" => &["follow", "max_inflate", "names", "verbose"],
         "records" => &["color", "names"],
         "stats" | "check" | "describe" => &["time", "verbose"],
         "diff" => &["follow", "time", "verbose"],

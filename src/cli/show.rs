@@ -29,6 +29,7 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
         ShowFormat::Go => bytes(Notation::Go),
         ShowFormat::Python => bytes(Notation::Python),
         ShowFormat::C => bytes(Notation::C),
+        ShowFormat::Json => anyhow::bail!("--format json needs --packet; for messages, use `kafkascope export`"),
         ShowFormat::Text => input::read(numbers, &tree_text::FORMAT, common),
         ShowFormat::Html => {
             let (traits, subject) =

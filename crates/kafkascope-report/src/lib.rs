@@ -16,6 +16,7 @@ pub mod html;
 pub mod list;
 pub mod message;
 pub mod ndjson;
+pub mod packets;
 pub mod records;
 pub mod reference_page;
 pub(crate) mod rows;

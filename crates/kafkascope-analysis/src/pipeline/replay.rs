@@ -2,6 +2,7 @@
 
 use std::io;
 use std::num::NonZeroUsize;
+use std::sync::atomic::AtomicBool;
 
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
@@ -10,6 +11,7 @@ use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 
 use super::{CaptureInput, Input, Numbers, Selection};
+use crate::index::{Indexer, MessageIndex};
 
 /// Makes more inputs with the messages of another, and the same numbers for them.
 #[derive(Debug)]
@@ -36,6 +38,15 @@ impl<'p> Replay<'p> {
             topics: input.topics.clone(),
             jobs: input.jobs,
         }
+    }
+
+    /// An index of all messages and packets.
+    pub fn index(&self) -> io::Result<MessageIndex<'p>> {
+        let captures = Captures::reopen(&self.sources).map_err(io::Error::other)?;
+        let index = MessageIndex::new(self.catalog).with_jobs(Some(self.jobs));
+        let indexer = Indexer::new(&index, captures, self.options.clone());
+        indexer.with_keys(self.keys.clone()).with_topics(&self.topics).run(&AtomicBool::new(false));
+        Ok(index)
     }
 
     /// The messages with these numbers, of which there must be at least one.

@@ -15,6 +15,14 @@ impl Numbers {
     pub fn one(number: u64) -> Self {
         Self { first: number, last: Some(number) }
     }
+
+    pub fn first(self) -> u64 {
+        self.first
+    }
+
+    pub fn contains(self, number: u64) -> bool {
+        self.first <= number && self.last.is_none_or(|last| number <= last)
+    }
 }
 
 impl FromStr for Numbers {
@@ -80,8 +88,7 @@ impl Selection {
     /// Returns whether a message is selected by its number; to be called for every message, in order.
     pub(super) fn includes(&mut self, number: u64) -> bool {
         self.seen = number;
-        let contains = |range: &Numbers| range.first <= number && range.last.is_none_or(|last| number <= last);
-        self.left > 0 && (self.numbers.is_empty() || self.numbers.iter().any(contains))
+        self.left > 0 && (self.numbers.is_empty() || self.numbers.iter().any(|range| range.contains(number)))
     }
 
     /// Whether the number of messages is limited.

@@ -181,13 +181,18 @@ fn details(finding: &Finding) -> String {
 
 /// `messages 3, 5; packets 17`.
 pub(super) fn cited(finding: &Finding) -> String {
-    let messages: Vec<_> = finding.messages().iter().map(u64::to_string).collect();
-    let packets: Vec<_> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
-    let lists = [("message", messages), ("packet", packets)].into_iter().filter(|(_, numbers)| !numbers.is_empty());
-    let text = |(what, numbers): (&str, Vec<String>)| {
-        format!("{what}{} {}", if numbers.len() == 1 { "" } else { "s" }, numbers.join(", "))
-    };
-    lists.map(text).collect::<Vec<_>>().join("; ")
+    let packets = finding.packets.iter().map(|packet| packet.packet);
+    numbered("message", finding.messages())
+        .into_iter()
+        .chain(numbered("packet", packets))
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+/// `messages 3, 5`, unless there are none.
+pub(super) fn numbered(what: &str, numbers: impl IntoIterator<Item = u64>) -> Option<String> {
+    let numbers: Vec<_> = numbers.into_iter().map(|number| number.to_string()).collect();
+    (!numbers.is_empty()).then(|| format!("{what}{} {}", if numbers.len() == 1 { "" } else { "s" }, numbers.join(", ")))
 }
 
 /// A list of findings, and what was examined.

@@ -1,7 +1,9 @@
 //! Findings as a web page, with their evidence, a timeline and the tables of `stats`.
 //!
 //! All of it comes from one analysis, except for the bytes of the cited messages. For these, the capture is read again up
-//! to the last one.
+//! to the last one. For cited packets, it is indexed.
+
+mod packets;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,6 +19,7 @@ use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
+use self::packets::CitedPacket;
 use super::{CheckOptions, Results, documents};
 use crate::describe;
 use crate::events::{self, EventRow};
@@ -68,14 +71,23 @@ impl Body<'_> {
 struct Entry<'a> {
     finding: &'a Finding,
     anchor: String,
-    /// The numbers of its messages and packets.
-    cited: String,
+    /// The numbers of its messages.
+    cited: Option<String>,
+    packets: Vec<CitedPacket>,
     messages: Vec<Section>,
     connections: Vec<CitedConnection>,
     is_open: bool,
     subjects: Vec<describe::Section>,
     /// What changed before it, with the times.
     precursors: Vec<(String, String)>,
+}
+
+impl Entry<'_> {
+    /// The numbers of its packets, with the addresses of those that the page has.
+    fn packet_links(&self) -> Vec<(u64, Option<&str>)> {
+        let anchor = |number| self.packets.iter().find(|it| it.number == number).map(|it| it.anchor.as_str());
+        self.finding.packets.iter().map(|mark| (mark.packet, anchor(mark.packet))).collect()
+    }
 }
 
 /// A connection with cited packets.
@@ -124,7 +136,9 @@ pub(super) fn report<'p>(
             .map(|it| (clock(it.time), format!("{} [{}]", it.summary, it.evidence)))
             .collect();
     }
-    add_messages(&mut entries, replay, check.contents, options)?;
+    let share = MAX_DISSECTIONS / 3;
+    let left = packets::add(&mut entries, replay, (check.contents, options), share)?;
+    add_messages(&mut entries, replay, (check.contents, options), MAX_DISSECTIONS - share + left)?;
     let timeline = times.map(|times| {
         let periods: Vec<Period> = entries
             .iter()
@@ -177,7 +191,8 @@ fn entry<'a>(number: usize, finding: &'a Finding, table: &ConnectionTable) -> En
     Entry {
         finding,
         anchor: format!("f{number}"),
-        cited: documents::cited(finding),
+        cited: documents::numbered("message", finding.messages()),
+        packets: Vec::new(),
         messages: Vec::new(),
         connections: keys.iter().enumerate().filter_map(connection).take(finding.packets.len()).collect(),
         is_open: OF_BYTES.contains(&finding.info.name) && number <= MAX_DESCRIBED,
@@ -250,8 +265,8 @@ struct Citation {
 fn add_messages<'p>(
     entries: &mut [Entry<'_>],
     replay: &Replay<'p>,
-    contents: Contents,
-    options: &FormatOptions<'p>,
+    (contents, options): (Contents, &FormatOptions<'p>),
+    mut room: usize,
 ) -> io::Result<()> {
     let mut citations = BTreeMap::<u64, Vec<Citation>>::new();
     for (finding, entry) in entries.iter().enumerate() {
@@ -268,7 +283,6 @@ fn add_messages<'p>(
     pipeline::run(replay.messages(citations.keys().copied())?, &mut report)?;
     let mut found = report.found.0;
     found.cold_sort_by_key(|(citation, _)| (citation.position, citation.finding));
-    let mut room = MAX_DISSECTIONS;
     for (citation, section) in found {
         if let (Some(rest), Some(entry)) = (room.checked_sub(section.size()), entries.get_mut(citation.finding)) {
             room = rest;

@@ -8,6 +8,7 @@ use kafkascope_findings::{Finding, Severity, Thresholds, infos, setting};
 use kafkascope_models::model::Library;
 use kafkascope_models::observation::Misfit;
 
+use super::documents::numbered;
 use super::results::kinds;
 use super::{CheckOptions, Results};
 use crate::colors::Colors;
@@ -119,10 +120,9 @@ pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: 
         lines.extend(excerpt.iter().map(|line| format!("  {line}")));
         lines.extend(diagnosis.conclusion().map(|text| format!("  {text}")));
     }
-    if !finding.packets.is_empty() {
-        let numbers: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
-        let what = if numbers.len() == 1 { "packet" } else { "packets" };
-        lines.push(colors.dim(format!("  {what} {} (stats --by connection)", numbers.join(", "))));
+    let packets = finding.packets.iter().map(|mark| mark.packet);
+    if let Some((first, all)) = packets.clone().next().zip(numbered("packet", packets)) {
+        lines.push(colors.dim(format!("  {all} (show --packet {first}; packets -f packet={first})")));
     }
     match advice {
         Advice::None => {}

@@ -2,6 +2,7 @@
 
 mod grid;
 mod outline;
+pub(super) mod packet;
 mod privacy;
 
 use std::collections::{HashMap, HashSet};
@@ -81,13 +82,15 @@ impl Row {
 
 /// Returns HTML. The addresses of the fields start with `anchor`.
 pub(super) fn render(formatter: &TreeFormatter<'_, '_>, anchor: &str, focus: Focus) -> String {
-    // Writing to a string can't fail.
-    let html = Dissection::new(formatter, anchor, focus).render().unwrap_or_default();
-    // The template's line breaks would show in the grid.
-    html.lines().map(str::trim_start).collect()
+    Dissection::new(formatter, anchor, focus).html()
 }
 
 impl Dissection {
+    fn html(&self) -> String {
+        // Writing to a string can't fail. The template's line breaks would show in the grid.
+        self.render().unwrap_or_default().lines().map(str::trim_start).collect()
+    }
+
     /// The first rows that a reader looks for: the cited one and faults, or else faults and errors.
     fn signposts(&self) -> Vec<&Row> {
         let cited = self.rows.iter().find(|row| row.class.contains(CITED));

@@ -11,7 +11,7 @@ use super::outline::Entry;
 use super::privacy::Privacy;
 use super::{CITED, FAULT, HIDDEN, is_fault, region_class};
 
-const LINE: u32 = 16;
+pub(super) const LINE: u32 = 16;
 /// Long fields are cut to the first of these lengths at which the grids have about as many lines as the tree may have.
 const FIELD_LENGTHS: [u32; 4] = [4096, 1024, 256, 64];
 
@@ -39,6 +39,18 @@ pub(super) enum Line {
 pub(super) struct Run {
     pub(super) class: String,
     pub(super) bytes: Vec<String>,
+}
+
+impl Run {
+    /// Adds a byte, or the mask for a hidden one, and its character to the `text` of the line.
+    pub(super) fn push(&mut self, byte: Option<u8>, text: &mut String) {
+        self.bytes.push(byte.map_or_else(|| "**".to_owned(), |byte| format!("{byte:02x}")));
+        text.push(match byte {
+            None => '*',
+            Some(byte @ b' '..=b'~') => char::from(byte),
+            Some(_) => '.',
+        });
+    }
 }
 
 /// What is needed to draw a buffer.
@@ -129,13 +141,8 @@ impl Buffer {
                 runs.push(Run { class, bytes: Vec::new() });
             }
             if let Some(run) = runs.last_mut() {
-                run.bytes.push(if is_hidden { "**".to_owned() } else { format!("{byte:02x}") });
+                run.push((!is_hidden).then_some(*byte), &mut text);
             }
-            text.push(match byte {
-                _ if is_hidden => '*',
-                b' '..=b'~' => char::from(*byte),
-                _ => '.',
-            });
         }
         Line::Bytes { offset, runs, text }
     }
