@@ -82,7 +82,7 @@ fn updated(page: &str, has_duckdb: bool, is_narrow: bool) -> String {
 fn check(file: &str, has_duckdb: bool) {
     let path = project_path(file);
     let page = fs::read_to_string(&path).unwrap();
-    let is_narrow = matches!(file, "docs/cookbook.md" | "docs/stats.md");
+    let is_narrow = matches!(file, "docs/cookbook.md" | "docs/packets.md" | "docs/stats.md");
     let page = updated(&page, has_duckdb, is_narrow);
     kafkascope_testing::assert_file(&path, &page);
     // Other text is wrapped when it is shown.
@@ -100,6 +100,7 @@ fn commands_print_what_the_documentation_says() {
     check("docs/diff.md", false);
     check("docs/check.md", false);
     check("docs/stats.md", false);
+    check("docs/packets.md", false);
     check("README.md", false);
 }
 

@@ -52,6 +52,8 @@ fn the_line_in_the_error_does_what_was_meant() {
         ("-r @ 'kafka.api_key == 0'", "list -f Produce @"),
         ("-r @ -qz conv,tcp", "stats --by connection @"),
         ("-r @ -z io,stat,0.5", "stats --interval 500ms @"),
+        ("-r @ -O tcp -c2", "show --packet 1-2 @"),
+        ("-nSr @ -c2", "packets -c2 @"),
         ("-r @ -z expert", "check @"),
         ("-r pcap -o tls.keylog_file:keylog -o tcp.desegment_tcp_streams:TRUE", "list --keylog keylog pcap"),
         ("-r @ -Y Produce -w -", "slice -f Produce @"),
@@ -79,6 +81,9 @@ fn all_ways_to_ask_for_json_work() {
         ("export --format=json @", "export @"),
         ("show -m 5 --json @", "export -m 5 @"),
         ("list --exchanges --json @", "export --table exchanges @"),
+        ("packets --json @", "packets --format ndjson @"),
+        ("show --packet 5 --json @", "show --packet 5 --format json @"),
+        ("show -m 5 --format json @", "export -m 5 @"),
         ("records --format json @", "records --format ndjson @"),
         ("stats --by api --json @", "stats --by api --format json @"),
     ] {

@@ -49,6 +49,7 @@ mod offsets;
 mod order;
 #[cfg(unix)]
 mod packages;
+mod packets;
 #[cfg(unix)]
 mod proxy;
 #[cfg(unix)]

@@ -226,7 +226,7 @@ impl Line {
         let (is_json, view) = (self.take(&["--json"]).is_some(), self.wanted.or(self.fallback));
         let has_details = view.is_some()
             && self.take(&["--format", "--columns", "--table", "--by", "--interval", "--group"]).is_some();
-        if let Some(view) = view.filter(|view| has_details || matches!(*view, "show" | "stats")) {
+        if let Some(view) = view.filter(|view| has_details || matches!(*view, "show" | "stats" | "packets")) {
             self.remarks.retain(|remark| {
                 !self
                     .habits
@@ -244,7 +244,7 @@ impl Line {
             Some("show") => self.add("--export", Some("tree".to_owned())),
             _ if is_json => self.add("--export", None),
             Some("stats") => self.add("--describe", None),
-            Some("live" | "proxy") | None => {}
+            Some("live" | "proxy" | "packets") | None => {}
             Some(view) => self.add(&format!("--{view}"), None),
         }
         let is_proxy = [self.named.as_deref(), self.wanted].contains(&Some("proxy"));
@@ -285,11 +285,12 @@ impl Line {
             None | Some("list") if self.take(&["--events"]).is_some() => {
                 (command, format) = (Some("describe"), Some("json"));
             }
+            Some("show") if self.has(&["--packet"]) => format = Some("json"),
             None | Some("list" | "open" | "export" | "show") => {
                 table = self.take(&["--exchanges"]).map(|_| "exchanges");
                 command = Some("export");
             }
-            Some("records") if is_json => format = Some("ndjson"),
+            Some("records" | "packets") if is_json => format = Some("ndjson"),
             Some("records") => (command, table) = (Some("export"), Some("records")),
             Some(_) => format = Some("json"),
         }

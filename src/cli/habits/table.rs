@@ -54,9 +54,12 @@ pub(super) static HABITS: &[Habit] = &[
     row(TSHARK, "-E", "header=y separator=, quote=d", "", ""),
     row(TSHARK, "-E", "header=* separator=* quote=* occurrence=* aggregator=* bom=*", "", LEFT_OUT),
     row(TSHARK, "-V", "", "show", ""),
+    row(TSHARK, "-O", "frame eth ip ipv6 tcp udp tls dns icmp", "show --packet=1-", ""),
     row(TSHARK, "-O", "*", "show", ""),
     row(TSHARK, "-j -J", "kafka*", "", ""),
     row(SNIFFERS, "-x -X", "", "show --format=dump", "without --format, `show` prints the field at each offset"),
+    row(TCPDUMP, "-S", "", "packets?", "sequence numbers are relative; `show --packet` has the absolute ones"),
+    row(TCPDUMP, "-e", "", "packets?", "`show --packet` has the link layer"),
     row(TCPDUMP, "-A", "", "show", ""),
     row(TSHARK, "-z", "conv,tcp,* conv,ip,*", "stats --by=connection -f={}", ""),
     row(TSHARK, "-z", "conv,*", "stats --by=connection", ""),
@@ -135,7 +138,7 @@ pub(super) static HABITS: &[Habit] = &[
     row(SNIFFERS, "-n -l -p --print --no-promiscuous-mode", "", "", ""),
     row(TSHARK, "-2 -P --no-duplicate-keys", "", "", ""),
     row(TCPDUMP, "-U -K -N -# --number --immediate-mode --packet-buffered", "", "", ""),
-    row(TCPDUMP, "-e -S -t --nano --micro", "", "", LEFT_OUT),
+    row(TCPDUMP, "-t --nano --micro", "", "", LEFT_OUT),
     row(TCPDUMP, "-Z -y -Q --time-stamp-precision", "*", "", LEFT_OUT),
 ];
 

@@ -2,5 +2,6 @@
 
 mod live;
 mod modified;
+mod packets;
 mod reread;
 mod roundtrip;

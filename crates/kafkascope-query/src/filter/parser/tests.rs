@@ -155,7 +155,7 @@ fn what_only_wireshark_has_leads_on() {
     for (text, hint) in [
         ("tcp.analysis.retransmission", "stats --by connection"),
         ("tcp.flags.reset==1", "stats --by connection"),
-        ("tcp.flags & 4", "stats --by connection"),
+        ("tcp.flags & 4", "kafkascope packets"),
         ("_ws.malformed", "fault"),
         ("frame.len > 1000", "use size"),
         ("ip.ttl < 5", "ip.src"),

@@ -15,7 +15,7 @@ const HINTS: &[(&[&str], &str)] = &[
     (
         &["tcp.analysis", "tcp.flags", "tcp.window", "tcp.seq", "tcp.ack", "tcp.options", "tcp.com", "tcp.conn"],
         "filters select messages, not packets. For retransmissions, zero windows and resets, run \
-         `kafkascope stats --by connection` or `kafkascope check`",
+         `kafkascope packets`, `kafkascope stats --by connection` or `kafkascope check`",
     ),
     (&["_ws.col"], "a quoted text is searched for in the line of each message"),
     (
@@ -23,7 +23,10 @@ const HINTS: &[(&[&str], &str)] = &[
         "fault selects the messages with invalid bytes, and `kafkascope check` finds other problems",
     ),
     (&["tls.", "ssl."], "tls selects decrypted messages, and `kafkascope check` reports failed handshakes"),
-    (&["dns.", "icmp.", "icmpv6.", "udp."], "`kafkascope check` reports failed lookups and unreachable brokers"),
+    (
+        &["dns.", "icmp.", "icmpv6.", "udp."],
+        "`kafkascope packets` lists them, and `kafkascope check` reports failed lookups and unreachable brokers",
+    ),
     (&["eth.", "vlan.", "sll.", "ip.host", "ip.src_", "ip.dst_"], "select hosts with ip.addr, ip.src or ip.dst"),
     (&["data.data", "data.text"], "use frame contains \"text\""),
     (&["kafka.request_frame", "kafka.response_frame"], "`kafkascope list --exchanges` pairs them, and has unanswered"),
@@ -62,7 +65,7 @@ pub(in super::super) fn operator(word: &str) -> Option<String> {
         "===" | "all_eq" | "all" => "== holds if any value is equal, and != if none is",
         "!==" | "any_ne" => "combine < and > with or; error selects messages with any error",
         "^^" | "xor" => "write (a or b) and not (a and b)",
-        "&" | "bitwise_and" => "join conditions with &&; for TCP flags, run `kafkascope stats --by connection`",
+        "&" | "bitwise_and" => "join conditions with &&; for TCP flags, run `kafkascope packets`",
         "lower" | "upper" | "string" => "matches ignores case in Wireshark's fields",
         "len" | "count" => "use size, records.size, records, or the path of an array: topics > 3",
         "min" | "max" | "abs" => "< and > hold if any value meets them",

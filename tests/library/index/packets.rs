@@ -1,0 +1,76 @@
+//! The packets of an index.
+
+use std::fs;
+
+use kafkascope::dissect::DecodeOptions;
+use kafkascope::index::{MessageBuffer, MessageIndex};
+use kafkascope::protocol::Catalog;
+use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
+use kafkascope_traffic::packet_tree::Kind;
+
+use crate::common::indexing::{Input, build_index, capture};
+
+fn rows(index: &MessageIndex<'_>) -> Vec<PacketRow> {
+    let numbers: Vec<u64> = (1..=index.packet_count()).collect();
+    index.packet_rows(&numbers).into_iter().map(Result::unwrap).collect()
+}
+
+/// The chunks of messages come from reassembly, and the parts of packets from sequence numbers.
+#[test]
+fn packets_and_messages_lead_to_each_other() {
+    let catalog = Catalog::builtin();
+    let decoding = DecodeOptions { show_secrets: true, ..DecodeOptions::new(&catalog) };
+    for name in [
+        "44-any-nat.pcap",
+        "44-midstream-java.pcap",
+        "44-mss-librdkafka-shuffled.pcap",
+        "44-snaplen96-java.pcap",
+        "44-kafkajs-tls13-chacha.pcap",
+        "44-kafkapython-tls12-cbc.pcap",
+    ] {
+        let index = build_index(&catalog, &Input::Files(vec![capture(name)]));
+        let (rows, mut buffer) = (rows(&index), MessageBuffer::default());
+        for number in 1..=index.len() {
+            let message = index.message(number, &mut buffer).unwrap();
+            for chunk in message.frame_chunks().iter().take(if number % 8 == 1 { 3 } else { 0 }) {
+                let offset = (chunk.end - 1 - message.stream_offset) as u32;
+                let (packet, at) = index.packet_with(number, offset).unwrap();
+                let packet = index.packet(packet, decoding).unwrap();
+                let leaf = packet.tree.leaves().find(|leaf| leaf.bytes.contains(&at)).unwrap();
+                let kind = Kind::Message { number, offset: offset - (at - leaf.bytes.start) };
+                assert_eq!(leaf.kind, kind, "{name}");
+                assert!(message.tls.is_some() || packet.bytes[at as usize] == message.frame[offset as usize]);
+            }
+            // A record of TLS may end with a packet that has nothing but its tag.
+            for packet in message.packets.iter().filter(|_| message.tls.is_none()) {
+                assert!(rows[*packet as usize - 1].messages.contains(&number), "{name}: {packet}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_packet_takes_at_most_16_bytes() {
+    let catalog = Catalog::builtin();
+    let files = ["44-mss-librdkafka-duplicated.pcap", "44-mss-librdkafka-ng-interfaces.pcapng"].map(capture);
+    let packed = zstd::encode_all(&fs::read(&files[0]).unwrap()[..], 1).unwrap();
+    for input in [Input::Files(files[..1].to_vec()), Input::Files(files.to_vec()), Input::Pipe(packed)] {
+        let index = build_index(&catalog, &input);
+        let count = rows(&index).len();
+        assert_eq!(count as u64, index.status().packets.packets);
+        assert!(index.packet_memory() <= 16 * count, "{} bytes for {count} packets", index.packet_memory());
+        assert!(index.memory() > index.packet_memory());
+    }
+}
+
+#[test]
+fn selections_in_ranges_add_up() {
+    let catalog = Catalog::builtin();
+    let index = build_index(&catalog, &Input::Files(vec![capture("44-java-txn.pcap")]));
+    let (rows, end) = (rows(&index), index.packet_count() + 1);
+    let stream = |row: &PacketRow| row.tcp.as_ref().unwrap().stream;
+    let expected: Vec<u64> = rows.iter().filter(|row| stream(row) == stream(&rows[49])).map(|row| row.number).collect();
+    let select = |start| index.select_packets(PacketSelection::ConnectionOf(50), start..start + 37);
+    assert_eq!((0..end + 100).step_by(37).flat_map(select).collect::<Vec<_>>(), expected);
+    assert!(index.packet_rows(&[0, end]).iter().all(Result::is_err));
+}
