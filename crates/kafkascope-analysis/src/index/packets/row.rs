@@ -49,7 +49,10 @@ impl Part {
     /// Such as `bytes 0-1447 of 6118`. `None` for a whole message.
     pub(super) fn extent(&self) -> Option<String> {
         let (first, length) = (u64::from(self.offset), self.bytes.len() as u64);
-        (length < self.size).then(|| format!("bytes {first}-{} of {}", first + length - 1, self.size))
+        (length < self.size).then(|| match length {
+            0 | 1 => format!("byte {first} of {}", self.size),
+            _ => format!("bytes {first}-{} of {}", first + length - 1, self.size),
+        })
     }
 }
 

@@ -34,6 +34,7 @@ pub(super) struct Sender {
     forgotten: i64,
     /// The newest packet.
     newest: Option<(Signals, Time)>,
+    newest_numbers: (u32, Option<u32>),
     /// The identification of its packets changes.
     is_counting: bool,
     /// Its FIN has taken a sequence number.
@@ -122,17 +123,16 @@ impl Sender {
         let is_again = is_older.map_or(is_late || self.has_gap, |is_older| !is_older);
         // Packets without a socket all have the identification 0.
         let is_twin = is_older == Some(true)
+            && !segment.has_data()
             && signals.identification != Some(0)
-            && self.newest.is_some_and(|(newest, _)| newest == signals);
+            && self.newest.is_some_and(|(newest, _)| newest == signals)
+            && self.newest_numbers == (segment.sequence, segment.acknowledgment);
         let mut notes = Notes::COPY.when(is_twin);
-        let repetition = match is_older {
-            _ if is_again => Notes::RETRANSMITTED,
-            Some(_) => Notes::COPY,
-            None => Notes::REPEATED,
-        };
+        let repetition = if is_again { Notes::RETRANSMITTED } else { Notes::COPY };
         if is_older != Some(true) {
             self.is_counting |= self.newest.is_some_and(|(newest, _)| newest.identification != signals.identification);
             self.newest = Some((signals, mark.time));
+            self.newest_numbers = (segment.sequence, segment.acknowledgment);
         }
         self.sent.packets += 1;
         self.has_fin |= segment.fin;
