@@ -39,6 +39,9 @@ fn main() -> anyhow::Result<()> {
             "  {:.1} MB of memory: {per_message:.2} bytes per message, {percent:.2} % of the capture",
             memory / 1e6
         );
+        let (packets, connections) = (index.packet_count(), status.streams.connections);
+        let per_packet = index.packet_memory() as f64 / packets as f64;
+        println!("  of that, {per_packet:.2} bytes for each of {packets} packets in {connections} connections");
         // Far apart, so that each read needs another page.
         let numbers = || (0..READS).map(|read| 1 + read * 7_919_993 % messages);
         let mut buffer = MessageBuffer::default();

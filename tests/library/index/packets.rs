@@ -4,10 +4,12 @@ use std::fs;
 
 use kafkascope::dissect::DecodeOptions;
 use kafkascope::index::{MessageBuffer, MessageIndex};
-use kafkascope::protocol::Catalog;
+use kafkascope::protocol::{Catalog, Side};
 use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
 use kafkascope_traffic::packet_tree::Kind;
+use tempfile::TempDir;
 
+use crate::common::capture::Capture;
 use crate::common::indexing::{Input, build_index, capture};
 
 fn rows(index: &MessageIndex<'_>) -> Vec<PacketRow> {
@@ -51,15 +53,30 @@ fn packets_and_messages_lead_to_each_other() {
 
 #[test]
 fn a_packet_takes_at_most_16_bytes() {
-    let catalog = Catalog::builtin();
-    let files = ["44-mss-librdkafka-duplicated.pcap", "44-mss-librdkafka-ng-interfaces.pcapng"].map(capture);
-    let packed = zstd::encode_all(&fs::read(&files[0]).unwrap()[..], 1).unwrap();
-    for input in [Input::Files(files[..1].to_vec()), Input::Files(files.to_vec()), Input::Pipe(packed)] {
+    let (catalog, folder, mut random) = (Catalog::builtin(), TempDir::new().unwrap(), fastrand::Rng::with_seed(16));
+    let mut generated = Capture::new(&[]);
+    for _ in 0..3000 {
+        generated.push(
+            if random.bool() { Side::Request } else { Side::Response },
+            &vec![b'x'; random.usize(..1460)],
+            &[],
+        );
+    }
+    let path = folder.path().join("long.pcapng");
+    fs::write(&path, &generated.bytes).unwrap();
+    let packed = zstd::encode_all(&generated.bytes[..], 1).unwrap();
+    for (input, per_connection) in [
+        (Input::Files(vec![path.clone()]), 0),
+        (Input::Files(vec![path.clone(), path]), 0),
+        (Input::Pipe(packed), 0),
+        (Input::Files(vec![capture("28-zk.pcap")]), 1000),
+        (Input::Files(vec![capture("44-kafkajs-tls13-chacha.pcap")]), 1500),
+    ] {
         let index = build_index(&catalog, &input);
-        let count = rows(&index).len();
-        assert_eq!(count as u64, index.status().packets.packets);
-        assert!(index.packet_memory() <= 16 * count, "{} bytes for {count} packets", index.packet_memory());
-        assert!(index.memory() > index.packet_memory());
+        let (status, memory) = (index.status(), index.packet_memory() as u64);
+        assert_eq!(rows(&index).len() as u64, status.packets.packets);
+        let limit = 16 * status.packets.packets + per_connection * status.streams.connections;
+        assert!(memory <= limit && memory < index.memory() as u64, "{memory} bytes instead of {limit}");
     }
 }
 

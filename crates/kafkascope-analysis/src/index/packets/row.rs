@@ -96,10 +96,8 @@ impl MessageIndex<'_> {
         (row.source, row.destination) = (source.to_string(), destination.to_string());
         row.tcp = Some(tcp_row(number, header, [&sender, &receiver]));
         row.notes.extend(NOTES.iter().filter(|(note, _)| placed.notes.has(*note)).map(|(_, text)| (*text).to_owned()));
-        if let Some(repeats) = sender.unacknowledged(header, placed) {
-            let is_final = repeats > 1 && self.state().status.finished;
-            row.notes.push(if is_final { "never acknowledged" } else { "not acknowledged" }.to_owned());
-        }
+        let is_final = self.state().status.finished;
+        row.notes.extend(sender.unacknowledged(header, placed, is_final).map(str::to_owned));
         row.notes.extend(tcp.payload.is_none().then(|| "reassembled from IP fragments".to_owned()));
         row.messages = cargo.parts.iter().map(|part| part.message).collect();
         row.messages.dedup();
@@ -196,7 +194,8 @@ fn describe_other(row: &mut PacketRow, tree: &PacketTree) {
     row.source = endpoint(["eth.src", "ip.src", "ipv6.src"], ["udp.srcport", "tcp.srcport"]).unwrap_or_default();
     row.destination = endpoint(["eth.dst", "ip.dst", "ipv6.dst"], ["udp.dstport", "tcp.dstport"]).unwrap_or_default();
     let (protocol, contents) = tree.summary().unwrap_or(("unknown", ""));
-    (row.protocol, row.contents) = (protocol, contents.to_owned());
+    let endpoints = format!("{} → {}, ", row.source, row.destination);
+    (row.protocol, row.contents) = (protocol, contents.strip_prefix(&endpoints).unwrap_or(contents).to_owned());
     if let Some(fault) = tree.nodes.iter().find(|node| node.kind == Kind::Fault) {
         row.contents = format!("{}: {}", fault.name, fault.value);
     } else if protocol == "TCP" {

@@ -132,20 +132,29 @@ impl Sender {
         }
     }
 
-    /// If the stream hangs, and nothing acknowledges this segment: how often the first such one was retransmitted.
-    /// Without a retransmission, the capture may just have ended before the acknowledgment.
-    pub(super) fn unacknowledged(&self, header: &Header, placed: &Placed) -> Option<u32> {
-        let (start, end) = (header.sequence, header.sequence.wrapping_add(header.length));
-        let is_selected = self.selective.start != self.selective.end
-            && is_before(start, self.selective.end)
-            && is_before(self.selective.start, end);
+    /// What is missing of the acknowledgment of a segment, if the stream hangs. Without a retransmission, the capture may
+    /// just have ended before it. `is_final` says that no more packets follow.
+    pub(super) fn unacknowledged(&self, header: &Header, placed: &Placed, is_final: bool) -> Option<&'static str> {
+        let (acknowledged, end) = (self.acknowledged?, header.sequence.wrapping_add(header.length));
         let is_recent = u64::from(self.lap) <= placed.lap + 1;
-        let is_missing = header.length > 0 && is_recent && is_before(self.acknowledged?, end) && !is_selected;
-        Some(self.repeats).filter(|repeats| is_missing && *repeats > 0)
+        if self.repeats == 0 || header.length == 0 || !is_recent || !is_before(acknowledged, end) {
+            return None;
+        }
+        let Range { start: left, end: right } = self.selective;
+        let is_selected = left != right && is_before(header.sequence, right) && is_before(left, end);
+        if is_selected && !is_before(header.sequence, left) && !is_before(right, end) {
+            None
+        } else if is_selected || is_before(header.sequence, acknowledged) {
+            Some("only partly acknowledged")
+        } else if is_final && self.repeats > 1 {
+            Some("never acknowledged")
+        } else {
+            Some("not acknowledged")
+        }
     }
 
     /// Whether a segment has the first byte without an acknowledgment.
-    pub(super) fn is_awaited(&self, header: &Header) -> bool {
+    fn is_awaited(&self, header: &Header) -> bool {
         self.acknowledged.is_some_and(|next| next.wrapping_sub(header.sequence) < header.length)
     }
 

@@ -130,7 +130,10 @@ impl Sender {
         let mut notes = Notes::COPY.when(is_twin);
         let repetition = if is_again { Notes::RETRANSMITTED } else { Notes::COPY };
         if is_older != Some(true) {
-            self.is_counting |= self.newest.is_some_and(|(newest, _)| newest.identification != signals.identification);
+            self.is_counting |= self
+                .newest
+                .and_then(|(newest, _)| newest.identification.zip(signals.identification))
+                .is_some_and(|(last, own)| last != own);
             self.newest = Some((signals, mark.time));
             self.newest_numbers = (segment.sequence, segment.acknowledgment);
         }
