@@ -119,12 +119,12 @@ class Dissection {
   }
 
   /**
-   * The innermost field of a byte. Faults and bits overlap the fields that they are about.
+   * The innermost field of a byte. Faults, bits and derived values overlap the fields that they are about.
    * @param {Byte} byte
    * @returns {Field | undefined}
    */
   owner(byte) {
-    return this.fields.filter((field) => contains(field, byte) && !field.row.matches(".fault, .bits")).pop();
+    return this.fields.filter((field) => contains(field, byte) && !field.row.matches(".fault, .bits, .derived")).pop();
   }
 
   /**

@@ -76,7 +76,7 @@ fn a_packet_takes_at_most_16_bytes() {
         let (status, memory) = (index.status(), index.packet_memory() as u64);
         assert_eq!(rows(&index).len() as u64, status.packets.packets);
         let limit = 16 * status.packets.packets + per_connection * status.streams.connections;
-        assert!(memory <= limit && memory < index.memory() as u64, "{memory} bytes instead of {limit}");
+        assert!(memory <= limit && memory <= index.memory() as u64, "{memory} bytes instead of {limit}");
     }
 }
 

@@ -17,7 +17,7 @@ const MAX_ROWS: usize = 400;
 /// Bytes that are shown of a long field.
 const MAX_FIELD: u32 = 12 * LINE;
 
-/// Returns HTML. The packet has the address `anchor`, and those of its fields start with it.
+/// Returns HTML. The addresses of the fields start with `anchor`.
 pub(crate) fn render<'p>(
     (packet, index): (&DecodedPacket, &MessageIndex<'p>),
     anchor: &str,
@@ -50,7 +50,7 @@ pub(crate) fn render<'p>(
             _ => "",
         };
         Row {
-            id: if position == 0 { anchor.to_owned() } else { format!("{anchor}.{position}") },
+            id: format!("{anchor}.{position}"),
             mask: mask(packet, node),
             line,
             span: span(node),
