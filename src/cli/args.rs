@@ -425,7 +425,8 @@ pub(crate) enum ShowFormat {
     Python,
     /// The bytes as C code
     C,
-    /// With --packet: nested nodes with byte ranges
+    /// Nested nodes with byte ranges. Only the help of --packet names it.
+    #[value(hide = true)]
     Json,
 }
 
