@@ -41,6 +41,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use kafkascope_io::registry::user_info;
+use kafkascope_report::list::fields;
 use kafkascope_report::records;
 
 use args::{Command, Common, RecordsArgs};
@@ -75,6 +76,10 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         Command::Open(_) => open::run(common),
         Command::Live(live) => live::run(live, common),
         Command::Proxy(proxy) => proxy::run(proxy, common),
+        Command::List(list) if let Some(columns) = filter::columns(&list.fields, common)? => {
+            let write: input::Write<'_> = &|input, options, out| fields::write(input, &columns, options, out);
+            input::read_as(filter::FormatTraits::default(), &[], write, common)
+        }
         Command::List(list) => input::read(&[], list.format(), common),
         Command::Packets(arguments) => packets::list(arguments, common),
         Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, common),

@@ -345,6 +345,12 @@ pub(crate) struct ListArgs {
     /// Print one line per change: leaders, brokers, topics, errors
     #[arg(long, conflicts_with = "exchanges")]
     pub(crate) events: bool,
+    /// Print these fields of each message: time,api,topic,records.key
+    ///
+    /// They are those of filters; `-f help` lists them. In files and pipes, tabs separate the fields, and there is no
+    /// heading. Commas separate the values of one field.
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',', conflicts_with_all = ["exchanges", "events"])]
+    pub(crate) fields: Vec<String>,
 }
 
 impl ListArgs {
@@ -362,7 +368,7 @@ impl ListArgs {
 impl Command {
     /// `kafkascope list FILE...`
     pub(crate) fn list(files: Files) -> Self {
-        Self::List(ListArgs { files, exchanges: false, events: false })
+        Self::List(ListArgs { files, exchanges: false, events: false, fields: Vec::new() })
     }
 }
 

@@ -33,7 +33,12 @@ const fn kind(
 
 const KINDS: [Kind; 18] = [
     kind(&[PCAPNG, "pcap", "cap", "snoop"], "a capture", &[PCAPNG], "to save packets, use `kafkascope slice`"),
-    kind(&["txt", "text"], "text", &["text", "hex", "dump", "markdown"], "use `kafkascope list` or `kafkascope show`"),
+    kind(
+        &["txt", "text"],
+        "text",
+        &["text", "hex", "dump", "markdown", "tsv"],
+        "use `kafkascope list` or `kafkascope show`",
+    ),
     kind(&["sarif"], "SARIF", &["sarif"], "use `kafkascope check --format sarif`"),
     kind(&["json", "ndjson", "jsonl"], "JSON", &["json", "ndjson", "tree", "sarif"], "use `kafkascope export`"),
     kind(&["csv"], "CSV", &["csv"], "use `kafkascope export --format csv`"),
@@ -46,7 +51,7 @@ const KINDS: [Kind; 18] = [
     kind(&["go"], "Go code", &["go"], "use `kafkascope show --format go`"),
     kind(&["py"], "Python code", &["python"], "use `kafkascope show --format python`"),
     kind(&["c", "h"], "C code", &["c"], "use `kafkascope show --format c`"),
-    kind(&["tsv"], "tab-separated values", &[], CONVERT),
+    kind(&["tsv"], "tab-separated values", &["tsv"], CONVERT),
     kind(&["xlsx", "xls", "ods"], "a spreadsheet", &[], CONVERT),
     kind(&["yaml", "yml"], "YAML", &[], "convert the JSON of `kafkascope export`"),
     kind(&["pdf"], "PDF", &[], "print a web page: `show`, `describe` and `check` have --format html"),
@@ -124,7 +129,7 @@ impl Formats {
             Command::Open(_) => return None,
             Command::Layout(layout) if layout.all => return None,
             Command::Man(man) if man.all.is_some() => return None,
-            Command::List(_) => Self::only("text"),
+            Command::List(list) => Self::only(if list.fields.is_empty() { "text" } else { "tsv" }),
             Command::Slice(_) => Self::only(PCAPNG),
             Command::Live(live) => Self::of_session(&live.session, true),
             Command::Proxy(proxy) => Self::of_session(&proxy.session, proxy.command.is_empty()),
@@ -165,7 +170,8 @@ impl Formats {
     }
 
     fn of_session(session: &SessionArgs, can_export: bool) -> Self {
-        let mut formats = Self::only(session.export.map_or("text", |format| format.name));
+        let lines = if session.fields.is_empty() { "text" } else { "tsv" };
+        let mut formats = Self::only(session.export.map_or(lines, |format| format.name));
         for kind in &KINDS {
             let advice = |format: &&str| ((*format).to_owned(), format!("save packets with -w; then {}", kind.advice));
             formats.others.extend(kind.formats.first().map(advice));

@@ -1,6 +1,7 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
+use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{FIELDS, Filter, Source, WIRESHARK_FIELDS};
@@ -46,6 +47,14 @@ pub(super) fn for_format(common: &Common, traits: FormatTraits) -> anyhow::Resul
         bail!("{} is a property of exchanges; use it with `kafkascope list --exchanges`", condition.field);
     }
     Ok(filter)
+}
+
+/// Parses the names of `--fields`, if there are any.
+pub(super) fn columns(names: &[String], common: &Common) -> anyhow::Result<Option<FieldColumns>> {
+    if names.is_empty() {
+        return Ok(None);
+    }
+    FieldColumns::new(names, common::catalog(common)?).map(Some).map_err(anyhow::Error::msg).context("invalid --fields")
 }
 
 /// The captures and the selected messages, for a web page.

@@ -1,7 +1,8 @@
 //! Command lines that were typed for tshark, tcpdump or kcat.
 //!
 //! The tools use the same letters for different things, so a line is read as each of them would, and the reading that
-//! fits best is offered. It is only run if it just asks for JSON: a wrong guess must not write files or start programs.
+//! fits best is offered. It is only run if it just asks for JSON or fields: a wrong guess must not write files or start
+//! programs.
 
 mod capture_filter;
 mod line;
@@ -52,7 +53,8 @@ pub(super) fn rewrite(
     let rewrites = lines.into_iter().map(|mut line| {
         let words = line.write();
         let has_only = |ours: &[&str]| line.habits.iter().all(|(_, habit)| ours.contains(&habit.ours));
-        let is_certain = has_only(&["", "--json"])
+        let has_fields = has_only(&["", "list", "--fields={}"]) && words.iter().any(|word| word == "--fields");
+        let is_certain = (has_only(&["", "--json"]) || has_fields)
             && !has_only(&[""])
             && line.remarks.is_empty()
             && !line.is_misleading

@@ -153,6 +153,7 @@ fn process(
     }
     let topics = topics::known(topics::given(common, &keys)?, &captures);
     let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys);
+    let filter = filter.map(Arc::new);
     let input = CaptureInput {
         early_damage,
         captures,
@@ -161,7 +162,7 @@ fn process(
         keys,
         topics: topics.clone(),
         selection: Selection::new(numbers.to_vec(), options.count),
-        filter: filter.map(|filter| Matcher::new(Arc::new(filter), format_options.decoding)),
+        filter: filter.clone().map(|filter| Matcher::new(filter, format_options.decoding)),
         jobs: options.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
         on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
             Some(error) => common::log(&error.to_string()),
@@ -178,13 +179,18 @@ fn process(
     let _complete = signals::defer();
     let is_json = options.summary == SummaryFormat::Json;
     let text = summary::text(&summary, has_keys).filter(|_| !is_json);
-    for text in text.iter().chain(&summary.no_match) {
+    // With --topics, the report below knows better what to suggest.
+    let hint = filter.filter(|_| summary.no_match.is_some() && options.topics.is_empty());
+    let hint = hint.and_then(|filter| filter.topic_hint(&topics));
+    let no_match =
+        summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
+    for text in text.iter().chain(&no_match).chain(&summary.empty_fields) {
         common::note(&format!("{prefix}{text}"), common);
     }
     if collected.is_none() {
         values::report(common);
     }
-    topics::report(&topics, common);
+    topics::report(&topics, hint.is_some(), common);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));

@@ -112,7 +112,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         {
             thread::sleep(Duration::from_millis(5));
         }
-        topics::report(&index.topics(), common);
+        topics::report(&index.topics(), false, common);
         let end = end(outcome, index, &tui_options.subject);
         if is_working() || !indexing.is_finished() {
             kafkascope_io::os::files::remove_unpublished();

@@ -7,6 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::format::Format;
@@ -37,6 +38,7 @@ pub(super) struct Session<'a> {
 
 struct Printing {
     watching: Watching,
+    columns: Option<FieldColumns>,
     keys: KeyLog,
     is_interrupted: Arc<AtomicBool>,
 }
@@ -63,6 +65,8 @@ impl<'a> Session<'a> {
         let recording = Recording::prepare(arguments, common)?;
         values::decoders(common)?;
         let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
+        let columns = filter::columns(&arguments.fields, common)?;
+        let list = list || columns.is_some();
         if !(check || describe || events || list || records || exchanges || export.is_some())
             && common::is_interactive()
         {
@@ -88,7 +92,7 @@ impl<'a> Session<'a> {
             watching.baseline = check::baseline(arguments.baseline.as_deref())?;
         }
         filter::for_format(common, traits(arguments))?;
-        let printing = Printing { watching, keys: input::keys(common)?, is_interrupted: Arc::default() };
+        let printing = Printing { watching, columns, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
         Ok(Self { arguments, common, recording, printing: Some(printing) })
@@ -150,15 +154,19 @@ fn print(
     arguments: &SessionArgs,
     common: &Common,
 ) -> anyhow::Result<End> {
-    let Printing { watching, keys, .. } = printing;
+    let Printing { watching, columns, keys, .. } = printing;
     let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
     let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
     let describe: Write<'_> = &|input, options, out| describe::watch(input, &watching.thresholds, options, out);
+    let lines: Write<'_> = &|input, options, out| match &columns {
+        Some(columns) => list::fields::write(input, columns, options, out),
+        None => (lines(arguments).write)(input, options, out),
+    };
     let format: Write<'_> = match (arguments.check, arguments.records) {
         (true, _) => check,
         (_, true) => records,
         _ if arguments.describe => describe,
-        _ => &lines(arguments).write,
+        _ => lines,
     };
     // Packets are dropped while nothing reads them.
     let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };

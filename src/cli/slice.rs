@@ -80,7 +80,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     drop(progress);
     let _complete = signals::defer();
     output.publish()?;
-    topics::report(&topics, common);
+    topics::report(&topics, false, common);
     let saved = counted(numbers.len() as u64, "message", "messages");
     let report = format!("saved {saved}; {}", withheld.describe(arguments.redact));
     if options.summary == SummaryFormat::Json {

@@ -58,8 +58,8 @@ pub(super) fn known(given: &Pairs, captures: &Captures) -> TopicNames {
     names
 }
 
-/// Says where given names are wrong, and how to get those that are missing.
-pub(super) fn report(names: &TopicNames, common: &Common) {
+/// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`.
+pub(super) fn report(names: &TopicNames, knows_how: bool, common: &Common) {
     let (renamed, replaced): (Vec<_>, Vec<_>) =
         names.contradictions().into_iter().partition(|both| both.given.0 == both.found.0);
     if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
@@ -77,7 +77,7 @@ pub(super) fn report(names: &TopicNames, common: &Common) {
     }
     if names.is_full() {
         common::note(&format!("too many topics: only the first {MAX_TOPICS} have names"), common);
-    } else if let count @ 1.. = names.unnamed() {
+    } else if let (count @ 1.., false) = (names.unnamed(), knows_how) {
         // Messages after the last one that is printed may have been decoded too.
         let is_cut = common.capture.count.is_some();
         let topics =

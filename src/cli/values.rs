@@ -56,18 +56,22 @@ pub(super) fn shows_records(command: &Command) -> bool {
         | Command::Check(_)
         | Command::Diff(_)
         | Command::Explain(_) => true,
-        Command::Stats(stats) => {
-            let names = stats.by.iter().flat_map(|field| field.split('.'));
-            names
-                .map(|name| name.trim().trim_start_matches('_').to_lowercase())
-                .any(|name| matches!(&*name, "key" | "value" | "headers"))
-        }
+        Command::Stats(stats) => names_contents(&stats.by),
+        Command::List(list) => names_contents(&list.fields),
         Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
-            let is_list = session.list || session.exchanges || !common::is_interactive();
-            session.records || session.check || session.export.is_some() || !is_list
+            let is_list = session.list || session.exchanges || !session.fields.is_empty() || !common::is_interactive();
+            session.records || session.check || session.export.is_some() || names_contents(&session.fields) || !is_list
         }
         _ => false,
     }
+}
+
+/// Whether a field may lead into a key, a value or a header.
+fn names_contents(fields: &[String]) -> bool {
+    let names = fields.iter().flat_map(|field| field.split('.'));
+    names
+        .map(|name| name.trim().trim_start_matches('_').to_lowercase())
+        .any(|name| matches!(&*name, "key" | "value" | "headers"))
 }
 
 /// Whether the filter has a path that may lead into a key or value.

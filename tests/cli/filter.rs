@@ -2,9 +2,11 @@
 
 use std::collections::HashSet;
 
+use kafkascope::protocol::Side;
 use serde_json::Value;
 
-use super::{kafkascope, stderr_of_usage_error, stdout, support};
+use super::capture::pcapng;
+use super::{frame, kafkascope, stderr_of_usage_error, stdout, support};
 
 fn capture(name: &str) -> String {
     support::project_path("captures").join(name).to_str().unwrap().to_owned()
@@ -282,5 +284,36 @@ fn searches_in_bytes_skip_secrets() {
     assert!(count("SaslAuthenticate frame contains \"alice\"", "-q") > 0);
     for filter in [r#"frame contains "throwaway""#, r#"tcp contains "alice\0t""#, r#"kafka matches "alice\\x00.""#] {
         assert_eq!((count(filter, "-q"), count(filter, "--show-secrets") > 0), (0, true), "{filter}");
+    }
+}
+
+#[test]
+fn searches_in_bytes_match_no_part_of_withheld_ones() {
+    let secret = b"QZ-XW#JK";
+    let header = |key: i16, id: u8| [&key.to_be_bytes()[..], &[0, 0, 0, 0, 0, id, 0, 1, b'c']].concat();
+    let token = [&[0, 0, 0, 15][..], b"\0alice\0", secret].concat();
+    let frames = [
+        frame(&[&[0, 17, 0, 1, 0, 0, 0, 1, 0, 1, b'c', 0, 5], b"PLAIN"]),
+        // A password, the body of an unknown API, and bytes after the last field.
+        frame(&[&header(36, 2), &token]),
+        frame(&[&header(999, 3), secret]),
+        frame(&[&header(18, 4), secret]),
+    ];
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, pcapng(&frames.clone().map(|frame| (Side::Request, frame)), &[])).unwrap();
+    let matches = |parts: &[&[u8]], option| {
+        let hex = |part: &[u8]| part.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":");
+        let filter: Vec<_> = parts.iter().map(|part| format!("frame contains {}", hex(part))).collect();
+        let path = file.path().to_str().unwrap();
+        messages(&["export", option, "-f", &filter.join(" or "), path]).iter().map(number).collect::<Vec<_>>()
+    };
+    for (index, frame) in (1..).zip(&frames).skip(1) {
+        let edge = frame.len() - secret.len();
+        let parts: Vec<_> = (edge - 2..frame.len())
+            .flat_map(|start| (start.max(edge) + 1..=frame.len()).map(move |end| &frame[start..end]))
+            .collect();
+        assert_eq!(matches(&parts, "-q"), [0; 0], "{index}");
+        assert_eq!(matches(&[&frame[..12]], "-q"), [index]);
+        assert_eq!(matches(&[frame], "--show-secrets"), [index]);
     }
 }

@@ -46,7 +46,7 @@ fn the_line_in_the_error_does_what_was_meant() {
         ("stats @ -o csv", "stats --by api --format csv @"),
         ("-r @ -V -c2", "show -c2 @"),
         ("-XX -r @ -c2", "show -c2 --format dump @"),
-        ("-r @ -T fields -e frame.number -e ip.src -E header=y", "export --format csv --columns packets @"),
+        ("-r @ -T fields -e frame.number -e ip.src -E header=y", "list --fields frame.number,ip.src @"),
         ("-r @ -d tcp.port==19092,kafka -t ud", "list --time absolute @"),
         ("-ttt -r @ dst port 9092", "list --time delta -f 'request broker=:9092' @"),
         ("-r @ 'kafka.api_key == 0'", "list -f Produce @"),

@@ -19,6 +19,7 @@ mod escapes;
 mod exchanges;
 mod explain;
 mod explain_dumps;
+mod fields;
 #[cfg(unix)]
 mod files;
 mod filter;

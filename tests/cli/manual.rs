@@ -31,7 +31,7 @@ fn bash_completes_options_that_have_an_effect() {
         String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
     };
     assert_eq!(complete("list", "--ex"), "--exchanges");
-    assert_eq!(complete("list", "--fi"), "--filter");
+    assert_eq!(complete("list", "--fi"), "--fields --filter");
     assert_eq!(complete("layout", "--fi"), "");
 }
 

@@ -1,8 +1,11 @@
 //! Counts messages and records by the values of any fields of filters, like `GROUP BY` in SQL.
 //!
 //! Worker threads reduce each message to entries: the values that occur together, and the records that have them. One
-//! thread adds these up in capture order, so the result is the same for any number of threads.
+//! thread adds these up in capture order, so the result is the same for any number of threads. [`FieldColumns`] list the
+//! same values for each message, without counting them.
 
+mod cells;
+mod columns;
 mod dimension;
 mod key;
 mod measure;
@@ -17,6 +20,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, RowBits};
 use kafkascope_query::sheet::Sheet;
 
+pub use self::columns::{FieldColumns, FieldReader};
 pub use self::dimension::Grouping;
 use self::dimension::Level;
 use self::part::GroupingPart;

@@ -275,6 +275,8 @@ pub struct Summary {
     pub unavailable: Option<String>,
     /// Why the filter matched nothing, if it didn't.
     pub no_match: Option<String>,
+    /// Names the chosen fields that had no values.
+    pub empty_fields: Option<String>,
     /// What there was too much of to keep track.
     pub limits: Vec<&'static str>,
 }

@@ -48,6 +48,7 @@ pub enum Action {
     Offsets,
     TimeFormat,
     Columns,
+    FieldColumn,
     Mouse,
     Follow,
     Pause,
@@ -66,7 +67,10 @@ impl Action {
     pub(crate) fn yields_keys(self) -> bool {
         matches!(
             self,
-            Self::SelectRange | Self::Repair | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events)
+            Self::FieldColumn
+                | Self::SelectRange
+                | Self::Repair
+                | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events)
         )
     }
 
@@ -285,6 +289,7 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::Offsets, "offsets", &["o"], "Offsets in the frame, the TCP stream or the file"),
             entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
             entry(Action::Columns, "columns", &["C"], "Choose the columns of the list"),
+            entry(Action::FieldColumn, "field-column", &["I"], "Show the selected field as a column, or remove it"),
             entry(Action::Mouse, "mouse", &["M"], "Turn the mouse off to select text, or on again"),
         ],
     ),
@@ -409,7 +414,7 @@ pub const RECORDS_HINTS: Hints<7> = [
     (Action::Quit, "quit"),
     (Action::TimeFormat, "time of day"),
 ];
-pub const TREE_HINTS: Hints<14> = [
+pub const TREE_HINTS: Hints<15> = [
     (Action::Open, "unfold"),
     (Action::View, "view"),
     (Action::Copy, "copy"),
@@ -420,6 +425,7 @@ pub const TREE_HINTS: Hints<14> = [
     (Action::NextPane, "bytes"),
     (Action::NextMessage, "next message"),
     (Action::Include, "filter by value"),
+    (Action::FieldColumn, "as column"),
     (Action::Pair, "pair"),
     (Action::Zoom, "zoom"),
     (Action::Detail, "detail"),

@@ -43,6 +43,7 @@ pub use topic::Topic;
 pub use value::{Pattern, Value};
 pub use wireshark::{WIRESHARK_FIELDS, WiresharkField};
 
+use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
@@ -176,6 +177,15 @@ impl Filter {
     /// Whether a condition is about the keys or values of records.
     pub fn looks_into_records(&self) -> bool {
         self.bits(|condition| matches!(&condition.field, Field::Path(path) if datum::split(path).is_some())) != 0
+    }
+
+    /// Says why it may have missed messages, if it asks for a topic by its name and some have none.
+    pub fn topic_hint(&self, names: &TopicNames) -> Option<&'static str> {
+        let has_name = |it: &Condition| it.values.iter().any(|value| !matches!(value, Value::TopicId(_)));
+        (self.bits(|it| it.field == Field::Topic && has_name(it)) != 0 && names.unnamed() > 0).then_some(
+            "some topics are only known by id; for names, save the output of `kafka-topics --describe` and add \
+             --topics FILE",
+        )
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.

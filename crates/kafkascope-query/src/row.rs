@@ -1,6 +1,6 @@
 //! A message as a row of the message list.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use foldhash::{HashMap, HashMapExt};
@@ -362,10 +362,11 @@ pub fn write_times(out: &mut String, mut follows: bool, answered: &AnsweredReque
     }
 }
 
-/// A broker on its client's host is shown by its port alone.
+/// A broker at `localhost` is shown by its port alone. This doesn't depend on the client, so a broker has one spelling.
 fn broker(message: &Message<'_, '_>) -> String {
-    let (client, broker) = (message.client, message.broker);
-    if client.ip() == broker.ip() { format!(":{}", broker.port()) } else { endpoint(message.names, broker) }
+    let broker = message.broker;
+    let is_local = broker.ip() == Ipv4Addr::LOCALHOST || broker.ip() == Ipv6Addr::LOCALHOST;
+    if is_local { format!(":{}", broker.port()) } else { endpoint(message.names, broker) }
 }
 
 /// An endpoint, by its host name if it has one.

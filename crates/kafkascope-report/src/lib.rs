@@ -3,6 +3,7 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 
+pub mod aligned;
 pub mod colors;
 pub mod describe;
 pub mod diff;

@@ -1,5 +1,6 @@
 //! One line per message.
 
+pub mod fields;
 pub mod layout;
 
 use std::io::{self, Write};

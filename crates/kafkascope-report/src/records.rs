@@ -11,7 +11,7 @@ use kafkascope_base::json_syntax::is_json;
 use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
-use kafkascope_base::width::{start, width};
+use kafkascope_base::width::start;
 use kafkascope_models::history::History;
 use kafkascope_models::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
@@ -21,6 +21,7 @@ use kafkascope_query::row::MAX_CLIENT_ID;
 use kafkascope_query::sheet::Contents;
 use kafkascope_traffic::conversation::Message;
 
+use super::aligned::{Aligner, Column, NOTES};
 use super::format::FormatOptions;
 use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
 use super::time_format::{TimeFormat, with_milliseconds};
@@ -47,7 +48,8 @@ pub fn write<'p>(
         TableLayout { table: Table::Records, format: TableFormat::Ndjson, fields: Vec::new(), sources: Vec::new() };
     let (count, is_filtered) = (input.take_count(), input.is_filtered());
     let layout = layout.for_input(&input);
-    let mut report = RecordsReport { format, options, layout, start: Time::default(), left: count, out };
+    let aligner = (format == RecordsFormat::Text).then(|| Aligner::new(columns(options.verbose), options));
+    let mut report = RecordsReport { format, options, layout, aligner, start: Time::default(), left: count, out };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == count && summary.messages.messages > 0 {
         summary.no_match = Some(if is_filtered { NO_RECORD } else { "no message has records" }.to_owned());
@@ -59,6 +61,8 @@ struct RecordsReport<'o, 'p> {
     format: RecordsFormat,
     options: &'o FormatOptions<'p>,
     layout: Arc<TableLayout>,
+    /// Only for text.
+    aligner: Option<Aligner>,
     /// Time of the first packet.
     start: Time,
     /// Records still to write.
@@ -86,7 +90,11 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
         let count = part.ends.len().min(usize::try_from(self.left).unwrap_or(usize::MAX));
         let end = count.checked_sub(1).and_then(|last| part.ends.get(last)).copied().unwrap_or(0);
-        self.out.write_all(part.text.get(..end).unwrap_or_default())?;
+        let text = part.text.get(..end).unwrap_or_default();
+        match &mut self.aligner {
+            Some(aligner) => aligner.write(simdutf8::basic::from_utf8(text).map_err(io::Error::other)?, self.out)?,
+            None => self.out.write_all(text)?,
+        }
         self.left -= count as u64;
         part.tallies.drain(..).filter(|(record, _)| *record < count).for_each(|(_, tally)| tally.add());
         part.text.clear();
@@ -100,6 +108,10 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
 
     fn is_done(&self) -> bool {
         self.left == 0
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.aligner.as_mut().map_or(Ok(()), |aligner| aligner.finish(self.out))
     }
 }
 
@@ -185,12 +197,12 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
     }
 }
 
-/// Columns of a line. Longer texts push the others aside.
-const CLIENT: usize = 16;
-const PLACE: usize = 18;
-const KEY: usize = 10;
-/// What is left of a key or value, however narrow the terminal is.
-const MIN_CONTENTS: usize = 16;
+/// Time, role, client, place, timestamp and headers if `is_verbose`, key and value, with their least widths.
+fn columns(is_verbose: bool) -> Vec<(Column, usize)> {
+    let start = [(Column::Number, 9), (Column::Whole, 8), (Column::Text, 16), (Column::Whole, 18)];
+    let details = [(Column::Whole, 0); 2].into_iter().filter(|_| is_verbose);
+    start.into_iter().chain(details).chain([(Column::Text, 10), (Column::Text, 0)]).collect()
+}
 
 /// What the lines of a message share, and the last of them.
 #[derive(Debug, Default)]
@@ -206,7 +218,7 @@ pub struct SharedText {
     line: String,
 }
 
-/// Formats records as lines of text.
+/// Formats records as lines whose cells are separated by tabs.
 pub struct RecordLines<'o, 'p> {
     pub options: &'o FormatOptions<'p>,
     /// Time of the first packet.
@@ -214,21 +226,16 @@ pub struct RecordLines<'o, 'p> {
 }
 
 impl RecordLines<'_, '_> {
-    /// The width that lines are shortened to.
-    fn window(&self) -> Option<usize> {
-        self.options.width.filter(|_| !self.options.verbose)
-    }
-
     /// Prepares for the lines of a message.
     pub fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> SharedText {
         let FormatOptions { time, ref zone, decoding, .. } = *self.options;
         // Records have no previous message.
         let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
         let id = message.client_id().map(|id| id.text(decoding.show_secrets)).filter(|id| !id.is_empty());
-        let max = if self.window().is_some() { 4 * CLIENT } else { MAX_CLIENT_ID };
-        let client = id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), max).into_owned());
+        let client =
+            id.map_or_else(|| message.client.to_string(), |id| start(&escaped(&id), MAX_CLIENT_ID).into_owned());
         let role = history.map_or("", |history| history.role.name());
-        let start = format!("{:>9}  {role:<8}  {client:<CLIENT$}  ", time.text(message.time, self.start, None, zone));
+        let start = format!("{}\t{role}\t{client}\t", time.text(message.time, self.start, None, zone));
         SharedText { start, ..SharedText::default() }
     }
 
@@ -252,11 +259,11 @@ impl RecordLines<'_, '_> {
             Some(offset) => units::integer(line, offset),
             None => line.push('?'),
         }
-        end_column(line, shared.start.len(), PLACE);
+        line.push('\t');
         let notes = if record.is_plain() { &shared.plain_notes } else { &notes(&shared.notes, record) };
         // Writing to a string can't fail.
         if self.options.verbose {
-            let _ = write!(line, "{}  ", self.timestamp(record.timestamp));
+            let _ = write!(line, "{}\t", self.timestamp(record.timestamp));
         }
         if let Some(control) = record.control {
             let _ = write!(
@@ -266,17 +273,12 @@ impl RecordLines<'_, '_> {
             );
         } else {
             if self.options.verbose {
-                let _ = write!(line, "[{}]  ", headers(record));
+                let _ = write!(line, "[{}]\t", headers(record));
             }
-            let room =
-                |line: &str| self.window().map_or(usize::MAX, |all| all.saturating_sub(width(line) + width(notes)));
-            let key = readable(&record.key, &record.key_decoded);
-            let column = line.len();
-            line.push_str(&start(&key, (room(line) / 3).max(MIN_CONTENTS)));
-            end_column(line, column, KEY);
-            let value = readable(&record.value, &record.value_decoded);
-            line.push_str(&start(&value, room(line).max(MIN_CONTENTS)));
+            line.extend([&*readable(&record.key, &record.key_decoded), "\t"]);
+            line.push_str(&readable(&record.value, &record.value_decoded));
         }
+        line.extend((!notes.is_empty()).then_some(NOTES));
         line.push_str(notes);
         line
     }
@@ -306,13 +308,6 @@ impl RecordLines<'_, '_> {
         ];
         notes.into_iter().flatten().collect()
     }
-}
-
-/// Pads the text from a position on to a number of characters, and adds the gap to the next column.
-fn end_column(line: &mut String, start: usize, width: usize) {
-    const SPACES: &str = "                    ";
-    let used = line.get(start..).map_or(0, |text| if text.is_ascii() { text.len() } else { text.chars().count() });
-    line.push_str(SPACES.get(..width.saturating_sub(used) + 2).unwrap_or(SPACES));
 }
 
 /// What else is known about a record and its batch, in parentheses.

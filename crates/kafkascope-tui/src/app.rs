@@ -48,7 +48,9 @@ use reading::Reading;
 use renaming::Renaming;
 use typeahead::Typeahead;
 
+mod columns;
 mod draw;
+mod emptiness;
 mod export;
 mod filtering;
 mod leaving;
@@ -151,7 +153,7 @@ pub(super) struct Resent {
 
 /// Workers that decode the messages that are about to be shown.
 struct Decoders<'p> {
-    rows: Worker<Vec<u64>, Vec<rows::ListedRow>>,
+    rows: Worker<rows::Job, Vec<rows::ListedRow>>,
     message: Worker<u64, Result<Box<DecodedMessage<'p>>, String>>,
     packet: Worker<u64, Result<Packet, String>>,
     /// Time to wait for them before drawing.
@@ -218,9 +220,9 @@ impl<'b, 'p> App<'b, 'p> {
     ) -> (Self, Vec<ScopedJoinHandle<'b, ()>>) {
         let (config, decoding) = (&options.config, options.decoding);
         let mut threads = Threads::new(scope, index.notifier());
-        let mut rows = rows::Builder::new(decoding.catalog);
-        let rows = threads.spawn(move |numbers, context| {
-            rows::decode(index, &mut rows, numbers, context);
+        let mut rows = rows::Builder::new(decoding, options.zone.clone());
+        let rows = threads.spawn(move |job, context| {
+            rows::decode(index, &mut rows, job, context);
         });
         let message = threads.spawn(move |number, context| {
             selected::decode(index, decoding, number, context);
@@ -325,11 +327,7 @@ impl<'b, 'p> App<'b, 'p> {
                     (Mode::Mark { go }, Some(letter)) => self.mark(letter, go),
                     (Mode::Compare, Some(letter)) => self.compare_with(letter),
                     (Mode::CopyMenu, Some(letter)) => self.copy(letter),
-                    (Mode::ColumnMenu, Some(letter)) => {
-                        let layout = self.list.layout();
-                        self.list.columns.toggle(letter, layout.as_ref());
-                        self.mode = Mode::ColumnMenu;
-                    }
+                    (Mode::ColumnMenu, Some(letter)) => self.toggle_column(letter),
                     (Mode::ConditionMenu(conditions, is_excluded), Some(letter)) => {
                         if let Some((_, condition)) = conditions.iter().find(|(key, _)| *key == letter) {
                             self.add_condition(condition, is_excluded);
@@ -433,6 +431,7 @@ impl<'b, 'p> App<'b, 'p> {
             }
             Action::TimeFormat => self.next_time_format(),
             Action::Columns => self.mode = Mode::ColumnMenu,
+            Action::FieldColumn => self.toggle_selected_field(),
             Action::Mouse => self.toggle_mouse(),
             Action::Follow => self.toggle_follow(),
             Action::Pause => {
@@ -762,7 +761,7 @@ impl<'b, 'p> App<'b, 'p> {
         }
         let missing = self.list.missing_rows(self.list_height());
         if !missing.is_empty() && !self.decoders.rows.is_busy() {
-            self.decoders.rows.start(missing);
+            self.decoders.rows.start((missing, self.list.fields.columns()));
         }
         self.load_packet();
         for message in self.decoders.message.replies() {

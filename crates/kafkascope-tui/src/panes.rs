@@ -3,6 +3,7 @@
 pub(crate) mod columns;
 pub(crate) mod comparison;
 pub(crate) mod detail;
+pub(crate) mod field_columns;
 pub(crate) mod help;
 pub(crate) mod hex;
 pub(crate) mod inspector;

@@ -34,6 +34,7 @@ use super::panes::tree::TreePane;
 use super::{Options, Subject};
 
 mod bytes;
+mod columns;
 mod export;
 mod filter;
 mod input;

@@ -16,7 +16,7 @@ const RECORDING: &str = "Recording";
 const LIMITS: &str = "Limits";
 
 /// Those that exclude `--check`.
-const OTHER_OUTPUTS: [&str; 6] = ["list", "exchanges", "records", "describe", "events", "export"];
+const OTHER_OUTPUTS: [&str; 7] = ["list", "fields", "exchanges", "records", "describe", "events", "export"];
 
 /// What to print and to save, and when to stop.
 #[derive(Debug, Args)]
@@ -25,6 +25,10 @@ pub(crate) struct SessionArgs {
     /// Print one line per message (default when output is piped)
     #[arg(long, conflicts_with = "export")]
     pub(crate) list: bool,
+    /// Print these fields of each message: time,api,topic,records.key
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',',
+          conflicts_with_all = ["export", "exchanges", "records", "check", "describe", "events"])]
+    pub(crate) fields: Vec<String>,
     /// Print one line per request and response
     #[arg(long, conflicts_with = "export")]
     pub(crate) exchanges: bool,

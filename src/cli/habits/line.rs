@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 use kafkascope_query::filter::literal;
 
 use super::capture_filter::{self, is_capture_filter};
-use super::table::{HABITS, Habit, KCAT};
+use super::table::{HABITS, Habit, KCAT, TSHARK};
 
 /// A command line in our terms.
 #[derive(Debug, Default)]
@@ -58,6 +58,11 @@ impl Line {
             } else {
                 line.positional.push(word.clone());
             }
+        }
+        // tshark needs -T for -e. Without it, the letter is that of another tool.
+        let has_habit = |name| line.habits.iter().any(|(typed, _)| typed == name);
+        if tool == TSHARK && has_habit("-e") && !has_habit("-T") {
+            return None;
         }
         if tool != KCAT {
             line.find_trailing_filter();
@@ -111,6 +116,10 @@ impl Line {
         for word in habit.ours.split_whitespace() {
             match word.split_once('=') {
                 Some(("-f", filter)) if filter != "{}" => self.filters.push(filter.replace("{}", &literal(captured))),
+                Some((option @ "--fields", _)) => {
+                    let earlier = self.take(&[option]).map(|fields| fields + ",").unwrap_or_default();
+                    self.add(option, Some(earlier + captured));
+                }
                 Some((option, value)) if option.ends_with('?') => {
                     let option = option.trim_end_matches('?');
                     if !self.has(&[option]) {
@@ -197,6 +206,9 @@ impl Line {
         if !self.has_input() {
             self.positional.push("FILE".to_owned());
             self.remarks.push("FILE is your capture".to_owned());
+        }
+        if (self.has(&["--json"]) || self.wanted == Some("export")) && self.take(&["--fields"]).is_some() {
+            self.remarks.push("the fields are left out; `kafkascope list --fields` prints only those".to_owned());
         }
         let command = if self.is_live() { Some(self.live_command()) } else { self.file_command() };
         let mut words = Vec::from_iter(command);

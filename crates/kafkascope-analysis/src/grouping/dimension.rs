@@ -23,6 +23,8 @@ pub struct Grouping {
     pub(super) targets: Vec<Target>,
     /// Batches have to be decompressed and decoded.
     pub(super) reads_records: bool,
+    /// All values of each message are listed, as filters see them, and nothing is counted.
+    pub(super) lists: bool,
 }
 
 /// Whose bytes are counted.
@@ -85,18 +87,23 @@ impl Grouping {
         if dimensions.len() > MAX_DIMENSIONS {
             return Err(format!("cannot group by more than {MAX_DIMENSIONS} fields"));
         }
-        let level = dimensions.iter().map(Dimension::level).max().unwrap_or(Level::Messages);
         let mut measures = Measure::TRAFFIC.to_vec();
         if dimensions.iter().all(Dimension::is_of_connection) {
             measures.extend(Measure::CONNECTIONS);
         }
-        if level == Level::Records {
+        if level_of(&dimensions) == Level::Records {
             measures.extend(Measure::RECORDS);
         }
+        Ok(Self { measures, ..Self::of(dimensions, catalog) })
+    }
+
+    /// Without measures.
+    pub(super) fn of(dimensions: Vec<Dimension>, catalog: &Catalog) -> Self {
+        let level = level_of(&dimensions);
         let targets = (0..).zip(&dimensions).filter_map(|(number, it)| Target::new(number, &it.field));
         let targets = targets.filter(Target::is_inside).collect();
         let reads_records = level == Level::Records || dimensions.iter().any(|it| it.field.is_in_contents(catalog));
-        Ok(Self { dimensions, measures, level, sort: None, targets, reads_records })
+        Self { dimensions, measures: Vec::new(), level, sort: None, targets, reads_records, lists: false }
     }
 
     /// What its rows consist of.
@@ -129,6 +136,10 @@ impl Grouping {
     }
 }
 
+fn level_of(dimensions: &[Dimension]) -> Level {
+    dimensions.iter().map(Dimension::level).max().unwrap_or(Level::Messages)
+}
+
 impl Dimension {
     fn new(name: &str, field: Field, ty: FieldType, origin: Origin) -> Self {
         // Responses name the topics that they are about, which may be fewer than those of the request.
@@ -146,6 +157,10 @@ impl Dimension {
             "key" => return Err("key is ambiguous: group by api, or by records.key".to_owned()),
             _ => lookup::field(name, catalog)?,
         };
+        Self::of(field, ty)
+    }
+
+    pub(super) fn of(field: Field, ty: FieldType) -> Result<Self, String> {
         let origin = match &field {
             Field::Offset => Origin::Offset,
             Field::RecordSize | Field::RecordAge | Field::Header(_) => Origin::Record,

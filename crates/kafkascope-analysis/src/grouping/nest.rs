@@ -7,6 +7,7 @@ use kafkascope_protocol::render::datum::Scalar;
 use kafkascope_query::filter::Condition;
 use kafkascope_query::filter::datum::Receiver;
 
+use super::cells::Cells;
 use super::dimension::MAX_DIMENSIONS;
 use super::key::{self, Atom, NULL};
 use super::part::Load;
@@ -22,6 +23,8 @@ pub(super) struct Nest {
     entries: Vec<Entry>,
     /// The value of each inherited dimension, or null if the message has different ones.
     common: [Option<u32>; MAX_DIMENSIONS],
+    /// If there are any, they get all values, and the nodes none.
+    pub(super) cells: Option<Box<Cells>>,
 }
 
 #[derive(Debug, Default)]
@@ -31,6 +34,8 @@ struct Node {
     first: usize,
     /// Entries in it were taken before it ended.
     is_drained: bool,
+    /// The dimensions whose cells have a value from it, as bits.
+    listed: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -54,8 +59,13 @@ impl Entry {
 }
 
 impl Nest {
+    pub(super) fn listing(cells: Cells) -> Self {
+        Self { cells: Some(Box::new(cells)), ..Self::default() }
+    }
+
     /// Starts a message.
     pub(super) fn start(&mut self) {
+        self.cells.iter_mut().for_each(|cells| cells.clear());
         self.values.clear();
         self.values.extend_from_slice(NULL);
         self.common = Default::default();
@@ -72,6 +82,9 @@ impl Nest {
     /// Like [`Nest::set`], for the node that is so many levels further out.
     #[inline]
     pub(super) fn set_outside(&mut self, levels: usize, dimension: usize, atom: Atom<'_>) {
+        if let (Some(cells), Some(node)) = (&mut self.cells, self.open.last_mut()) {
+            return cells.add(dimension, atom, &mut node.listed);
+        }
         let slot = self.open.iter_mut().nth_back(levels).and_then(|node| node.own.slots.get_mut(dimension));
         if let Some(slot @ 0) = slot {
             *slot = u32::try_from(self.values.len()).unwrap_or(0);
@@ -82,6 +95,9 @@ impl Nest {
     /// Like [`Nest::set`], for a value that other messages may inherit.
     pub(super) fn set_inherited(&mut self, dimension: usize, atom: Atom<'_>) {
         self.set(dimension, atom);
+        if self.cells.is_some() {
+            return;
+        }
         let slot = self.open.last().and_then(|node| node.own.slots.get(dimension)).copied().unwrap_or(0);
         if let Some(common) = self.common.get_mut(dimension) {
             let is_same = common.is_none_or(|known| value(&self.values, known) == value(&self.values, slot));
@@ -154,7 +170,7 @@ impl Receiver for Nest {
 
     #[inline]
     fn leave(&mut self) {
-        let Some(Node { own, first, is_drained }) = self.open.pop() else { return };
+        let Some(Node { own, first, is_drained, .. }) = self.open.pop() else { return };
         let inner = self.entries.get_mut(first..).unwrap_or_default();
         let has_content = own.slots != Slots::default()
             || own.load.has_error

@@ -1,6 +1,7 @@
 //! Reads the values of a message's dimensions, on any thread.
 
 mod fields;
+mod listing;
 mod records;
 
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use kafkascope_query::filter::datum::Receiver;
 use kafkascope_query::filter::{Field, record, scope_key};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Event, Message};
 
+pub(super) use self::listing::list;
 use self::records::{OpenBatch, Selected};
 use super::dimension::{Dimension, Grouping, Level, Origin};
 use super::key::Atom;
@@ -81,35 +83,10 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
             .then(|| Selected::read(message, self.decoding, rows));
         let reads_records =
             may_count && (grouping.reads_records || selected.is_some() || grouping.has(|it| it.field == Field::Fault));
-        let reads_fields = grouping.has(|it| matches!(it.origin, Origin::Body | Origin::Inside));
-        self.nest.start();
-        let mut reader = Reader {
-            grouping,
-            message,
-            rows,
-            options: DecodeOptions { internal_only: !reads_records, ..self.decoding.with_topics(message.topics) },
-            nest: &mut self.nest,
-            out: (part, flush),
-            interest: if has_records || selects || reads_fields { Interest::All } else { Interest::Errors },
-            selects,
-            selected,
-            takes_plain_records: !grouping.has(Dimension::needs_fields_of_records),
-            keys: Vec::new(),
-            in_header: false,
-            payloads: 0,
-            array: None,
-            topic: None,
-            partition: None,
-            software: Vec::new(),
-            lookup: Default::default(),
-            batch: None,
-            record: None,
-            header: None,
-            records: 0,
-            decoded_records: 0,
-            faults: FaultSummary::default(),
-        };
-        reader.envelope();
+        let options = DecodeOptions { internal_only: !reads_records, ..self.decoding.with_topics(message.topics) };
+        let mut reader = Reader::new(grouping, (message, rows), options, &mut self.nest, (part, flush));
+        reader.selected = selected;
+        reader.envelope(reader.dimensions());
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
         reader.finish();
         if may_count { reader.faults } else { FaultSummary::default() }
@@ -171,7 +148,45 @@ struct Reader<'r, 'p> {
     faults: FaultSummary,
 }
 
-impl<'r> Reader<'r, '_> {
+impl<'r, 'p> Reader<'r, 'p> {
+    fn new(
+        grouping: &'r Grouping,
+        (message, rows): (&'r Message<'r, 'p>, Rows<'r>),
+        options: DecodeOptions<'p>,
+        nest: &'r mut Nest,
+        out: (&'r mut GroupingPart, Flush<'r>),
+    ) -> Self {
+        let (selects, has_records) = (!rows.filter.accepts_all(), message.layout.body.is_some_and(Plan::has_records));
+        let reads_fields = grouping.lists || grouping.has(|it| matches!(it.origin, Origin::Body | Origin::Inside));
+        nest.start();
+        Self {
+            grouping,
+            message,
+            rows,
+            options,
+            nest,
+            out,
+            interest: if has_records || selects || reads_fields { Interest::All } else { Interest::Errors },
+            selects,
+            selected: None,
+            takes_plain_records: !grouping.lists && !grouping.has(Dimension::needs_fields_of_records),
+            keys: Vec::new(),
+            in_header: false,
+            payloads: 0,
+            array: None,
+            topic: None,
+            partition: None,
+            software: Vec::new(),
+            lookup: Default::default(),
+            batch: None,
+            record: None,
+            header: None,
+            records: 0,
+            decoded_records: 0,
+            faults: FaultSummary::default(),
+        }
+    }
+
     fn dimensions(&self) -> impl Iterator<Item = (usize, &'r Dimension)> + use<'r> {
         self.grouping.dimensions.iter().enumerate()
     }
@@ -269,6 +284,8 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
                     count.filter(|_| matches!(element.ty, protocol::Type::Struct(_)) && !self.is_skipping())
                 {
                     self.path(None, member, Value::Int(count.into()));
+                } else if count.is_none() && self.grouping.lists && !self.is_skipping() {
+                    self.path(None, member, Value::NullStruct);
                 }
             }
             _ => {}
@@ -331,10 +348,16 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
 
     fn payload(&mut self, member: Member<'p>, plain: Value<'_>) {
         self.contents(member, plain);
+        if self.grouping.lists && !self.is_skipping() {
+            self.path(None, member, plain);
+        }
     }
 
     fn record(&mut self, offset: i64, timestamp: i64) {
         self.start_record(offset, timestamp);
+        if self.grouping.lists && self.record.is_some() {
+            self.list_record(offset, timestamp);
+        }
     }
 
     fn takes_plain_records(&self) -> bool {

@@ -7,6 +7,17 @@ use kafkascope_protocol::select::FieldPath;
 use super::field::{self, Field, FieldType};
 use super::wireshark::{self, Kind, hints};
 
+/// Like [`field`], with all fields of Wireshark that have values.
+pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
+    match wireshark::find(name) {
+        Some(field) if field.is_whole_message() || field.ty == FieldType::Flag => {
+            Err(format!("{name} only works in filters; for the bytes of messages, use `kafkascope show --format hex`"))
+        }
+        Some(field) => Ok((Field::Wireshark(field), field.ty)),
+        None => field(name, catalog),
+    }
+}
+
 /// The error suggests a similar name.
 pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
     if let Some(info) = field::find(name) {

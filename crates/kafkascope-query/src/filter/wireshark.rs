@@ -7,6 +7,7 @@
 pub(super) mod bytes;
 pub(super) mod hints;
 pub(super) mod literal;
+mod values;
 
 use std::net::SocketAddr;
 
@@ -144,12 +145,12 @@ impl WiresharkField {
         matches!(self.kind, Kind::WireBytes | Kind::Bytes)
     }
 
-    pub(super) fn is_in_records(&self) -> bool {
+    pub fn is_in_records(&self) -> bool {
         matches!(self.kind, Kind::Record(_)) || self.own == Some(Field::Offset)
     }
 
     /// Whether it is the field `key` of a batch or record, below the fields `outer`.
-    pub(super) fn is_in_batch_at(&self, outer: &[&str], key: &str) -> bool {
+    pub fn is_in_batch_at(&self, outer: &[&str], key: &str) -> bool {
         match self.kind {
             Kind::Record([parent, own]) => own == key && outer.last() == Some(&parent),
             Kind::Named(names) => names.contains(&key),

@@ -163,6 +163,8 @@ const PORT: usize = 6;
 const MIN_WINDOW_FOR_IDS: usize = 100;
 /// Width of terminals whose summary keeps [`MIN_SUMMARY`] without narrowing the client column.
 const WIDE: usize = 120;
+/// Width of the longest IPv4 address with a port.
+const IPV4_ENDPOINT: usize = 21;
 /// A client id that doesn't fit is truncated to no less than this, or left out.
 const MIN_CLIENT_ID: usize = 8;
 /// Space between two notes of the summary.
@@ -176,6 +178,8 @@ pub struct Layout {
     truncates: bool,
     /// Width of the client column from which on it has whole addresses.
     with_address: usize,
+    /// Clients that have an id are shown without their address.
+    has_only_ids: bool,
 }
 
 impl Layout {
@@ -185,7 +189,7 @@ impl Layout {
         let (client, has_hosts) = (widths.get(Column::Client), widths.address > PORT);
         let prefers_hosts = has_hosts && window.is_some_and(|window| window < MIN_WINDOW_FOR_IDS);
         let with_address = if prefers_hosts { 0 } else { client.min(widths.address + 1 + CLIENT_ID_BESIDE_ADDRESS) };
-        let mut layout = Self { widths: *widths, truncates: window.is_some(), with_address };
+        let mut layout = Self { widths: *widths, truncates: window.is_some(), with_address, has_only_ids: false };
         let max_client = match window {
             Some(_) if prefers_hosts && client > MIN_CLIENT => widths.address,
             // A wide window has room for both.
@@ -201,14 +205,14 @@ impl Layout {
         }
         let (mut excess, min_widths) = match window {
             Some(window) => {
-                let summary = MIN_SUMMARY.max(window * 3 / 10);
+                let min_broker = if window >= WIDE { IPV4_ENDPOINT } else { 13 };
                 let min_client = match window {
                     _ if prefers_hosts => widths.address.min(15),
                     // Long addresses of brokers must not take all that tells clients apart.
                     WIDE.. if has_hosts => window / 6,
                     _ => MIN_CLIENT,
                 };
-                ((layout.total() + summary).saturating_sub(window), [14, 13, min_client])
+                ((layout.total() + summary_width(window)).saturating_sub(window), [14, min_broker, min_client])
             }
             None => (layout.total().saturating_sub(MAX_BEFORE_SUMMARY), [12, usize::MAX, usize::MAX]),
         };
@@ -220,6 +224,25 @@ impl Layout {
             }
         }
         layout
+    }
+
+    /// Gives client ids what the summary can spare in a wide window.
+    pub fn widen_client(&mut self, window: usize, widths: &Widths) {
+        let (shown, mut wanted) = (self.width(Column::Client), widths.get(Column::Client).min(window / 4));
+        // Whole addresses would take the room again.
+        if widths.address > PORT && shown < self.with_address {
+            wanted = wanted.min(self.with_address - 1);
+        }
+        if window >= WIDE && (1..wanted).contains(&shown) {
+            let spare = window.saturating_sub(self.total() + summary_width(window));
+            self.set_width(Column::Client, wanted.min(shown + spare));
+        }
+    }
+
+    /// Shows clients in a narrow column: by their id, or by their address if they have none.
+    pub fn show_only_ids(&mut self, width: usize) {
+        self.has_only_ids = true;
+        self.set_width(Column::Client, width);
     }
 
     /// Width of a column; 0 if it's hidden.
@@ -234,7 +257,7 @@ impl Layout {
     }
 
     /// Width of the columns with the space after each.
-    fn total(&self) -> usize {
+    pub fn total(&self) -> usize {
         const MARK_AND_ARROW: usize = 3;
         let columns = self.widths.columns.iter();
         columns.map(|width| if *width > 0 { width + 1 } else { 0 }).sum::<usize>() + MARK_AND_ARROW
@@ -242,6 +265,12 @@ impl Layout {
 
     /// `renamed` has the columns whose header isn't the usual one.
     pub fn draw_header(&self, canvas: &mut impl Canvas, mark_width: usize, renamed: &[(Column, &str)]) {
+        self.draw_titles(canvas, mark_width, renamed);
+        canvas.put("Summary", Ink::Header);
+    }
+
+    /// Draws the header up to the summary.
+    pub fn draw_titles(&self, canvas: &mut impl Canvas, mark_width: usize, renamed: &[(Column, &str)]) {
         for (column, _, header) in Column::ALL {
             let header = renamed.iter().find(|(other, _)| *other == column).map_or(header, |(_, header)| header);
             self.cell(canvas, column, header, Ink::Header, &mut 0);
@@ -252,7 +281,6 @@ impl Layout {
             }
         }
         canvas.blanks(1);
-        canvas.put("Summary", Ink::Header);
     }
 
     /// The column whose header is at a position.
@@ -271,12 +299,7 @@ impl Layout {
 
     /// Draws a row. `marks` follow the number: `!` for warnings, and marks of the user.
     pub fn draw(&self, canvas: &mut impl Canvas, row: &Row, time: &str, marks: &str) {
-        let (arrow, ink) = match row.side {
-            Some(Side::Request) => ("→ ", Ink::Request),
-            Some(Side::Response) => ("← ", Ink::Response),
-            None => ("  ", Ink::Plain),
-        };
-        self.draw_columns(canvas, row, time, marks, (arrow, ink), (row.get(Cell::Latency), row.pace));
+        self.draw_columns(canvas, row, time, marks, arrow(row), (row.get(Cell::Latency), row.pace));
         draw_summary(canvas, row);
     }
 
@@ -327,6 +350,12 @@ impl Layout {
             canvas.blanks(1);
             return;
         }
+        if self.has_only_ids {
+            let name = end(if id.is_empty() { address } else { id }, columns);
+            canvas.put(&name, Ink::Plain);
+            canvas.blanks(columns.saturating_sub(width(&name)) + 1);
+            return;
+        }
         if columns < self.with_address && !id.is_empty() {
             address = address.rfind(':').and_then(|colon| address.get(colon..)).unwrap_or(address);
         }
@@ -371,6 +400,20 @@ impl Layout {
     }
 }
 
+fn summary_width(window: usize) -> usize {
+    MIN_SUMMARY.max(window * 3 / 10)
+}
+
+/// The direction of a message, and the ink of its API.
+#[inline]
+pub fn arrow(row: &Row) -> (&'static str, Ink) {
+    match row.side {
+        Some(Side::Request) => ("→ ", Ink::Request),
+        Some(Side::Response) => ("← ", Ink::Response),
+        None => ("  ", Ink::Plain),
+    }
+}
+
 /// Leaves out the middle of an API's name, because both ends tell it from others: `Cons…Heartbeat`, `Share…Offsets`.
 fn shorten_api(name: &str, columns: usize) -> Cow<'_, str> {
     const MIN_START: usize = 4;
@@ -381,7 +424,7 @@ fn shorten_api(name: &str, columns: usize) -> Cow<'_, str> {
 }
 
 /// Writes errors, summary, warnings and comments. Warnings are kept where there isn't room for everything.
-fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
+pub fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     let (errors, summary) = (row.get(Cell::Errors), row.get(Cell::Summary));
     let (notes, comment) = (row.get(Cell::Notes), row.get(Cell::Comment));
     let room = canvas.room();

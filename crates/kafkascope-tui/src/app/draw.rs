@@ -5,7 +5,6 @@ use kafkascope_base::text::sanitize;
 use kafkascope_config::action::Action;
 use kafkascope_query::filter::find_field;
 use kafkascope_query::row::NO_RESPONSE;
-use kafkascope_report::tls_notes::tls_notes;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
@@ -100,24 +99,6 @@ impl App<'_, '_> {
     /// Whether the settings and warnings of a proxy take the place of all panes.
     fn shows_proxy(&self) -> bool {
         self.subject.proxy.is_some() && self.views.shown.is_list() && self.list.len() == 0
-    }
-
-    pub(super) fn why_no_messages(&self) -> String {
-        let status = &self.capture.status;
-        let mut text = match (self.filter.text.is_some(), status.finished) {
-            (true, true) if !self.is_filtering() => "no message matches the filter; press Esc to clear it",
-            (true, _) => "no message matches the filter yet; press Esc to clear it",
-            (false, true) => "no Kafka messages found",
-            (false, false) if !status.opened => "waiting for input",
-            (false, false) => "no messages yet",
-        }
-        .to_owned();
-        if self.filter.text.is_none() {
-            for note in tls_notes(&status.tls, self.subject.has_keys) {
-                text.extend([", ", &note]);
-            }
-        }
-        text
     }
 
     fn draw_empty_list(&self, buffer: &mut Buffer) {
@@ -295,7 +276,8 @@ impl App<'_, '_> {
                 (title, items(&menu), "capital letter: save to a file; Esc: close")
             }
             Mode::ColumnMenu => {
-                let items = Columns::menu(self.list.layout().as_ref());
+                let mut items = Columns::menu(self.list.layout().as_ref());
+                items.extend(self.list.fields.menu());
                 ("Columns".to_owned(), items, "drag a header to resize its column; Esc: close")
             }
             Mode::ConditionMenu(conditions, is_excluded) => {

@@ -62,6 +62,7 @@ impl App<'_, '_> {
                     }
                 }
             }
+            Action::FieldColumn => self.notify("columns are for the fields of messages, not of packets"),
             _ if FOR_MESSAGES.contains(&action) => self.notify("this key is for messages, not for packets"),
             _ => return false,
         }

@@ -1,8 +1,8 @@
-//! Filter conditions for selected messages and fields.
+//! Filter conditions and columns for selected messages and fields.
 
 use kafkascope_base::text::is_unsafe;
-use kafkascope_protocol::dissect::{NodeKind, TopicId, Value, uuid_text, value_of};
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Type};
+use kafkascope_protocol::dissect::{NodeKind, Scope, TopicId, Value, uuid_text, value_of};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Field, Type};
 use kafkascope_query::filter::{entity_field, find_field, is_header_name, literal, pattern_of, quote};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_report::message::node_path::field_path;
@@ -62,8 +62,7 @@ impl Condition {
             Some(Value::String(Some(content)) | Value::Bytes(Some(content))) => (quote(&pattern_of(content)), None),
             _ => return Err(no_value()),
         };
-        let array = || message.kind(message.parent(node)?)?.member()?.field();
-        let field = member.field().or_else(array);
+        let field = field_of(message, node);
         let code = |number| {
             let codes = catalog.enumerations().get(member.enumeration()?)?;
             codes.code(number).map(|code| code.name.clone())
@@ -79,20 +78,57 @@ impl Condition {
         // Messages that can name a topic in two ways leave one of them empty.
         let is_empty = matches!(message.value(node), Some(Value::String(Some([]))))
             || message.value(node) == Some(Value::Uuid(TopicId::default()));
-        let name = match path.as_str() {
-            "header.requestApiKey" => return Ok(Self::new("api", &code_of_api(number, catalog).unwrap_or(value))),
-            "header.requestApiVersion" => "version",
-            "header.correlationId" => "correlation_id",
-            "header.clientId" => "client_id",
-            path => {
-                field.and_then(entity_field).filter(|_| !is_empty).unwrap_or_else(|| match path.strip_prefix("body.") {
-                    Some(inner) if find_field(inner).is_none() => inner,
-                    // Without the prefix, it would be another field.
-                    _ => path,
-                })
-            }
-        };
-        Ok(Self::new(name, &value))
+        let api = code_of_api(number, catalog).filter(|_| path == "header.requestApiKey");
+        Ok(Self::new(filter_name(&path, field.filter(|_| !is_empty)), &api.unwrap_or(value)))
+    }
+}
+
+/// The filter field whose column has the value of a node. An array of structs stands for its length.
+///
+/// # Errors
+/// Why there is none, as a sentence.
+pub(crate) fn column_of(message: &DecodedMessage<'_>, node: u32) -> Result<String, String> {
+    if message.is_secret(node) {
+        return Err(format!("{} is a secret", message.name(node)));
+    }
+    let no_value = || format!("{} has no value for a column; select a field", message.name(node));
+    let path = field_path(message, node).filter(|path| !path.contains(is_unsafe)).ok_or_else(no_value)?;
+    let is_in_value = message.tree.value_plan(node as usize).is_some();
+    match message.kind(node) {
+        Some(NodeKind::Value(_) | NodeKind::Null(_)) if !is_in_value => {}
+        Some(NodeKind::Scope(Scope::Array(..) | Scope::Payload(..))) => {
+            return Ok(filter_name(&path, None).to_owned());
+        }
+        Some(NodeKind::Value(_) | NodeKind::Null(_)) => return Ok(path),
+        _ if is_in_value && message.describer().label_of(node as usize).is_some() => return Ok(path),
+        _ => return Err(no_value()),
+    }
+    Ok(match path.as_str() {
+        "records.headers.value" => header_field(message, node).unwrap_or(path),
+        // Filters have the sums of these and the bases of their batch.
+        "records.offsetDelta" | "records.timestampDelta" => path.trim_end_matches("Delta").to_owned(),
+        _ => filter_name(&path, field_of(message, node).filter(|_| !path.starts_with("records."))).to_owned(),
+    })
+}
+
+/// The field that a node is the value of, or an element of.
+fn field_of<'p>(message: &DecodedMessage<'p>, node: u32) -> Option<&'p Field> {
+    let own = |node| message.kind(node)?.member()?.field();
+    own(node).or_else(|| own(message.parent(node)?))
+}
+
+/// What filters call the field at a path. With a `field`, it can be a name such as `topic`, which all APIs have.
+fn filter_name<'n>(path: &'n str, field: Option<&Field>) -> &'n str {
+    match path {
+        "header.requestApiKey" => "api",
+        "header.requestApiVersion" => "version",
+        "header.correlationId" => "correlation_id",
+        "header.clientId" => "client_id",
+        _ => field.and_then(entity_field).unwrap_or_else(|| match path.strip_prefix("body.") {
+            Some(inner) if find_field(inner).is_none() => inner,
+            // Without the prefix, it would be another field.
+            _ => path,
+        }),
     }
 }
 

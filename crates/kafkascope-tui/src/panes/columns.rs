@@ -37,6 +37,11 @@ const KEYS: [(char, Column); Column::ALL.len()] = [
     ('l', Column::Latency),
 ];
 const MAX_WIDTH: usize = 200;
+/// Widths of the window from which on it has client ids, and also the addresses of clients and brokers.
+const WITH_IDS: usize = 72;
+const WITH_ADDRESSES: usize = 92;
+/// Width of client ids without addresses.
+const ID_WIDTH: usize = 14;
 /// Width of a column that the window has no room for, but that the list is sorted by.
 const MAX_ADDED: usize = 17;
 
@@ -51,7 +56,7 @@ impl Columns {
             let min_window = match column {
                 Column::Time if are_pairs => 92,
                 Column::Time => 56,
-                Column::Client | Column::Broker => 92,
+                Column::Client | Column::Broker => WITH_ADDRESSES,
                 _ => 0,
             };
             // Two summaries need more room.
@@ -59,6 +64,13 @@ impl Columns {
             window >= min_window && self.shown.contains(&column) && (!are_pairs || is_pair_column)
         };
         let mut layout = Layout::new(Some(window), widths, is_shown);
+        if !are_pairs {
+            layout.widen_client(window, widths);
+        }
+        let is_chosen = self.chosen.iter().any(|(column, _)| *column == Column::Client);
+        if (WITH_IDS..WITH_ADDRESSES).contains(&window) && self.shown.contains(&Column::Client) && !is_chosen {
+            layout.show_only_ids(widths.get(Column::Client).min(ID_WIDTH));
+        }
         // These matter even in a narrow window.
         let latency = Some(Column::Latency).filter(|column| are_pairs && self.shown.contains(column));
         for column in latency.into_iter().chain(sorted_by.map(|by| by.header().0)) {

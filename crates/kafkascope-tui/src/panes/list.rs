@@ -13,12 +13,13 @@ use kafkascope_query::row::{Cell, NO_RESPONSE, Row};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::exchanges::describe_halves;
 use kafkascope_report::list::TimeFormat;
-use kafkascope_report::list::layout::{Canvas, Column, Ink, Layout, Widths};
+use kafkascope_report::list::layout::{Canvas, Column, Ink, Layout, Widths, arrow, draw_summary};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::columns::Columns;
+use super::field_columns::Fields;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{FOCUS_MARK, Pen};
 use crate::draw::theme::Theme;
@@ -45,6 +46,7 @@ pub(crate) struct ListPane {
     pub(crate) counterpart: Option<u64>,
     widths: Widths,
     pub(crate) columns: Columns,
+    pub(crate) fields: Fields,
     pub(crate) time: TimeFormat,
     pub(crate) zone: Zone,
     /// The header as last drawn: layout and width of the marks.
@@ -67,6 +69,7 @@ impl ListPane {
             counterpart: None,
             widths: Widths::NARROW,
             columns: Columns::new(columns),
+            fields: Fields::default(),
             time,
             zone,
             header: None,
@@ -137,7 +140,8 @@ impl ListPane {
 
     /// Adds decoded rows. `start` is the time of the first packet.
     pub(crate) fn add(&mut self, rows: Vec<ListedRow>, start: Option<Time>) {
-        for ListedRow { row, full_summary } in rows {
+        for ListedRow { row, full_summary, fields } in rows {
+            self.fields.add(row.index, fields);
             self.summaries.extend(full_summary.map(|summary| (row.index, summary)));
             self.widths.grow_to(&row, 47);
             self.widths.grow(Column::Time, self.time_text(&row, None, start).len().min(18));
@@ -151,6 +155,7 @@ impl ListPane {
         if self.rows.len() > MAX_ROWS {
             self.rows.clear();
             self.summaries.clear();
+            self.fields.texts.clear();
         }
         let rows = self.scroll.top.saturating_sub(1)..self.scroll.top + height;
         let messages = rows.filter_map(|row| self.row(row)).flat_map(|row| [Some(row.first), row.response]);
@@ -180,7 +185,10 @@ impl ListPane {
         let time = self.time_header();
         let renamed: Vec<_> =
             options.sorted_by.map(SortBy::header).into_iter().chain([(Column::Time, &*time)]).collect();
-        layout.draw_header(&mut canvas, mark_width, &renamed);
+        let fields = self.fields.widths(window.saturating_sub(layout.total() + mark_width));
+        layout.draw_titles(&mut canvas, mark_width, &renamed);
+        self.fields.draw_titles(&mut canvas, &fields);
+        canvas.put("Summary", Ink::Header);
         self.header = Some((layout, mark_width));
         if options.has_focus && !area.is_empty() {
             buffer.set_string(area.x, area.y, FOCUS_MARK, heading);
@@ -208,13 +216,29 @@ impl ListPane {
                 );
                 let marks = format!("{marks:mark_width$}");
                 let row = &with_sort_key(row, response, options);
+                let draw_fields = |canvas: &mut PenCanvas<'_>| self.fields.draw(canvas, &fields, number, response);
                 if self.exchanges.is_some() {
                     let response = response.and_then(|response| self.rows.get(&response));
                     let response = response.map(|response| with_sort_key(response, None, options));
                     let no_answer = options.index.outcome(number).instead_of_response();
-                    draw_exchange(&mut canvas, &layout, (row, response.as_deref()), (&time, &marks), no_answer);
+                    draw_exchange(
+                        &mut canvas,
+                        (&layout, &draw_fields),
+                        (row, response.as_deref()),
+                        (&time, &marks),
+                        no_answer,
+                    );
                 } else {
-                    layout.draw(&mut canvas, row, &time, &marks);
+                    layout.draw_columns(
+                        &mut canvas,
+                        row,
+                        &time,
+                        &marks,
+                        arrow(row),
+                        (row.get(Cell::Latency), row.pace),
+                    );
+                    draw_fields(&mut canvas);
+                    draw_summary(&mut canvas, row);
                 }
                 previous = row.time;
             } else {
@@ -297,7 +321,7 @@ fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<
 /// Draws a request and its response in one row. The row can also be a response without a request.
 fn draw_exchange(
     canvas: &mut PenCanvas<'_>,
-    layout: &Layout,
+    (layout, draw_fields): (&Layout, &dyn Fn(&mut PenCanvas<'_>)),
     (row, response): (&Row, Option<&Row>),
     (time, marks): (&str, &str),
     no_answer: &str,
@@ -309,6 +333,7 @@ fn draw_exchange(
     let get = |cell| response.map_or("", |response| response.get(cell));
     let latency = (get(Cell::Latency), response.map(|response| response.pace).unwrap_or_default());
     layout.draw_columns(canvas, row, time, marks, ("→ ", Ink::Request), latency);
+    draw_fields(canvas);
     let errors = if response.is_some() { get(Cell::Errors) } else { no_answer };
     let notes = if row.get(Cell::Notes).is_empty() { get(Cell::Notes) } else { row.get(Cell::Notes) };
     // `no_answer` already says so.

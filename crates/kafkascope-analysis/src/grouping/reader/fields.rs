@@ -12,9 +12,10 @@ use crate::grouping::dimension::{Dimension, Origin};
 use crate::grouping::key::Atom;
 
 impl<'p> Reader<'_, 'p> {
-    pub(super) fn envelope(&mut self) {
+    /// Sets those of the dimensions that are in the envelope.
+    pub(super) fn envelope<'d>(&mut self, dimensions: impl Iterator<Item = (usize, &'d Dimension)>) {
         let (message, time) = (self.message, self.message.time.nanoseconds());
-        for (number, Dimension { field, ty, origin, .. }) in self.dimensions() {
+        for (number, Dimension { field, ty, origin, .. }) in dimensions {
             let atom = match (origin, field) {
                 (Origin::Interval(length), _) => {
                     Atom::Time(time.saturating_sub(time.rem_euclid(*length)).div_euclid(1000))
@@ -62,6 +63,9 @@ impl<'p> Reader<'_, 'p> {
     pub(super) fn field(&mut self, member: Member<'p>, value: Value<'_>) {
         let Some(field) = member.field().or(self.array).filter(|field| !field.hidden) else { return };
         self.path(member.field().map(protocol::Field::key), member, value);
+        if self.grouping.lists {
+            self.list_field(field, member, value);
+        }
         if self.batch.is_some() {
             return;
         }

@@ -56,6 +56,9 @@ impl<'p> Reader<'_, 'p> {
         {
             self.set(&Field::ProducerId, Atom::Int(id));
         }
+        if self.grouping.lists {
+            self.list_batch(batch);
+        }
         self.records += overview.records;
         // Records that are decoded count themselves.
         let records = if self.options.internal_only { u32::try_from(overview.records).unwrap_or(u32::MAX) } else { 0 };
@@ -91,7 +94,7 @@ impl<'p> Reader<'_, 'p> {
             batch.has_selected |= is_selected;
             self.nest.change(|node| node.is_selected = Some(is_selected));
         }
-        if batch.info.is_some_and(BatchInfo::is_control) {
+        if batch.info.is_some_and(BatchInfo::is_control) && !self.grouping.lists {
             return;
         }
         let offset = match self.message.side() {
@@ -103,6 +106,7 @@ impl<'p> Reader<'_, 'p> {
         self.record = Some(Record { number: self.decoded_records, size: 0, age });
         for (number, dimension) in self.dimensions() {
             let atom = match (dimension.origin, &dimension.field) {
+                (Origin::Offset, Field::Path(_)) if self.grouping.lists => None,
                 (Origin::Offset, _) => offset.map(Atom::Int),
                 (Origin::Timestamp, _) => age.map(|_| Atom::timestamp(timestamp)),
                 (_, Field::RecordAge) => age.map(Atom::Duration),
@@ -151,7 +155,7 @@ impl<'p> Reader<'_, 'p> {
 
     /// The dimension that is a whole key or value.
     #[inline]
-    fn whole(&self, part: RecordPart) -> Option<usize> {
+    pub(super) fn whole(&self, part: RecordPart) -> Option<usize> {
         self.dimensions().position(|(_, it)| it.origin == Origin::Part(part))
     }
 
@@ -164,6 +168,9 @@ impl<'p> Reader<'_, 'p> {
     pub(super) fn contents(&mut self, member: Member<'p>, value: Value<'_>) {
         let Some(record) = &mut self.record else { return };
         record.size += record::size_of(member, value, &self.keys);
+        if self.grouping.lists {
+            self.list_contents(member, value);
+        }
         let withheld;
         let bytes = match value {
             Value::Bytes(Some(bytes)) => bytes,

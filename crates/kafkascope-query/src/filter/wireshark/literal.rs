@@ -36,8 +36,7 @@ impl WiresharkField {
     }
 
     fn pattern(&self, text: &str, quoted: Option<&str>, operator: Operator) -> Result<Pattern, String> {
-        let is_binary =
-            self.is_whole_message() || matches!(self.kind, Kind::Record(path) if path != ["headers", "key"]);
+        let is_binary = self.is_binary();
         let bytes = quoted.map(unescape).or_else(|| hex_bytes(text).filter(|_| is_binary));
         match (operator, bytes) {
             (Operator::Matches, bytes) => {

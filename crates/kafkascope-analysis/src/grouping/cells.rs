@@ -1,0 +1,84 @@
+//! The values of a message as text, with a cell for each field.
+
+use std::fmt::Write as _;
+use std::net::SocketAddr;
+
+use kafkascope_base::text::display_text;
+use kafkascope_base::time::Time;
+use kafkascope_base::units::{exact_milliseconds, integer};
+use kafkascope_query::zone::Zone;
+
+use super::key::Atom;
+
+#[derive(Debug)]
+pub(super) struct Cells {
+    pub(super) texts: Vec<String>,
+    /// The fields that have a value, as bits. It may be null.
+    filled: u64,
+    /// The fields that come in two forms, such as the name and the id of a topic. Only the first one in a node counts.
+    twofold: u64,
+    /// Length from which on a text gets no more values.
+    limit: usize,
+    pub(super) zone: Zone,
+}
+
+impl Cells {
+    pub(super) fn new(count: usize, twofold: u64, limit: usize, zone: Zone) -> Self {
+        Self { texts: vec![String::new(); count], filled: 0, twofold, limit, zone }
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.texts.iter_mut().for_each(String::clear);
+        self.filled = 0;
+    }
+
+    /// Appends a value. `in_node` has the fields that its node has values of, as bits.
+    #[inline(never)]
+    pub(super) fn add(&mut self, field: usize, atom: Atom<'_>, in_node: &mut u64) {
+        let Some(text) = self.texts.get_mut(field).filter(|text| text.len() < self.limit) else { return };
+        let bit = 1 << field;
+        if *in_node & self.twofold & bit != 0 {
+            return;
+        }
+        *in_node |= bit;
+        // Null keeps its place, so that the values of several fields can be paired.
+        text.extend((self.filled & bit != 0).then_some(','));
+        self.filled |= bit;
+        match atom {
+            Atom::Null => {}
+            Atom::Flag(flag) => text.push_str(if flag { "true" } else { "false" }),
+            Atom::Int(number) | Atom::Size(number) => integer(text, number),
+            // Writing to a string can't fail.
+            Atom::Float(number) => _ = write!(text, "{number}"),
+            Atom::Duration(nanoseconds) => text.push_str(&exact_milliseconds(nanoseconds)),
+            Atom::Time(microseconds) => {
+                self.zone.write(text, Time::from_nanoseconds(microseconds.saturating_mul(1000)))
+            }
+            Atom::Text(bytes) => escape(text, bytes.get(..self.limit).unwrap_or(bytes)),
+            Atom::Address(address, Some(port)) => _ = write!(text, "{}", SocketAddr::new(address, port)),
+            Atom::Address(address, None) => _ = write!(text, "{address}"),
+        }
+    }
+}
+
+/// Cells have no quotes around them, so those in JSON stay as they are.
+fn escape(out: &mut String, bytes: &[u8]) {
+    let quoted = display_text(bytes);
+    out.push_str(&quoted.get(1..quoted.len() - 1).unwrap_or_default().replace("\\\"", "\""));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_stay_in_their_cell() {
+        let mut cells = Cells::new(1, 0, usize::MAX, Zone::utc());
+        for atom in
+            [Atom::Null, Atom::Text(b"a\tb\r\n\x1b\xff"), Atom::text(r#"{"a":"\""}"#), Atom::Duration(1_500_000)]
+        {
+            cells.add(0, atom, &mut 0);
+        }
+        assert_eq!(cells.texts, [r#",a\tb\r\n\x1b\xff,{"a":"\\""},1.500"#]);
+    }
+}

@@ -1,0 +1,205 @@
+//! Aligns the columns of lines while they are written.
+//!
+//! The first lines are held back until the widths that they need are known. After that, a column grows when a line needs
+//! more. Only a terminal makes the result depend on how fast lines arrive.
+
+use std::io::{self, Write};
+use std::time::{Duration, Instant};
+
+use kafkascope_base::width::{start, width};
+
+use super::format::FormatOptions;
+
+/// Precedes the end of a line that is kept even if the last cell has to be shortened for it.
+pub(crate) const NOTES: char = '\r';
+const GAP: usize = 2;
+/// No text is shortened to less, however narrow the terminal is.
+const MIN_CUT: usize = 10;
+/// The same for the last cell, if notes follow it.
+const MIN_BEFORE_NOTES: usize = 16;
+/// Lines and bytes that are held back at most.
+const MAX_HELD: (usize, usize) = (1000, 1 << 20);
+/// How long lines are held back from a terminal.
+const PATIENCE: Duration = Duration::from_millis(300);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Column {
+    /// Aligned to the right.
+    Number,
+    /// Never shortened.
+    Whole,
+    /// Shortened if a terminal has no room for it.
+    Text,
+}
+
+/// Writes lines whose cells are separated by tabs.
+#[derive(Debug)]
+pub(crate) struct Aligner {
+    /// With the width that each needs.
+    columns: Vec<(Column, usize)>,
+    window: Option<usize>,
+    /// The most that fits of a [`Column::Text`].
+    limit: usize,
+    /// The lines that wait, their number, and since when.
+    held: Option<(String, usize, Instant)>,
+    /// The next line is bold.
+    pub(crate) is_bold: bool,
+    text: String,
+}
+
+impl Aligner {
+    /// A wider cell that isn't shortened only shifts its own line.
+    const MAX_WIDTH: usize = 64;
+
+    /// The widths are the least in files and pipes.
+    pub(crate) fn new(mut columns: Vec<(Column, usize)>, options: &FormatOptions<'_>) -> Self {
+        let window = options.width.filter(|_| !options.verbose);
+        if window.is_some() {
+            columns.iter_mut().for_each(|(_, width)| *width = 0);
+        }
+        let held = (!options.is_live).then(|| (String::new(), 0, Instant::now()));
+        Self { columns, window, limit: usize::MAX, held, is_bold: false, text: String::new() }
+    }
+
+    /// Writes whole lines, or holds them back.
+    pub(crate) fn write(&mut self, lines: &str, out: &mut dyn Write) -> io::Result<()> {
+        for line in lines.split_terminator('\n') {
+            if let Some((text, count, _)) = &mut self.held {
+                text.extend([line, "\n"]);
+                *count += 1;
+                if *count >= MAX_HELD.0 || text.len() >= MAX_HELD.1 {
+                    self.release();
+                }
+            } else {
+                self.fit(line);
+                self.draw(line);
+            }
+        }
+        if self.window.is_some() && self.held.as_ref().is_some_and(|(.., since)| since.elapsed() > PATIENCE) {
+            self.release();
+        }
+        let result = out.write_all(self.text.as_bytes());
+        self.text.clear();
+        result
+    }
+
+    /// Writes the lines that are held back.
+    pub(crate) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        self.release();
+        self.write("", out)
+    }
+
+    fn release(&mut self) {
+        let Some((text, ..)) = self.held.take_if(|(text, ..)| !text.is_empty()) else { return };
+        text.split_terminator('\n').for_each(|line| self.fit(line));
+        text.split_terminator('\n').for_each(|line| self.draw(line));
+    }
+
+    /// Makes room for a line.
+    fn fit(&mut self, mut line: &str) {
+        let (count, mut has_grown) = (self.columns.len(), false);
+        for (at, (column, needed)) in self.columns.iter_mut().enumerate() {
+            let cell = match split_cell(line) {
+                Some((cell, rest)) => {
+                    line = rest;
+                    cell
+                }
+                None if at + 1 == count && self.window.is_some() => line,
+                None => break,
+            };
+            // A text has at least as many bytes as columns.
+            if cell.len() > *needed {
+                let own = width(cell);
+                if own <= Self::MAX_WIDTH || *column == Column::Text && self.window.is_some() {
+                    (*needed, has_grown) = (own.max(*needed), true);
+                }
+            }
+        }
+        if let Some(window) = self.window.filter(|_| has_grown) {
+            let (texts, others): (Vec<_>, Vec<_>) = self.columns.iter().partition(|it| it.0 == Column::Text);
+            let taken = others.iter().map(|(_, width)| width).sum::<usize>() + GAP * count.saturating_sub(1);
+            let widths = texts.iter().map(|(_, width)| *width);
+            self.limit = fair_width(widths.collect(), window.saturating_sub(taken)).max(MIN_CUT);
+        }
+    }
+
+    fn draw(&mut self, mut line: &str) {
+        let (is_bold, text, mut used) = (std::mem::take(&mut self.is_bold), &mut self.text, 0);
+        let blanks = |text: &mut String, count| text.extend(std::iter::repeat_n(' ', count));
+        text.push_str(if is_bold { "\x1b[1m" } else { "" });
+        let first = text.len();
+        for &(column, needed) in &self.columns {
+            let Some((cell, rest)) = split_cell(line) else { break };
+            let limit = if column == Column::Text { self.limit } else { usize::MAX };
+            let cell = start(cell, limit);
+            let own = width(&cell);
+            let padding = needed.min(limit).saturating_sub(own);
+            let before = if column == Column::Number { padding } else { 0 };
+            blanks(text, before);
+            text.push_str(&cell);
+            blanks(text, padding - before + GAP);
+            (line, used) = (rest, used + own + padding + GAP);
+        }
+        let (last, notes) = line.rsplit_once(NOTES).unwrap_or((line, ""));
+        let min = if notes.is_empty() { MIN_CUT } else { MIN_BEFORE_NOTES };
+        let room = self.window.map_or(usize::MAX, |window| window.saturating_sub(used + width(notes)).max(min));
+        if line.is_empty() {
+            text.truncate(text.trim_end_matches(' ').len().max(first));
+        }
+        text.extend([&*start(last, room), notes, if is_bold { "\x1b[0m\n" } else { "\n" }]);
+    }
+}
+
+/// The first cell and the rest, unless it is the last one.
+fn split_cell(line: &str) -> Option<(&str, &str)> {
+    let tab = memchr::memchr(b'\t', line.as_bytes())?;
+    line.get(..tab).zip(line.get(tab + 1..))
+}
+
+/// The width to which the widest columns have to be cut, so that all fit into `room`.
+pub fn fair_width(mut widths: Vec<usize>, mut room: usize) -> usize {
+    widths.sort_unstable();
+    for (width, left) in widths.iter().zip((1..=widths.len()).rev()) {
+        if *width > room / left {
+            return room / left;
+        }
+        room -= width;
+    }
+    usize::MAX
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::dissect::DecodeOptions;
+    use kafkascope_protocol::protocol::Catalog;
+    use kafkascope_query::zone::Zone;
+
+    use super::*;
+
+    fn aligned(lines: &str, width: Option<usize>, is_live: bool) -> (usize, String) {
+        let catalog = Catalog::builtin();
+        let options =
+            FormatOptions { width, is_live, ..FormatOptions::plain(DecodeOptions::new(&catalog), Zone::utc()) };
+        let mut aligner = Aligner::new(vec![(Column::Number, 0), (Column::Text, 0), (Column::Text, 0)], &options);
+        let mut out = Vec::new();
+        aligner.write(lines, &mut out).unwrap();
+        let early = out.len();
+        aligner.finish(&mut out).unwrap();
+        (early, String::from_utf8(out).unwrap())
+    }
+
+    #[test]
+    fn holds_back_only_the_first_lines_of_files() {
+        let lines = "1\ta\tx\n22\t日本\ty\r (z)\n3\t\t\n";
+        assert_eq!(aligned(lines, None, false), (0, " 1  a     x\n22  日本  y (z)\n 3\n".to_owned()));
+        assert_eq!(aligned(lines, None, true), (29, "1  a  x\n22  日本  y (z)\n 3\n".to_owned()));
+        let (early, all) = aligned(&lines.repeat(400), None, false);
+        assert_eq!(early, all.len());
+    }
+
+    #[test]
+    fn texts_share_a_narrow_terminal() {
+        let line = format!("1\t{}\t{}\n", "a".repeat(90), "b".repeat(90));
+        assert_eq!(aligned(&line, Some(35), false).1, format!("1  {}…  {}…\n", "a".repeat(14), "b".repeat(14)));
+    }
+}

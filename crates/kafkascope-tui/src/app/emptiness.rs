@@ -1,0 +1,27 @@
+//! Why a view is empty.
+
+use kafkascope_query::filter::Filter;
+use kafkascope_report::tls_notes::tls_notes;
+
+use super::App;
+
+impl App<'_, '_> {
+    pub(super) fn why_no_messages(&self) -> String {
+        let (status, filter) = (&self.capture.status, self.filter.parsed.as_ref());
+        let has_no_match = filter.is_some() && (self.list.messages.total > 0 || !status.finished);
+        let state = match (has_no_match, status.finished) {
+            (true, true) if !self.is_filtering() => "no message matches the filter",
+            (true, _) => "no message matches the filter yet",
+            (false, true) => "no Kafka messages found",
+            (false, false) if !status.opened => "waiting for input",
+            (false, false) => "no messages yet",
+        };
+        let mut parts = vec![state.to_owned()];
+        parts.extend(filter.and_then(|filter| filter.topic_hint(&self.index.topics())).map(str::to_owned));
+        parts.extend(filter.and_then(Filter::note));
+        parts.extend(tls_notes(&status.tls, self.subject.has_keys));
+        let what = if parts.len() == 1 { "it" } else { "the filter" };
+        parts.extend(has_no_match.then(|| format!("press Esc to clear {what}")));
+        parts.join(if has_no_match { "; " } else { ", " })
+    }
+}

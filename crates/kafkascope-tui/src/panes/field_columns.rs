@@ -1,0 +1,93 @@
+//! The columns of the list that show fields of messages. They take their room from the summary.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use kafkascope_analysis::grouping::FieldColumns;
+use kafkascope_base::width::{end, start, width};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_report::aligned::fair_width;
+use kafkascope_report::list::layout::{Canvas, Ink};
+
+/// Each has a digit in the menu.
+const MAX_FIELDS: usize = 9;
+const MIN_WIDTH: usize = 6;
+const MAX_WIDTH: usize = 40;
+/// A long path only gets this much, unless the values need more.
+const MAX_TITLE: usize = 18;
+
+#[derive(Debug, Default)]
+pub(crate) struct Fields {
+    columns: Option<Arc<FieldColumns>>,
+    /// The name of each field, and the width that its column needs.
+    shown: Vec<(String, usize)>,
+    /// The texts of the decoded rows, by message number.
+    pub(super) texts: HashMap<u64, Vec<String>>,
+}
+
+impl Fields {
+    pub(crate) fn columns(&self) -> Option<Arc<FieldColumns>> {
+        self.columns.clone()
+    }
+
+    /// Adds or removes a column, after which all rows have to be decoded again. Returns whether it was added.
+    pub(crate) fn toggle(&mut self, name: &str, catalog: &Catalog) -> Result<bool, String> {
+        let mut shown: Vec<_> = self.shown.iter().filter(|(other, _)| other != name).cloned().collect();
+        let is_added = shown.len() == self.shown.len();
+        shown.extend(is_added.then(|| (name.to_owned(), width(name).min(MAX_TITLE))));
+        if shown.len() > MAX_FIELDS {
+            return Err(format!("at most {MAX_FIELDS} fields can be columns"));
+        }
+        let names: Vec<_> = shown.iter().map(|(name, _)| name.clone()).collect();
+        let columns = FieldColumns::new(&names, catalog).map_err(|_| format!("{name} can't be a column"))?;
+        *self = Self { columns: (!names.is_empty()).then(|| Arc::new(columns)), shown, texts: HashMap::new() };
+        Ok(is_added)
+    }
+
+    /// Their keys and names in the menu of columns.
+    pub(crate) fn menu(&self) -> impl Iterator<Item = (char, String)> {
+        ('1'..).zip(&self.shown).map(|(key, (name, _))| (key, format!("[x] {name}")))
+    }
+
+    pub(crate) fn name_of(&self, key: char) -> Option<String> {
+        ('1'..).zip(&self.shown).find(|(own, _)| *own == key).map(|(_, (name, _))| name.clone())
+    }
+
+    pub(super) fn add(&mut self, number: u64, texts: Vec<String>) {
+        for ((_, needed), text) in self.shown.iter_mut().zip(&texts) {
+            *needed = width(text).min(MAX_WIDTH).max(*needed);
+        }
+        self.texts.insert(number, texts);
+    }
+
+    /// The width of each column, if there is so much room for all.
+    pub(super) fn widths(&self, room: usize) -> Vec<usize> {
+        let needed = self.shown.iter().map(|(_, needed)| *needed);
+        let limit = fair_width(needed.clone().collect(), room.saturating_sub(2 * self.shown.len())).max(MIN_WIDTH);
+        needed.map(|needed| needed.min(limit)).collect()
+    }
+
+    pub(super) fn draw_titles(&self, canvas: &mut impl Canvas, widths: &[usize]) {
+        for ((name, _), columns) in self.shown.iter().zip(widths) {
+            draw_cell(canvas, &end(name, *columns), *columns, Ink::Header);
+        }
+    }
+
+    /// Draws the values of a message, and those of its response if they differ.
+    pub(super) fn draw(&self, canvas: &mut impl Canvas, widths: &[usize], first: u64, response: Option<u64>) {
+        for (at, columns) in widths.iter().enumerate() {
+            let text = |number: Option<u64>| Some(self.texts.get(&number?)?.get(at)?.as_str());
+            let both = match [Some(first), response].map(|number| text(number).unwrap_or_default()) {
+                [only, ""] | ["", only] => only.to_owned(),
+                [asked, answered] if asked == answered => asked.to_owned(),
+                [asked, answered] => format!("{asked} → {answered}"),
+            };
+            draw_cell(canvas, &start(&both, *columns), *columns, Ink::Plain);
+        }
+    }
+}
+
+fn draw_cell(canvas: &mut impl Canvas, text: &str, columns: usize, ink: Ink) {
+    canvas.put(text, ink);
+    canvas.blanks(columns.saturating_sub(width(text)) + 2);
+}
