@@ -137,6 +137,17 @@ test("decompressed bytes are linked", () =>
     assert.deepEqual(await bytes(page, "selected"), ["1:0"]);
   }));
 
+test("attributes unfold into bits, but keep their bytes", () =>
+  visit("show.html", {}, async (page) => {
+    const message = await linked(page, "#m91");
+    const attributes = "m91.topicData.0.partitionData.0.records.0.attributes";
+    await byte(message.locator('[data-buffer="0"]'), 0x4c).click();
+    assert.deepEqual(await fields(page, "selected"), [attributes]);
+    assert.equal(await row(page, `${attributes}.compression`).isVisible(), false);
+    await row(page, attributes).locator(".toggle").click();
+    assert.match(await row(page, `${attributes}.compression`).innerText(), /\.011 = compression lz4/);
+  }));
+
 test("the keyboard moves through fields and bytes", () =>
   visit("explain.html", {}, async (page) => {
     await linked(page, "#m1");

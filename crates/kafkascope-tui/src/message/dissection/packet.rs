@@ -173,7 +173,9 @@ impl Dissection for Packet {
     }
 
     fn details(&self, number: u32, _: &NodeLine) -> (Info, Info) {
-        let (Some(node), Some(outline)) = (self.node(number), self.outline(number)) else { return Default::default() };
+        let (Some(node), Some(outline)) = (self.node(number), self.outline(number)) else {
+            return (Info::new(), Info::new());
+        };
         let about = match node.kind {
             Kind::Message { number, offset } => format!("bytes of message #{number}, from its offset 0x{offset:04x}"),
             Kind::Derived => "computed; it has no bytes of its own".to_owned(),
