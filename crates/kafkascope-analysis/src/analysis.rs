@@ -4,6 +4,7 @@ mod renderer;
 mod window;
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use kafkascope_models::model::{Coverage, Follower, Models};
@@ -48,25 +49,22 @@ impl<'p> Analysis<'p> {
     }
 
     /// For messages from an index, where the filter was applied before: the sorted numbers of those that match.
-    #[must_use]
-    pub fn with_matches(mut self, matches: Option<&[u64]>) -> Self {
-        self.follower.models.coverage.is_filtered |= matches.is_some();
-        Self { matches: matches.map(Into::into), ..self }
+    pub fn use_matches(&mut self, matches: Arc<[u64]>) {
+        self.matches = Some(matches);
     }
 
-    /// The numbers of the messages that it needs from an index with `count` of them. `None` stands for all, also later ones.
-    pub fn needed(&self, count: u64) -> Option<Vec<u64>> {
-        let matches = self.matches.as_ref()?;
-        Some(match matches.first().zip(matches.last()) {
-            Some((first, last)) if self.models().coverage.has_range() => (*first..=*last).collect(),
-            Some(_) => (1..=count).collect(),
-            None => Vec::new(),
-        })
+    pub fn matches(&self) -> Option<&[u64]> {
+        self.matches.as_deref()
     }
 
-    /// How many of the messages of an index match, up to the one with this number.
-    pub fn matches_up_to(&self, number: u64) -> u64 {
-        self.matches.as_ref().map_or(number, |matches| matches.partition_point(|it| *it <= number) as u64)
+    /// The numbers of the messages that it needs from an index, up to `last`.
+    pub fn needed(&self, last: u64) -> RangeInclusive<u64> {
+        let (first, end) = match self.matches().map(|matches| matches.first().zip(matches.last())) {
+            Some(Some((first, end))) if self.models().coverage.has_range() => (*first, *end),
+            Some(None) => (1, 0),
+            _ => (1, last),
+        };
+        first..=end.min(last)
     }
 
     pub fn filter(&self) -> Option<&Filter> {

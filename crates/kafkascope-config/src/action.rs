@@ -23,6 +23,7 @@ pub enum Action {
     NextMessage,
     PreviousMessage,
     Pair,
+    Packet,
     NextProblem,
     PreviousProblem,
     NextInConnection,
@@ -67,10 +68,11 @@ impl Action {
     pub(crate) fn yields_keys(self) -> bool {
         matches!(
             self,
-            Self::FieldColumn
-                | Self::SelectRange
+            Self::SelectRange
                 | Self::Repair
-                | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events)
+                | Self::Packet
+                | Self::FieldColumn
+                | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events | ViewKind::Packets)
         )
     }
 
@@ -106,11 +108,12 @@ pub enum ViewKind {
     Traffic,
     Records,
     Events,
+    Packets,
 }
 
 impl ViewKind {
     /// All views with their names, in the order of their keys.
-    pub const ALL: [(Self, &'static str); 9] = [
+    pub const ALL: [(Self, &'static str); 10] = [
         (Self::Messages, "messages"),
         (Self::Exchanges, "exchanges"),
         (Self::Overview, "overview"),
@@ -120,6 +123,7 @@ impl ViewKind {
         (Self::Traffic, "traffic"),
         (Self::Records, "records"),
         (Self::Events, "events"),
+        (Self::Packets, "packets"),
     ];
 
     pub fn name(self) -> &'static str {
@@ -141,8 +145,9 @@ impl ViewKind {
             Self::Ladder => "ladder",
             Self::Connections => "conns",
             Self::Traffic => "traffic",
-            Self::Records => "records",
+            Self::Records => "recs",
             Self::Events => "events",
+            Self::Packets => "pkts",
         }
     }
 }
@@ -219,7 +224,7 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
         &[
             entry(Show(ViewKind::Messages), "messages", &["1"], "Messages"),
             entry(Show(ViewKind::Exchanges), "exchanges", &["2"], "Requests with their responses"),
-            entry(Show(ViewKind::Overview), "overview", &["3"], "Clients, APIs, topics, groups, errors"),
+            entry(Show(ViewKind::Overview), "overview", &["3"], "Flows, clients, APIs, topics, groups, errors"),
             entry(Show(ViewKind::Findings), "findings", &["4"], "Problems and the messages that prove them"),
             entry(
                 Show(ViewKind::Ladder),
@@ -231,15 +236,17 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Show(ViewKind::Traffic), "traffic", &["7"], "Requests, bytes, delay and errors over time"),
             entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
             entry(Show(ViewKind::Events), "events", &["9"], "What changed when: leaders, brokers, topics, errors"),
+            entry(Show(ViewKind::Packets), "packets", &["Z"], "All packets, with their headers and bytes"),
         ],
     ),
     (
         "Messages",
         &[
             entry(Action::Pair, "pair", &["p"], "Go from a request to its response, or back"),
+            entry(Action::Packet, "packet", &["z"], "Go from a byte or a row to its packet, or back"),
             entry(Action::SideBySide, "side-by-side", &["r"], "Show request and response side by side"),
             entry(Action::Compare, "compare", &["="], "Compare with a marked message"),
-            entry(Action::NextProblem, "next-fault", &["e"], "Next fault or error code"),
+            entry(Action::NextProblem, "next-fault", &["e"], "Next fault or error code; in a table: next row with !"),
             entry(Action::PreviousProblem, "previous-fault", &["E"], "Previous fault or error code"),
             entry(Action::NextInConnection, "next-in-connection", &["]"], "Next message of the connection"),
             entry(Action::PreviousInConnection, "previous-in-connection", &["["], "Previous message of the connection"),
@@ -248,14 +255,14 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::SetMark, "set-mark", &["m"], "Mark the message with a letter"),
             entry(Action::GoToMark, "go-to-mark", &["'"], "Go to the message marked with a letter"),
             entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
-            entry(Action::Sort, "sort", &["S"], "Sort by delay, by size, or as captured"),
+            entry(Action::Sort, "sort", &["S"], "Sort by delay or size; in a table: by the next column"),
             entry(Action::Pause, "pause", &["P"], "Pause or resume; new messages are kept"),
         ],
     ),
     (
         "Tree and bytes",
         &[
-            entry(Action::Open, "open", &["enter"], "Go to the message's tree; in the tree: unfold or read"),
+            entry(Action::Open, "open", &["enter"], "Open the row; in the tree: unfold or read"),
             entry(Action::View, "view", &["v"], "Read a long value: text or JSON, and its bytes"),
             entry(Action::Toggle, "toggle", &["space"], "Fold or unfold; in the list: select several rows"),
             entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
@@ -296,15 +303,15 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
     (
         "Copy and save",
         &[
-            entry(Action::Copy, "copy", &["c"], "Copy the field or range: hex, value, path, JSON, code"),
-            entry(Action::Save, "save", &["s"], "Save messages to a file"),
+            entry(Action::Copy, "copy", &["c"], "Copy a field, a range of bytes, a row or a table"),
+            entry(Action::Save, "save", &["s"], "Save messages or a table to a file"),
         ],
     ),
     (
         "General",
         &[
             entry(Action::Help, "help", &["?", "f1"], "Show this help"),
-            entry(Action::Escape, "escape", &["esc"], "Stop a search; undo zoom, selection, sort or filter"),
+            entry(Action::Escape, "escape", &["esc"], "Go back; undo a search, zoom, selection, sort or filter"),
             entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
             entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
             entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or other work; quit if there is none"),
@@ -339,7 +346,7 @@ pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
     ("Find slow requests", &[(Show(ViewKind::Exchanges), "exchanges"), (Action::Sort, "sort by delay")]),
     ("See clients and topics", &[(Show(ViewKind::Overview), "overview"), (Action::Open, "describe one")]),
     ("Follow a rebalance", &[(Show(ViewKind::Ladder), "ladder"), (Move(Motion::Right), "next generation")]),
-    ("Check TCP and TLS", &[(Show(ViewKind::Connections), "connections")]),
+    ("Check TCP and TLS", &[(Show(ViewKind::Connections), "connections"), (Action::Packet, "packets of this one")]),
     ("Compare two messages", &[(Action::SetMark, "mark one"), (Action::Compare, "compare with it")]),
     ("Copy or save", &[(Action::Copy, "a field"), (Action::Save, "messages as a capture, JSON or table")]),
     (
@@ -351,13 +358,14 @@ pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
 /// Keys for the bottom line, the most useful first.
 type Hints<const N: usize> = [(Action, &'static str); N];
 
-pub const LIST_HINTS: Hints<16> = [
+pub const LIST_HINTS: Hints<17> = [
     (Action::Open, "open"),
     (Action::Filter, "filter"),
     (Action::Search, "search"),
     (Action::Help, "help"),
     (Action::Quit, "quit"),
     (Action::NextProblem, "problem"),
+    (Action::Packet, "packet"),
     (Action::View, "view"),
     (Action::Pair, "pair"),
     (Action::SideBySide, "side by side"),
@@ -369,10 +377,11 @@ pub const LIST_HINTS: Hints<16> = [
     (Action::Follow, "follow"),
     (Action::CycleLayout, "layout"),
 ];
-pub const BYTES_HINTS: Hints<12> = [
+pub const BYTES_HINTS: Hints<13> = [
     (Action::Detail, "read as int, varint…"),
     (Action::GoTo, "offset"),
     (Action::SelectRange, "select"),
+    (Action::Packet, "packet"),
     (Action::Help, "help"),
     (Action::Copy, "copy"),
     (Action::Escape, "list"),
@@ -392,33 +401,12 @@ pub const RANGE_HINTS: Hints<6> = [
     (Action::Help, "help"),
     (Action::Quit, "quit"),
 ];
-pub const TRAFFIC_HINTS: Hints<11> = [
-    (Action::Open, "list messages"),
-    (Action::Taller, "zoom in"),
-    (Action::Shorter, "out"),
-    (Action::SelectRange, "select range"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-    (Action::Move(Motion::Right), "next traffic"),
-    (Action::NextProblem, "next error"),
-    (Action::Filter, "filter"),
-    (Action::TimeFormat, "time of day"),
-    (Action::Escape, "close"),
-];
-pub const RECORDS_HINTS: Hints<7> = [
-    (Action::Open, "its bytes"),
-    (Action::View, "value"),
-    (Action::Filter, "filter"),
-    (Action::Escape, "close"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-    (Action::TimeFormat, "time of day"),
-];
-pub const TREE_HINTS: Hints<15> = [
+pub const TREE_HINTS: Hints<16> = [
     (Action::Open, "unfold"),
     (Action::View, "view"),
     (Action::Copy, "copy"),
     (Action::Search, "search"),
+    (Action::Packet, "packet"),
     (Action::Escape, "list"),
     (Action::Help, "help"),
     (Action::Quit, "quit"),
@@ -431,62 +419,48 @@ pub const TREE_HINTS: Hints<15> = [
     (Action::Detail, "detail"),
     (Action::NextBuffer, "decompressed"),
 ];
-pub const OVERVIEW_HINTS: Hints<6> = [
-    (Action::Open, "open"),
-    (Action::Move(Motion::Right), "next table"),
+/// For all tables. Each view adds keys of its own.
+pub const TABLE_HINTS: Hints<8> = [
+    (Action::Search, "search"),
+    (Action::Sort, "sort"),
     (Action::Filter, "filter"),
-    (Action::Escape, "close"),
+    (Action::Escape, "back"),
     (Action::Help, "help"),
     (Action::Quit, "quit"),
+    (Action::Copy, "copy"),
+    (Action::Save, "save"),
 ];
-pub const EVENTS_HINTS: Hints<5> = [
-    (Action::Open, "show message"),
-    (Action::Filter, "filter"),
-    (Action::Escape, "close"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
+pub const TRAFFIC_HINTS: Hints<6> = [
+    (Action::Open, "messages"),
+    (Action::Taller, "zoom in"),
+    (Action::Shorter, "zoom out"),
+    (Action::SelectRange, "select range"),
+    (Action::Move(Motion::Right), "next traffic"),
+    (Action::NextProblem, "next error"),
 ];
-pub const FINDINGS_HINTS: Hints<5> = [
-    (Action::Open, "evidence"),
-    (Action::Filter, "filter"),
-    (Action::Escape, "close"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-];
-pub const CONNECTIONS_HINTS: Hints<6> = [
-    (Action::Open, "list messages"),
-    (Action::Show(ViewKind::Findings), "findings"),
-    (Action::Filter, "filter"),
-    (Action::Escape, "close"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-];
+/// The last is left out without replication.
+pub const RECORDS_HINTS: Hints<3> =
+    [(Action::Open, "its bytes"), (Action::View, "value"), (Action::Toggle, "replication")];
+pub const PACKETS_HINTS: Hints<3> =
+    [(Action::Open, "headers"), (Action::NextProblem, "next !"), (Action::Packet, "its message")];
+pub const OVERVIEW_HINTS: Hints<2> = [(Action::Open, "open"), (Action::Move(Motion::Right), "next table")];
+pub const EVENTS_HINTS: Hints<2> = [(Action::Open, "evidence"), (Action::NextProblem, "next !")];
+pub const FINDINGS_HINTS: Hints<2> = [(Action::Open, "evidence"), (Action::Packet, "packets")];
+pub const CONNECTIONS_HINTS: Hints<2> = [(Action::Open, "messages"), (Action::Packet, "packets")];
 /// While a message that proves a finding is shown.
-pub const EVIDENCE_HINTS: Hints<7> = [
+pub const EVIDENCE_HINTS: Hints<4> = [
     (Action::Open, "next evidence"),
-    (Action::SearchPrevious, "previous"),
     (Action::NextPane, "message"),
+    (Action::Packet, "packet"),
     (Action::Show(ViewKind::Ladder), "ladder"),
-    (Action::Escape, "close"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
 ];
 /// For the ladder of a client.
-pub const CLIENT_HINTS: Hints<5> = [
-    (Action::Open, "open"),
-    (Action::Show(ViewKind::Ladder), "its group"),
-    (Action::Show(ViewKind::Overview), "other clients"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-];
+pub const CLIENT_HINTS: Hints<2> = [(Action::Open, "open"), (Action::Show(ViewKind::Ladder), "its group")];
 /// For the ladder of a group.
-pub const GROUP_HINTS: Hints<6> = [
+pub const GROUP_HINTS: Hints<3> = [
     (Action::Open, "open"),
     (Action::Move(Motion::Right), "next generation"),
     (Action::Show(ViewKind::Ladder), "only this client"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-    (Action::Show(ViewKind::Overview), "other groups"),
 ];
 
 pub fn all() -> impl Iterator<Item = &'static Entry> {

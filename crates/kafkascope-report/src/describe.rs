@@ -19,7 +19,7 @@ mod pace;
 mod plot;
 mod scope;
 pub(crate) mod settings;
-pub(crate) mod table;
+pub mod table;
 mod topics;
 mod web;
 
@@ -40,15 +40,16 @@ use kafkascope_models::observation::{Client, Instance, Needs, Symbol, Symbols};
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Matcher, literal, pattern_of};
+use kafkascope_query::filter::{Matcher, Pattern, literal, pattern_of};
 
 pub(crate) use self::cluster::ids as cluster_ids;
 use self::focus::Focus;
 pub use self::live::watch;
 use self::marks::Marks;
-pub use self::overview::{Overview, Tone};
+pub use self::overview::Overview;
+use self::overview::Tone;
 pub use self::scope::Scope;
-use self::table::Cell;
+use self::table::{Cell, Link, Table};
 use crate::findings::{Only, Results};
 use crate::format::FormatOptions;
 use crate::html;
@@ -159,9 +160,19 @@ fn with_results<T>(
     })
 }
 
-/// The analysis must have [`Needs::FINDINGS`].
+/// With more rows than fit a screen. The analysis must have [`Needs::FINDINGS`].
 pub fn page(analysis: &Analysis<'_>, scope: &Scope, thresholds: &Thresholds, summary: &Summary) -> Page {
-    with_results(analysis, (scope, thresholds), summary, |facts, results| facts.judged_page(results, None))
+    with_results(analysis, (scope, thresholds), summary, |facts, results| {
+        Facts { is_complete: true, ..facts }.judged_page(results, None)
+    })
+}
+
+/// The table of topics that the [`page`] of the whole capture has.
+pub fn flows(analysis: &Analysis<'_>, thresholds: &Thresholds, summary: &Summary) -> Table {
+    let scope = &Scope::default();
+    with_results(analysis, (scope, thresholds), summary, |facts, _| {
+        topics::topics(&Facts { is_complete: true, ..facts })
+    })
 }
 
 impl<'a> Facts<'a> {
@@ -324,6 +335,26 @@ impl<'a> Facts<'a> {
             (client.is_broker, !seen.insert(client.instance.id.map(|id| without_number(self.names.bytes(id)))))
         });
         clients
+    }
+
+    /// The way to the description of a client, or of a topic and maybe a group that reads it.
+    fn link(&self, subject: Subject) -> Link {
+        let exact = |name: Symbol| Pattern::Exact(self.names.bytes(name).into());
+        let host = subject.host.map(|host| Pattern::Exact(host.to_string().as_bytes().into()));
+        let scope = Scope {
+            client: subject.client_id().map(exact).or(host),
+            group: subject.group.map(exact),
+            topic: subject.topic.map(exact),
+            broker: None,
+        };
+        let names = [
+            subject.host.map(|_| format!("client {}", subject.name(self.names))),
+            subject.topic.map(|topic| format!("topic {}", self.names.text(topic))),
+            subject.group.map(|group| format!("group {}", self.names.text(group))),
+        ];
+        // Fetches don't have the name of their group.
+        let filter = self.section(String::new(), Subject { group: None, ..subject }).filter;
+        Link { name: joined(names), scope, filter, next: None }
     }
 
     fn section(&self, title: String, subject: Subject) -> Section {

@@ -1,5 +1,7 @@
 //! One line per record: who produced or fetched it, and where it is in the log.
 
+mod cells;
+
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, Write};
@@ -15,12 +17,14 @@ use kafkascope_base::width::start;
 use kafkascope_models::history::History;
 use kafkascope_models::records::{self, Batch, Decoded, Decoding, Found, Record};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Tally;
 use kafkascope_query::names::code_name;
 use kafkascope_query::row::MAX_CLIENT_ID;
 use kafkascope_query::sheet::Contents;
 use kafkascope_traffic::conversation::Message;
 
+pub use self::cells::RecordCells;
 use super::aligned::{Aligner, Column, NOTES};
 use super::format::FormatOptions;
 use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
@@ -206,7 +210,7 @@ fn columns(is_verbose: bool) -> Vec<(Column, usize)> {
 
 /// What the lines of a message share, and the last of them.
 #[derive(Debug, Default)]
-pub struct SharedText {
+struct SharedText {
     /// Time, role and client.
     start: String,
     /// The position of the last batch, its partition, and its notes.
@@ -219,15 +223,15 @@ pub struct SharedText {
 }
 
 /// Formats records as lines whose cells are separated by tabs.
-pub struct RecordLines<'o, 'p> {
-    pub options: &'o FormatOptions<'p>,
+struct RecordLines<'o, 'p> {
+    options: &'o FormatOptions<'p>,
     /// Time of the first packet.
-    pub start: Time,
+    start: Time,
 }
 
 impl RecordLines<'_, '_> {
     /// Prepares for the lines of a message.
-    pub fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> SharedText {
+    fn start(&self, message: &Message<'_, '_>, history: Option<&History>) -> SharedText {
         let FormatOptions { time, ref zone, decoding, .. } = *self.options;
         // Records have no previous message.
         let time = if time == TimeFormat::Delta { TimeFormat::Relative } else { time };
@@ -239,7 +243,7 @@ impl RecordLines<'_, '_> {
         SharedText { start, ..SharedText::default() }
     }
 
-    pub fn line<'s>(
+    fn line<'s>(
         &self,
         shared: &'s mut SharedText,
         (message, history): (&Message<'_, '_>, Option<&History>),
@@ -298,15 +302,12 @@ impl RecordLines<'_, '_> {
             units::latency(&mut text, message.time.since(produced));
             text + " later"
         });
-        let notes = [
-            message.is_forwarded().then(|| "forwarded".to_owned()),
-            later,
-            (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
-            batch.history.error.map(|code| code_name(self.options.decoding.catalog, "ErrorCode", code)),
-            history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
-            batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
-        ];
-        notes.into_iter().flatten().collect()
+        let forwarded = message.is_forwarded().then(|| "forwarded".to_owned());
+        [forwarded, later]
+            .into_iter()
+            .chain(troubles(self.options.decoding.catalog, history, batch))
+            .flatten()
+            .collect()
     }
 }
 
@@ -324,6 +325,16 @@ fn notes(of_batch: &[String], record: &Record) -> String {
     }
     text.extend((!text.is_empty()).then_some(')'));
     text
+}
+
+/// What has gone wrong with a batch.
+fn troubles(catalog: &Catalog, history: Option<&History>, batch: &Batch) -> [Option<String>; 4] {
+    [
+        (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
+        batch.history.error.map(|code| code_name(catalog, "ErrorCode", code)),
+        history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
+        batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
+    ]
 }
 
 /// Like [`shown`], in the readable form if there is one.

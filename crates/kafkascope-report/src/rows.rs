@@ -17,7 +17,7 @@ pub(crate) fn csv_header<'n>(out: &mut Vec<u8>, names: impl Iterator<Item = &'n 
 ///
 /// Control characters are escaped, so that a row is always one line. Text that a spreadsheet would run as a formula
 /// gets an apostrophe in front.
-pub(crate) fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>) {
+pub fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>) {
     for (number, cell) in cells.enumerate() {
         if number > 0 {
             out.push(b',');

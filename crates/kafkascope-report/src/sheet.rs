@@ -18,12 +18,23 @@ const MAX_CELL: usize = 100;
 /// Texts are not shortened further than this. Less important columns are left out instead.
 const MIN_TEXT: usize = 24;
 
-pub(super) fn is_text(cell: &Cell) -> bool {
+/// The number by which a cell is sorted, unless it is a text.
+#[allow(clippy::cast_precision_loss, reason = "it only decides the order")]
+pub fn order(cell: &Cell) -> Option<f64> {
+    match *cell {
+        Cell::Int(number) | Cell::Id(number) | Cell::Duration(number) | Cell::Time(number) => Some(number as f64),
+        Cell::Size(bytes) => Some(bytes as f64),
+        Cell::Float(number) => Some(number),
+        _ => None,
+    }
+}
+
+pub fn is_text(cell: &Cell) -> bool {
     matches!(cell, Cell::Text(_) | Cell::Names(..))
 }
 
 /// Formats a value for a terminal. Texts are truncated to `room` columns.
-pub(crate) fn text(cell: &Cell, room: usize) -> String {
+pub fn text(cell: &Cell, room: usize) -> String {
     let mut text = String::new();
     match cell {
         _ if cell.is_empty() => text.push('-'),
@@ -89,28 +100,16 @@ impl Shown {
 /// Formats at most `limit` rows as lines that fit into `room` columns. If there are more rows, the first title has
 /// their number.
 pub(crate) fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
-    lines_by_priority(sheet, room, limit, colors, |column| sheet.columns.get(column).map(|column| column.priority))
-}
-
-/// Like [`lines`], with other priorities for the columns. Those without one are left out.
-pub(crate) fn lines_by_priority(
-    sheet: &Sheet,
-    room: Option<usize>,
-    limit: usize,
-    colors: Colors,
-    priority: impl Fn(usize) -> Option<u8>,
-) -> Vec<String> {
     let rows = || sheet.rows.iter().take(limit).chain(sheet.others.as_ref().filter(|_| limit > sheet.rows.len()));
     let mut shown = Vec::new();
-    for (column, Column { title, .. }) in sheet.columns.iter().enumerate() {
-        let Some(priority) = priority(column) else { continue };
+    for (column, Column { title, priority, .. }) in sheet.columns.iter().enumerate() {
         let cells = || rows().filter_map(|row| row.get(column));
         if column == 0 || cells().any(|cell| !cell.is_empty()) {
             let is_cut = column == 0 && sheet.rows.len() > limit;
             let title = if is_cut { format!("{title} ({limit} of {})", sheet.rows.len()) } else { title.to_string() };
             let widest = cells().map(|cell| width(&text(cell, MAX_CELL))).max().unwrap_or(0);
             let is_text = column == 0 || cells().any(is_text);
-            shown.push(Shown { column, priority, width: widest.max(width(&title)), title, is_text });
+            shown.push(Shown { column, priority: *priority, width: widest.max(width(&title)), title, is_text });
         }
     }
     fit(&mut shown, room.unwrap_or(usize::MAX));

@@ -15,7 +15,6 @@ use std::ops::Range;
 
 use clap::ValueEnum;
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::index::Status;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
@@ -35,6 +34,7 @@ use self::query::Rows;
 use self::tables::Tables;
 use super::colors::Colors;
 use super::describe::Scope;
+use super::describe::table::Link;
 use super::format::FormatOptions;
 use super::{escape, sheet};
 
@@ -231,24 +231,21 @@ fn brief(sheet: &Sheet) -> Sheet {
 /// A table of which the rows select messages.
 #[derive(Debug)]
 pub struct OverviewTable {
-    sheet: Sheet,
+    pub sheet: Sheet,
     /// The filter field that the first column has the values of.
     field: &'static str,
 }
 
 impl OverviewTable {
-    /// Number of rows.
-    pub fn len(&self) -> usize {
-        self.sheet.rows.len()
-    }
-
-    /// The column names and at most `limit` rows, for a terminal.
-    pub fn lines(&self, width: usize, limit: usize) -> Vec<String> {
-        sheet::lines(&self.sheet, Some(width), limit, Colors { enabled: false })
+    /// Where a row leads. `None` if its name can't be written in a filter.
+    pub fn link(&self, row: usize) -> Option<Link> {
+        let kind = self.field.trim_end_matches("_id");
+        let name = format!("{kind} {}", sheet::text(self.sheet.rows.get(row)?.first()?, usize::MAX));
+        Some(Link { name, scope: self.scope(row).unwrap_or_default(), filter: self.filter(row)?, next: None })
     }
 
     /// What `describe` needs for a row, if it is a client, group or topic.
-    pub fn scope(&self, row: usize) -> Option<Scope> {
+    fn scope(&self, row: usize) -> Option<Scope> {
         let Cell::Text(name) = self.sheet.rows.get(row)?.first()? else { return None };
         let pattern = Some(Pattern::Exact(name.as_bytes().into()));
         match self.field {
@@ -262,8 +259,8 @@ impl OverviewTable {
         }
     }
 
-    /// Selects the messages that a row is about. `None` if its name can't be written in a filter.
-    pub fn filter(&self, row: usize) -> Option<String> {
+    /// Selects the messages that a row is about.
+    fn filter(&self, row: usize) -> Option<String> {
         let value = match self.sheet.rows.get(row)?.first()? {
             // Withheld names aren't known.
             Cell::Text(name) if !name.starts_with("<withheld") => literal(&pattern_of(name.as_bytes())),
@@ -283,7 +280,7 @@ impl OverviewTable {
 /// Totals and tables of the messages in an index.
 pub fn overview_tables<'p>(
     analysis: &Analysis<'p>,
-    status: &Status,
+    summary: &Summary,
     decoding: DecodeOptions<'p>,
     zone: &Zone,
 ) -> (Vec<String>, Vec<OverviewTable>) {
@@ -301,8 +298,7 @@ pub fn overview_tables<'p>(
         (encrypted_hosts, "host"),
     ];
     let sheets = sheets.into_iter().filter(|(sheet, _)| !sheet.rows.is_empty());
-    let summary = Summary { limits: analysis.limits(), ..status.summary() };
-    let lines = totals(tables, &summary).into_iter().chain(tables.models.names.inference_note()).collect();
+    let lines = totals(tables, summary).into_iter().chain(tables.models.names.inference_note()).collect();
     (lines, sheets.map(|(sheet, field)| OverviewTable { sheet: brief(&sheet), field }).collect())
 }
 

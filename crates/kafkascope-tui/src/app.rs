@@ -33,11 +33,13 @@ use super::message::pattern::Pattern;
 use super::panes::help::Help;
 use super::panes::list::ListPane;
 use super::panes::view::MessagePanes;
-use super::views::{Readiness, ViewKind, Views};
+use super::table::scan::{Reader, Snapshot};
+use super::views::{Readiness, View, ViewKind, Views};
 use super::{Options, Subject};
 
 /// How often to look for notes of a proxy.
 const NOTES_INTERVAL: Duration = Duration::from_millis(250);
+use drilling::Stop;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
 use kafkascope_config::screen::Arrangement;
@@ -46,10 +48,12 @@ use kafkascope_report::time_format::TimeFormat;
 use leaving::Leaving;
 use reading::Reading;
 use renaming::Renaming;
+use tabling::Scans;
 use typeahead::Typeahead;
 
 mod columns;
 mod draw;
+mod drilling;
 mod emptiness;
 mod export;
 mod filtering;
@@ -59,13 +63,12 @@ mod navigation;
 mod packet_panes;
 pub(crate) mod rate;
 mod reading;
-mod records;
 mod renaming;
 mod repairing;
 mod searching;
 mod sorting;
 mod status_bar;
-mod traffic;
+mod tabling;
 mod typeahead;
 mod viewing;
 
@@ -82,6 +85,9 @@ pub(super) struct App<'b, 'p> {
     pub(super) capture: CaptureState,
     navigation: Navigation,
     pub(super) views: Views,
+    /// The places that `Enter` has led down from, the latest at the end.
+    trail: Vec<Stop>,
+    pub(super) scans: Scans,
     pub(super) search: Search,
     pub(super) filter: ActiveFilter,
     pub(super) seen: Seen,
@@ -173,6 +179,7 @@ pub(super) enum Mode {
     Prompt(Prompt),
     Help(Help),
     CopyMenu,
+    TableCopyMenu,
     ColumnMenu,
     /// Asks which condition to add to the filter, or (true) to exclude.
     ConditionMenu(Vec<(char, Condition)>, bool),
@@ -250,7 +257,10 @@ impl<'b, 'p> App<'b, 'p> {
         });
         let saver = Saver { index, decoding, zone: options.zone.clone() };
         let export = threads.spawn(move |job, context| saver.run(&job, context));
-        let views = Views::new(options, index, &mut threads);
+        let scans = threads.spawn(move |(rows, task): (Snapshot, _), context| {
+            context.reply(rows.run(&task, Reader { index, decoding, go_on: &|_| !context.is_cancelled() }));
+        });
+        let views = Views::new((options, theme), index, &mut threads);
         let mut app = Self {
             index,
             decoding,
@@ -263,6 +273,8 @@ impl<'b, 'p> App<'b, 'p> {
             capture: CaptureState { follow: options.follow, ..CaptureState::default() },
             navigation: Navigation::default(),
             views,
+            trail: Vec::new(),
+            scans: Scans::new(scans),
             search: Search { worker: search, pattern: None, progress: 0, counter, count: None },
             filter: ActiveFilter {
                 worker: filter,
@@ -328,6 +340,7 @@ impl<'b, 'p> App<'b, 'p> {
                     (Mode::Compare, Some(letter)) => self.compare_with(letter),
                     (Mode::CopyMenu, Some(letter)) => self.copy(letter),
                     (Mode::ColumnMenu, Some(letter)) => self.toggle_column(letter),
+                    (Mode::TableCopyMenu, Some(letter)) => self.copy_from_table(letter),
                     (Mode::ConditionMenu(conditions, is_excluded), Some(letter)) => {
                         if let Some((_, condition)) = conditions.iter().find(|(key, _)| *key == letter) {
                             self.add_condition(condition, is_excluded);
@@ -359,7 +372,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     fn act(&mut self, action: Action) {
-        if self.act_while_reading(action) || self.act_on_page(action) || self.act_on_packet(action) {
+        if self.act_while_reading(action) || self.act_on_view(action) || self.act_on_packet(action) {
             return;
         }
         match action {
@@ -394,6 +407,7 @@ impl<'b, 'p> App<'b, 'p> {
             Action::GoTo => self.ask(Question::Message, ""),
             Action::NextMessage => self.move_in_list(Motion::Down),
             Action::PreviousMessage => self.move_in_list(Motion::Up),
+            Action::Packet => self.cross(),
             Action::Pair => self.go_to_counterpart(),
             Action::NextProblem => self.next_problem(Step::Forward),
             Action::PreviousProblem => self.next_problem(Step::Backward),
@@ -496,6 +510,7 @@ impl<'b, 'p> App<'b, 'p> {
             Question::Message | Question::Offset => {
                 self.submit_place(text.trim().to_owned(), question == Question::Offset);
             }
+            Question::Search if text.is_empty() && self.is_in_table() => self.search_table(None, true),
             Question::Search if text.is_empty() => self.search(true),
             Question::Search => match Pattern::parse(&text) {
                 Ok(pattern) if self.reading.viewer.is_some() => {
@@ -505,6 +520,7 @@ impl<'b, 'p> App<'b, 'p> {
                         found => self.notify(found.and_then(Result::ok).unwrap_or_default()),
                     }
                 }
+                Ok(pattern) if self.is_in_table() => self.search_table(Some((text, pattern)), true),
                 Ok(pattern) => {
                     self.search.pattern = Some((text, pattern));
                     self.search(true);
@@ -555,7 +571,9 @@ impl<'b, 'p> App<'b, 'p> {
     fn next_time_format(&mut self) {
         let mut name = self.list.next_time_format();
         // Their rows have no previous message.
-        if self.list.time == TimeFormat::Delta && matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) {
+        if self.list.time == TimeFormat::Delta
+            && matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records | ViewKind::Packets)
+        {
             name = self.list.next_time_format();
         }
         self.notify(name);
@@ -594,14 +612,17 @@ impl<'b, 'p> App<'b, 'p> {
             view.hex.anchor = None;
         } else if self.panes.layout.zoomed {
             self.panes.layout.zoomed = false;
-        } else if self.views.opened.is_some() {
+        } else if self.panes.focus != Pane::List && !(self.views.shown.is_list() && self.trail.is_empty()) {
             self.panes.focus(Pane::List);
         } else if !self.sorting.rows.is_empty() {
             self.sorting.rows.clear();
         } else if self.sorting.by.is_some() {
             self.sort(None);
+        } else if self.ascend() {
         } else if self.filter.text.is_some() {
             self.set_filter(None);
+        } else if self.views.shown == ViewKind::Exchanges && self.panes.focus == Pane::List {
+            self.show(ViewKind::Messages);
         } else {
             self.panes.focus(Pane::List);
         }
@@ -616,10 +637,12 @@ impl<'b, 'p> App<'b, 'p> {
             self.reading.worker.cancel();
         } else if self.sorting.worker.is_busy() {
             self.sort(None);
+        } else if self.cancel_scan() {
         } else if self.is_filtering() {
             self.set_filter(None);
         } else if !self.views.shown.is_list() && self.readiness().1 != Readiness::Complete {
-            self.cancel_view();
+            self.views.view().into_iter().for_each(View::cancel);
+            self.show(ViewKind::Messages);
         } else if self.export.worker.is_busy() {
             self.export.worker.cancel();
         } else {
@@ -675,8 +698,7 @@ impl<'b, 'p> App<'b, 'p> {
         self.take_notes();
         self.refresh_exchanges();
         self.take_comparison();
-        self.refresh_check();
-        self.refresh_page();
+        self.refresh_views();
         if self.capture.follow {
             self.list.scroll.cursor = self.list.len().saturating_sub(1);
         }
@@ -727,7 +749,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     /// Time until something changes by itself.
-    pub(super) fn next_update(&self, now: Instant) -> Option<Duration> {
+    pub(super) fn next_update(&mut self, now: Instant) -> Option<Duration> {
         let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
         let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
         rate.into_iter()
@@ -735,6 +757,7 @@ impl<'b, 'p> App<'b, 'p> {
             .chain(notes)
             .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
             .chain(self.renaming.next_update(now))
+            .chain(self.views.next_update().map(|time| time.saturating_duration_since(now)))
             .min()
     }
 
@@ -748,14 +771,12 @@ impl<'b, 'p> App<'b, 'p> {
     /// Whether something visible isn't decoded yet.
     pub(super) fn is_waiting(&mut self) -> bool {
         self.message.is_loading()
-            || self.views.records.formatter.is_busy() && self.views.shown == ViewKind::Records
+            || self.views.table().is_some_and(|table| table.is_loading())
             || !self.list.missing_rows(self.list_height()).is_empty()
     }
 
     fn take_decoded(&mut self) {
-        if self.views.shown == ViewKind::Records {
-            self.refresh_records();
-        }
+        self.load_rows();
         for rows in self.decoders.rows.replies() {
             self.list.add(rows, self.capture.status.first);
         }

@@ -1,5 +1,6 @@
 //! Work that runs in the background.
 
+pub(crate) mod examination;
 pub(crate) mod exchanges;
 pub(crate) mod filter;
 pub(crate) mod messages;

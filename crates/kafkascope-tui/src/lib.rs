@@ -21,6 +21,7 @@ mod jobs;
 mod message;
 mod panes;
 mod proxy_info;
+mod table;
 mod terminal;
 mod views;
 

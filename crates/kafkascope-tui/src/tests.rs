@@ -28,7 +28,7 @@ use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Style};
 
-use super::app::App;
+use super::app::{App, Request};
 use super::draw::theme::Theme;
 use super::panes::tree::TreePane;
 use super::{Options, Subject};
@@ -46,6 +46,7 @@ mod records;
 mod renaming;
 mod repairs;
 mod sizes;
+mod tables;
 mod tasks;
 mod traffic;
 mod truth;
@@ -96,6 +97,7 @@ impl TestUi<'_, '_> {
                 && !app.resent.worker.is_busy()
                 && !app.export.worker.is_busy()
                 && !app.reading.worker.is_busy()
+                && !app.scans.is_busy()
                 && !app.views.is_busy()
             {
                 break;
@@ -154,6 +156,18 @@ impl TestUi<'_, '_> {
             self.draw();
             assert!(start.elapsed() < Duration::from_mins(1), "{}", self.text());
         }
+    }
+
+    /// The selected row of the shown table, from 1, and the number of rows.
+    fn place(&mut self) -> (u64, u64) {
+        self.app.views.view().unwrap().place()
+    }
+
+    /// Presses keys that copy something, and returns it.
+    fn copied(&mut self, keys: &str) -> String {
+        self.press(keys);
+        let Some(Request::Copy(text)) = self.app.request.take() else { panic!("nothing was copied:\n{}", self.text()) };
+        String::from_utf8(text).unwrap()
     }
 
     fn notice(&self) -> &str {

@@ -9,11 +9,13 @@ use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_models::description::{Node, nodes, unreachable};
+use kafkascope_models::model::Subject;
 use kafkascope_models::observation::NodeState;
+use kafkascope_query::filter::Pattern;
 
 use super::events::since;
-use super::table::{Cell, Heading, Row, Table};
-use super::{Facts, joined, listed};
+use super::table::{Cell, Heading, Link, Row, Table};
+use super::{Facts, Scope, joined, listed};
 
 const HEADINGS: &[Heading] = &[
     Heading("Broker", Left, 0),
@@ -86,7 +88,13 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
             Cell::latency(node.delays.percentile(99)),
             joined([Some(state(facts, node, *lost)), groups]).into(),
         ];
-        table.rows.push(Row { is_marked: facts.marks.has_node(node), repeated: 0, cells });
+        let link = node.servers.iter().min().map(|address| Link {
+            name: format!("broker {}", name(facts, *address)),
+            scope: Scope { broker: Some(Pattern::Exact(address.to_string().as_bytes().into())), ..Scope::default() },
+            filter: Subject::ALL.broker(*address).filter(facts.names),
+            next: None,
+        });
+        table.rows.push(Row { is_marked: facts.marks.has_node(node), repeated: 0, cells, link });
     }
     table
 }

@@ -17,7 +17,7 @@ const INDENT: usize = 13;
 
 impl Line {
     /// Its rows in a terminal, each with what stands in the column of labels.
-    pub fn rows(&self, width: usize) -> impl Iterator<Item = (String, String)> {
+    fn rows(&self, width: usize) -> impl Iterator<Item = (String, String)> {
         let mut label = format!("  {}", self.label);
         let rows = wrap(&self.text, width.saturating_sub(INDENT).max(20), 0).into_iter();
         rows.map(move |row| (format!("{:INDENT$}", std::mem::take(&mut label)), row))

@@ -8,7 +8,7 @@ use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
 use kafkascope_models::description::{Profile, Role};
-use kafkascope_models::model::without_number;
+use kafkascope_models::model::{Subject, without_number};
 use kafkascope_query::codes;
 
 use super::table::{Cell, Heading, Row, Table};
@@ -112,7 +112,7 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
             ),
             state(facts, client, motion).into(),
         ];
-        table.rows.push(Row { is_marked, repeated: 0, cells });
+        table.rows.push(Row { is_marked, repeated: 0, cells, link: Some(facts.link(Subject::of(client.instance))) });
     }
     table
 }

@@ -21,7 +21,7 @@ pub struct Overview {
 
 /// How a line is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
+pub(super) enum Tone {
     Plain,
     Heading,
     Marked,
@@ -31,7 +31,7 @@ const MAX_FINDINGS: usize = 5;
 
 impl Overview {
     /// Its lines in a terminal. Parts are separated by empty ones.
-    pub fn lines(&self, width: usize) -> Vec<(Tone, String)> {
+    pub(super) fn lines(&self, width: usize) -> Vec<(Tone, String)> {
         let plain = |texts: &[String], tone| {
             texts.iter().flat_map(|it| wrap(it, width, 0)).map(|it| (tone, it)).collect::<Vec<_>>()
         };

@@ -4,34 +4,55 @@ use kafkascope_base::table::{Align, Table as Aligned, columns, wrap};
 use kafkascope_base::units::{self, brief};
 
 use super::names::shorten;
-use super::{number, size};
+use super::{Scope, number, size};
 use crate::escape;
 
 /// Texts are escaped for terminals.
 #[derive(Debug, Clone)]
 pub struct Table {
-    pub(crate) title: &'static str,
-    pub(crate) headings: &'static [Heading],
-    pub(crate) rows: Vec<Row>,
+    pub title: &'static str,
+    pub headings: &'static [Heading],
+    pub rows: Vec<Row>,
     /// What was left out.
-    pub(crate) folded: Option<String>,
+    pub folded: Option<String>,
 }
 
 /// Its title, its alignment and its priority. On narrow terminals, those with the highest numbers are hidden first.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Heading(pub &'static str, pub Align, pub u8);
+pub struct Heading(pub &'static str, pub Align, pub u8);
 
 #[derive(Debug, Clone)]
-pub(crate) struct Row {
+pub struct Row {
     /// A finding is about it.
     pub is_marked: bool,
     /// The number of its first cells that are those of the row above.
     pub repeated: usize,
     pub cells: Vec<Cell>,
+    pub link: Option<Link>,
+}
+
+/// Where a row leads.
+#[derive(Debug, Clone)]
+pub struct Link {
+    /// What it is about, such as `topic orders`.
+    pub name: String,
+    /// Describes it. A partition has no description, so its scope has no options.
+    pub scope: Scope,
+    /// Selects its messages.
+    pub filter: String,
+    pub next: Option<NextRecord>,
+}
+
+/// The record of a partition that a reader needs next.
+#[derive(Debug, Clone)]
+pub struct NextRecord {
+    pub offset: i64,
+    /// Such as `group billing fetches it next`.
+    pub why: String,
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Cell {
+pub struct Cell {
     /// A name between two texts. Only the name may be shortened.
     before: &'static str,
     name: String,
@@ -66,7 +87,7 @@ impl Cell {
         rate.into().map(|it| Self { order: Some(it), ..rate_text(it).into() }).unwrap_or_default()
     }
 
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         format!("{}{}{}", self.before, self.name, self.after)
     }
 }

@@ -5,13 +5,13 @@ use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
 use kafkascope_models::description::{Flow, Inflow, Outflow, Progress, Stage, Trend, commit_rate, percent, replicated};
-use kafkascope_models::model::Leadership;
+use kafkascope_models::model::{Leadership, Subject};
 use kafkascope_models::observation::{Facet, Instance, Place, Shape, Symbol};
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::brokers::{self, more};
-use super::table::{Cell, Heading, Row, Table};
-use super::{Facts, Ordered, counted, joined, listed, number};
+use super::table::{Cell, Heading, Link, NextRecord, Row, Table};
+use super::{Facts, Ordered, Scope, counted, joined, listed, number};
 
 const TOPICS: &[Heading] = &[
     Heading("Topic", Left, 0),
@@ -200,7 +200,9 @@ pub(super) fn topics(facts: &Facts<'_>) -> Table {
         for (number, (is_marked, end)) in ends.into_iter().enumerate() {
             let (is_marked, repeated) =
                 (is_marked || is_topic_marked && number == 0, if number == 0 { 0 } else { start.len() });
-            table.rows.push(Row { is_marked, repeated, cells: [start.clone(), end].concat() });
+            let group = readers.get(number).and_then(|(_, reader)| reader.group);
+            let link = Some(facts.link(Subject { group, ..Subject::ALL.topic(flow.topic) }));
+            table.rows.push(Row { is_marked, repeated, cells: [start.clone(), end].concat(), link });
         }
     }
     table.folded = State::summary(all.map(|(state, _)| state), "topic");
@@ -361,7 +363,15 @@ pub(super) fn partitions_of_focus(facts: &Facts<'_>) -> Table {
         });
         for (number, end) in ends.chain(readers.is_empty().then(|| vec![Cell::default(); 4])).enumerate() {
             let repeated = if number == 0 { 0 } else { start.len() };
+            let subject = Subject::ALL.place(place);
+            let next = readers.get(number).and_then(|(reader, it)| next_record(facts, reader, it));
             table.rows.push(Row {
+                link: Some(Link {
+                    name: subject.name(facts.names),
+                    scope: Scope::default(),
+                    next,
+                    ..facts.link(subject)
+                }),
                 is_marked: state == State::Marked && number == 0,
                 repeated,
                 cells: [start.clone(), end].concat(),
@@ -369,6 +379,15 @@ pub(super) fn partitions_of_focus(facts: &Facts<'_>) -> Table {
         }
     }
     table
+}
+
+/// What a reader fetches next or, if none of its fetches is known, where it would resume.
+fn next_record(facts: &Facts<'_>, reader: &Outflow<'_>, progress: &Progress<'_>) -> Option<NextRecord> {
+    let holder = progress.holder.filter(|_| reader.group.is_none());
+    let name = holder.map_or_else(|| reader_name(facts, reader).text(), |it| facts.names.client(it.client()));
+    let fetched = progress.position.map(|offset| (offset, format!("{name} fetches it next")));
+    let committed = progress.points(Stage::Committed).last().map(|it| (it.offset, format!("{name} has committed it")));
+    fetched.or(committed).map(|(offset, why)| NextRecord { offset, why })
 }
 
 /// The cells before those of its consumers. `total` is what was written to its topic.

@@ -43,7 +43,10 @@ impl Table {
         let positions: Vec<usize> = shown().map(|(position, _)| position).collect();
         let texts = |row: &Vec<Cell>| {
             let cells = positions.iter().filter_map(|position| row.get(*position));
-            Row { is_marked: false, cells: cells.map(|cell| (sheet::text(cell, MAX_CELL), order(cell))).collect() }
+            Row {
+                is_marked: false,
+                cells: cells.map(|cell| (sheet::text(cell, MAX_CELL), sheet::order(cell))).collect(),
+            }
         };
         Self {
             columns: shown()
@@ -55,16 +58,6 @@ impl Table {
             rows: rows().map(texts).collect(),
             note: is_cut.then(|| format!("The first {MAX_ROWS} of {} rows. For all: {command}", sheet.rows.len())),
         }
-    }
-}
-
-#[allow(clippy::cast_precision_loss, reason = "it only decides the order")]
-fn order(cell: &Cell) -> Option<f64> {
-    match *cell {
-        Cell::Int(number) | Cell::Id(number) | Cell::Duration(number) | Cell::Time(number) => Some(number as f64),
-        Cell::Size(bytes) => Some(bytes as f64),
-        Cell::Float(number) => Some(number),
-        _ => None,
     }
 }
 

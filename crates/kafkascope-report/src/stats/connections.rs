@@ -7,7 +7,6 @@ use kafkascope_query::sheet::{Cell, Column, Sheet};
 use kafkascope_traffic::stream::{Direction, Handshake, Peer, Sent, Stage, Stall, Start, Transport};
 
 use super::tables::{Tables, column, duration, lossy};
-use crate::colors::Colors;
 use crate::sheet;
 
 /// Signs of trouble have high priorities, because text leaves them out where there is none.
@@ -77,7 +76,7 @@ const MISSED: &str = "before the capture";
 /// Connections to brokers and failed attempts, in the order in which they were opened.
 #[derive(Debug)]
 pub struct ConnectionTable {
-    pub(super) sheet: Sheet,
+    pub sheet: Sheet,
     /// What each row is about.
     keys: Vec<ConnectionKey>,
 }
@@ -95,11 +94,6 @@ pub struct ConnectionKey {
 impl ConnectionTable {
     pub fn keys(&self) -> &[ConnectionKey] {
         &self.keys
-    }
-
-    /// The column names and at most `limit` rows that fit into `room` columns.
-    pub fn lines(&self, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
-        sheet::lines_by_priority(&self.sheet, room, limit, colors, |column| self.priority(column))
     }
 
     /// The table with the priorities for this capture, and nulls in the columns that say nothing, unless they are `kept`.
@@ -144,7 +138,7 @@ impl ConnectionTable {
     }
 
     /// The priority of a column for this capture; `None` if it would only say that nothing happened.
-    fn priority(&self, position: usize) -> Option<u8> {
+    pub fn priority(&self, position: usize) -> Option<u8> {
         let column = COLUMNS.get(position)?;
         let all = |is_usual: fn(&Cell) -> bool| {
             self.sheet.rows.iter().filter_map(|row| row.get(position)).all(|cell| cell.is_empty() || is_usual(cell))

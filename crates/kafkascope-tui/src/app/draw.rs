@@ -27,7 +27,8 @@ use crate::panes::{detail, inspector, menu};
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
 
-const SAVE_MENU: [(char, &str); 5] = [
+const SAVE_MENU: [(char, &str); 6] = [
+    ('t', "this table as CSV"),
     ('s', "selected messages (Space selects)"),
     ('m', "this message"),
     ('e', "this exchange: request and response"),
@@ -200,7 +201,7 @@ impl App<'_, '_> {
             (Mode::Replace(target), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
             _ => {
-                for (action, hint) in self.hints().iter().copied() {
+                for (action, hint) in self.hints() {
                     let key = self.keymap.keys_of(action).into_iter().next();
                     let Some(key) = key.filter(|_| !self.is_for_messages(action)) else { continue };
                     if usize::from(pen.room()) < key.width() + hint.len() + 3 {
@@ -286,7 +287,11 @@ impl App<'_, '_> {
                     |(key, condition): &(char, Condition)| (*key, format!("{} {}", condition.field, condition.value));
                 (title.to_owned(), conditions.iter().map(item).collect(), "Esc: close")
             }
-            Mode::SaveMenu => ("Save".to_owned(), items(&SAVE_MENU), "Esc: close"),
+            Mode::TableCopyMenu => ("Copy".to_owned(), items(&super::tabling::COPY_MENU), "Esc: close"),
+            Mode::SaveMenu => {
+                let menu: Vec<_> = SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter)).collect();
+                ("Save".to_owned(), items(&menu), "Esc: close")
+            }
             Mode::FormatMenu(_, name) => {
                 let name = name.clone();
                 let items = self

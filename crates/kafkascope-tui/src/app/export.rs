@@ -91,8 +91,22 @@ impl App<'_, '_> {
         }
     }
 
-    /// Selects the messages to save by a letter of the menu.
+    /// Whether the menu has a letter in the shown view.
+    pub(super) fn can_save(&self, letter: char) -> bool {
+        match letter {
+            't' => !self.views.shown.is_list(),
+            'a' => self.list.len() > 0,
+            _ => self.views.shown.is_list() || self.views.opened.is_some(),
+        }
+    }
+
+    /// Selects what to save by a letter of the menu.
     pub(super) fn select_messages(&mut self, letter: char) {
+        match letter {
+            _ if !self.can_save(letter) => return,
+            't' => return self.save_table(),
+            _ => {}
+        }
         let Some(number) = self.selected() else { return };
         let some = |numbers| Selection::Messages(MessageList { total: 0, subset: Some(numbers), order: None });
         let (selection, name) = match letter {
@@ -167,7 +181,7 @@ impl App<'_, '_> {
                 Ok(()) => self.notify(format!("saved {what} to {target} ({})", bytes(content.len()))),
                 Err(error) => self.fail(error),
             },
-            Some(Pending::Messages(..)) if self.export.worker.is_busy() => {
+            Some(_) if self.export.worker.is_busy() => {
                 self.fail("another export is running; press Ctrl-C to cancel it");
             }
             Some(Pending::Messages(selection, format)) => {
@@ -179,7 +193,12 @@ impl App<'_, '_> {
                     Selection::Messages(messages) if messages.subset.is_none() => messages.total,
                     _ => 0,
                 };
-                self.export.worker.start(SaveJob { selection, format, target });
+                self.export.worker.start(SaveJob::Messages(selection, format, target));
+            }
+            Some(Pending::Table(rows)) => {
+                self.notify(format!("saving to {target}"));
+                (self.export.progress, self.leaving.saving) = (None, 0);
+                self.export.worker.start(SaveJob::Table(rows, target));
             }
             None => {}
         }

@@ -15,6 +15,7 @@ impl App<'_, '_> {
     pub(crate) fn set_filter(&mut self, filter: Option<Filter>) {
         let selected = self.list.selected().or(self.navigation.last);
         self.sorting.worker.cancel();
+        self.cancel_scan();
         (self.sorting.by, self.list.messages.order) = (None, None);
         self.filter.worker.cancel();
         (self.filter.progress, self.filter.is_filling) = (0, filter.is_some());

@@ -9,7 +9,8 @@ use ratatui::layout::Position;
 use super::{App, Mode};
 use crate::draw::layout::{Border, Pane};
 use crate::jobs::sort::SortBy;
-use crate::views::ViewKind;
+use crate::table::draw::Hit;
+use crate::views::{View, ViewKind};
 
 /// Rows per step of the wheel.
 const WHEEL: u16 = 3;
@@ -71,7 +72,7 @@ impl App<'_, '_> {
         } else if !areas.list.is_empty() && areas.tree_title.union(areas.hex_title).contains(at) {
             self.panes.dragged = Some(Border::BelowList).filter(|_| at.y == areas.list.bottom());
         }
-        if self.click_page(at) {
+        if self.click_table(at) {
             return;
         }
         let Some((pane, inside)) = self.panes.pane_at(at) else { return };
@@ -112,7 +113,10 @@ impl App<'_, '_> {
                 view.hex.anchor = view.hex.anchor.or(Some(before).filter(|before| *before != view.hex.cursor));
                 view.sync_tree(areas.tree.height);
             }
-            (Some(Pane::List), _) => self.views.traffic.drag(at.y),
+            (Some(Pane::List), _) if self.views.shown == ViewKind::Traffic => {
+                self.views.traffic.set_range(true);
+                self.views.traffic.table().drag(at);
+            }
             _ => {}
         }
     }
@@ -128,46 +132,25 @@ impl App<'_, '_> {
         true
     }
 
-    /// Handles a click if a page is there.
-    fn click_page(&mut self, at: Position) -> bool {
-        let is_covered = self.is_covered();
-        let is_inside = self.page_area().contains(at);
-        let is_second = match self.views.shown {
-            ViewKind::Traffic if is_inside => {
+    /// Handles a click if a table is there. One on a title sorts by its column.
+    fn click_table(&mut self, at: Position) -> bool {
+        let is_inside = self.view_area().contains(at);
+        let Some(view) = self.views.view().filter(|_| is_inside) else { return self.is_covered() };
+        self.capture.follow &= !view.is_chronological();
+        let hit = view.table().click(at);
+        self.panes.focus(Pane::List);
+        match hit {
+            Some(Hit::Heading(section, column)) => self.sort_table(Some((section, column))),
+            Some(Hit::Row { was_selected }) => {
+                let had_range = self.views.shown == ViewKind::Traffic && self.views.traffic.set_range(false);
                 self.panes.selecting = Some(Pane::List);
-                Some(self.views.traffic.click(at.y))
+                if was_selected && !had_range {
+                    self.submit(Action::Open);
+                }
             }
-            ViewKind::Records if is_inside => Some(self.click_record(at)),
-            _ => None,
-        };
-        if let Some(is_second) = is_second {
-            self.capture.follow = false;
-            self.panes.focus(Pane::List);
-            if is_second {
-                self.submit(Action::Open);
-            }
-            return true;
-        }
-        let Some(pane) = self.page().filter(|pane| is_covered || pane.page.area().contains(at)) else {
-            return is_covered;
-        };
-        let before = pane.page.position();
-        if pane.page.area().contains(at) && pane.page.click(at.y) {
-            let is_second = pane.page.position() == before;
-            self.panes.focus(Pane::List);
-            if is_second {
-                self.act(Action::Open);
-            }
+            None => {}
         }
         true
-    }
-
-    /// Returns whether the record was selected already.
-    fn click_record(&mut self, at: Position) -> bool {
-        let Some(y) = at.y.checked_sub(self.views.records.area().y) else { return false };
-        let before = self.views.records.position();
-        self.move_in_records(|scroll, len, height| scroll.jump(scroll.top + u64::from(y), len, height));
-        self.views.records.position() == before
     }
 
     fn click_list(&mut self, Position { x, y: row }: Position) -> bool {
@@ -183,16 +166,10 @@ impl App<'_, '_> {
     }
 
     fn wheel(&mut self, at: Position, down: bool) {
-        if let Some(pane) = self.page().filter(|pane| pane.page.area().contains(at)) {
-            pane.page.scroll(down, WHEEL.into());
-            return;
-        }
-        if matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records) && self.page_area().contains(at) {
-            self.capture.follow = false;
-            return match self.views.shown {
-                ViewKind::Traffic => self.views.traffic.scroll(down, WHEEL.into()),
-                _ => self.move_in_records(|scroll, len, height| scroll.scroll(down, WHEEL.into(), len, height)),
-            };
+        let is_inside = self.view_area().contains(at);
+        if let Some(view) = self.views.view().filter(|_| is_inside) {
+            self.capture.follow &= !view.is_chronological();
+            return view.table().scroll(down, WHEEL.into());
         }
         let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
         let (areas, hex) = (self.panes.areas, self.message.hex);

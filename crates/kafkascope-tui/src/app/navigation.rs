@@ -10,7 +10,6 @@ use crate::input::place::{Offset, Place, message_at};
 use crate::message::pattern::Pattern;
 use crate::panes::view::{AnyView, Destination};
 use crate::views::ViewKind;
-use crate::views::page::Target;
 
 const MAX_HISTORY: usize = 100;
 /// How far after a request its response is looked for while drawing, in messages.
@@ -40,7 +39,7 @@ impl App<'_, '_> {
         self.capture.follow = false;
         self.filter.anchor = None;
         self.scroll_to(number);
-        self.views.ladder.page.select(&Target::Message(number));
+        self.views.ladder.select(number);
     }
 
     /// Selects the row of a message, or the next one.
@@ -148,6 +147,9 @@ impl App<'_, '_> {
         let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
         let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
         let (offset, place) = (Offset::parse(text, in_bytes), Place::parse(text, start, end, &self.list.zone));
+        if self.views.shown == ViewKind::Packets && offset.is_none() {
+            return self.go_to_packet(place);
+        }
         let is_ahead = match place.filter(|_| offset.is_none()) {
             Some(Place::Message(number)) => number > self.list.messages.total,
             Some(Place::Time(time)) => time > end,
@@ -174,6 +176,19 @@ impl App<'_, '_> {
                 _ => return true,
             }
             self.views.records.select(Some(entry.index));
+        }
+        true
+    }
+
+    fn go_to_packet(&mut self, place: Option<Place>) -> bool {
+        let count = self.index.packet_count();
+        match place {
+            Some(Place::Message(number)) if number > count && self.is_reading_file() => return false,
+            Some(Place::Message(number)) if (1..=count).contains(&number) => {
+                self.views.packets.go_to(number);
+                self.capture.follow = false;
+            }
+            _ => self.fail(format!("expected a packet from 1 to {count}, or an offset (0x2a)")),
         }
         true
     }

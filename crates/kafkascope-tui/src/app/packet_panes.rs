@@ -11,18 +11,15 @@ const FOR_MESSAGES: &[Action] = &[
     Action::View,
     Action::Repair,
     Action::NextBuffer,
-    Action::Include,
-    Action::Exclude,
     Action::SideBySide,
     Action::Compare,
     Action::Pair,
     Action::NextInConnection,
     Action::PreviousInConnection,
     Action::SetMark,
-    Action::Search,
-    Action::SearchNext,
-    Action::SearchPrevious,
-    Action::Save,
+    Action::GoToMark,
+    Action::Back,
+    Action::Columns,
 ];
 
 impl App<'_, '_> {
@@ -63,7 +60,9 @@ impl App<'_, '_> {
                 }
             }
             Action::FieldColumn => self.notify("columns are for the fields of messages, not of packets"),
-            _ if FOR_MESSAGES.contains(&action) => self.notify("this key is for messages, not for packets"),
+            _ if FOR_MESSAGES.contains(&action) => {
+                self.notify("this key is for messages; z goes to that of the packet")
+            }
             _ => return false,
         }
         true

@@ -53,7 +53,7 @@ impl App<'_, '_> {
                 self.filter.again = Some(MessageList { subset: Some(Vec::new()), ..MessageList::default() });
                 self.filter.worker.start(filter);
             }
-            None => self.views.refresh(None),
+            None => self.views.rename(),
         }
     }
 
@@ -70,6 +70,6 @@ impl App<'_, '_> {
                 (None, _) => {}
             }
         }
-        self.views.refresh(self.filter.parsed.as_ref());
+        self.views.rename();
     }
 }

@@ -11,13 +11,15 @@ use unicode_width::UnicodeWidthStr;
 
 use super::App;
 use crate::draw::text::{Pen, keep_end};
-use crate::views::ViewKind;
 use crate::views::findings::severity_style;
+use crate::views::{View, ViewKind};
 
 /// Priority of the number of messages. What has a higher one matters more than the name of the capture.
 const TOTAL: u8 = 20;
 /// Priority of the number of connections.
 const CONNECTIONS: u8 = 10;
+/// Columns that the status needs beside the views.
+const STATUS: usize = 60;
 /// Less of the capture's name wouldn't identify it.
 const MIN_NAME: usize = 8;
 /// This much of the name is kept when it competes with minor problems.
@@ -43,13 +45,12 @@ pub(super) fn needs_status_line(window: Rect) -> bool {
 impl App<'_, '_> {
     pub(super) fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
         buffer.set_style(area, self.theme.status_bar());
-        let tabs = match (area.width, area.height > 1) {
-            (..60, _) => Tabs::None,
-            (..68, true) | (..120, false) => Tabs::Keys,
-            (..100, true) | (..160, false) => Tabs::Short,
-            (..180, false) => Tabs::Long,
-            _ => Tabs::Full,
-        };
+        // The status needs the rest of a line that it shares.
+        let room = usize::from(area.width).saturating_sub(if area.height > 1 { 0 } else { STATUS });
+        let fits =
+            |tabs: &Tabs| self.tab_texts(*tabs).map(|(_, key, name)| key.width() + name.width()).sum::<usize>() <= room;
+        let tabs = [Tabs::Full, Tabs::Long, Tabs::Short].into_iter().find(fits).unwrap_or(Tabs::Keys);
+        let tabs = if area.width < 60 { Tabs::None } else { tabs };
         let mut status = Rect { height: area.height.min(1), ..area };
         let used = self.draw_tabs(tabs, status, buffer);
         if area.height > 1 {
@@ -62,6 +63,19 @@ impl App<'_, '_> {
         self.draw_status(status, buffer);
     }
 
+    /// The key and the name of each view, with the spaces around them.
+    fn tab_texts(&self, tabs: Tabs) -> impl Iterator<Item = (ViewKind, String, String)> {
+        ViewKind::ALL.into_iter().map(move |(view, name)| {
+            let name = match tabs {
+                Tabs::Keys if view != self.views.shown => String::new(),
+                Tabs::Long if view != ViewKind::Connections => format!(" {name}"),
+                Tabs::Full => format!(" {name} "),
+                _ => format!(" {}", view.short_name()),
+            };
+            (view, format!(" {}", self.keymap.keys_of(Action::Show(view)).into_iter().next().unwrap_or_default()), name)
+        })
+    }
+
     /// Draws the keys and names of the views, and returns their width.
     fn draw_tabs(&mut self, tabs: Tabs, area: Rect, buffer: &mut Buffer) -> u16 {
         self.views.tabs.clear();
@@ -69,20 +83,10 @@ impl App<'_, '_> {
             return 0;
         }
         let mut pen = Pen::new(buffer, area);
-        for (view, name) in ViewKind::ALL {
-            let name = match tabs {
-                Tabs::Keys if view != self.views.shown => "",
-                Tabs::Long if view != ViewKind::Connections => name,
-                Tabs::Full => name,
-                _ => view.short_name(),
-            };
-            let key = self.keymap.keys_of(Action::Show(view)).into_iter().next().unwrap_or_default();
+        for (view, key, name) in self.tab_texts(tabs).collect::<Vec<_>>() {
             let start = area.right() - pen.room();
-            pen.put(&format!(" {key}"), self.theme.heading());
-            if !name.is_empty() {
-                pen.put(&format!(" {name}"), Style::new());
-            }
-            pen.skip(u16::from(tabs == Tabs::Full));
+            pen.put(&key, self.theme.heading());
+            pen.put(&name, Style::new());
             self.views.tabs.push((start..area.right() - pen.room(), view));
         }
         pen.skip(u16::from(tabs != Tabs::Full));
@@ -90,7 +94,7 @@ impl App<'_, '_> {
         if let Some((columns, _)) = self.views.tabs.iter().find(|(_, view)| *view == self.views.shown) {
             // Without gaps, neighbors share the space between them.
             let width = columns.end - columns.start + u16::from(tabs != Tabs::Full);
-            buffer.set_style(Rect { x: columns.start, width, ..area }, self.theme.shown_view());
+            buffer.set_style(Rect { x: columns.start, width, ..area }.intersection(area), self.theme.shown_view());
         }
         used
     }
@@ -134,11 +138,7 @@ impl App<'_, '_> {
     fn position(&mut self, columns: usize) -> (String, usize) {
         let (mut len, total) = (self.list.len(), self.list.messages.total);
         let mut at = (self.list.scroll.cursor + 1).min(len);
-        match self.views.shown {
-            ViewKind::Traffic => (at, len) = self.views.traffic.position(),
-            ViewKind::Records => (at, len) = self.views.records.position(),
-            _ => (at, len) = self.page().map_or((at, len), |pane| pane.page.position()),
-        }
+        (at, len) = self.views.view().map_or((at, len), View::place);
         let mut position = String::new();
         if len > 0 || self.filter.text.is_some() {
             position = format!("{at}/{len}");
@@ -148,7 +148,12 @@ impl App<'_, '_> {
             let total = if self.views.shown.is_list() { format!(" of {total}") } else { String::new() };
             position = format!("{position}{total}  filter: {}", keep_end(&filter, columns / 2));
         }
-        if let Some(by) = self.sorting.by {
+        if let Some(table) = self.views.table() {
+            if let Some((title, newer)) = table.sorted_by() {
+                position = format!("{position}  by {title}");
+                position.extend((newer > 0).then(|| format!(", without {newer} newer")));
+            }
+        } else if let Some(by) = self.sorting.by {
             position = format!("{position}  by {}", by.name());
             let messages = &self.list.messages;
             let listed = messages.subset.as_ref().map_or(total, |subset| subset.len() as u64);
@@ -200,12 +205,12 @@ impl App<'_, '_> {
         } else if let Some(file) = &self.subject.recording {
             add(12, format!("recording to {}", sanitize(file)), Style::new());
         }
-        match self.views.findings.findings() {
+        match self.views.reports.totals {
             Some((count, Some(worst))) => add(22, counted(count, "finding", "findings"), severity_style(worst, theme)),
             Some((count @ 1.., None)) => add(22, counted(count, "note", "notes"), Style::new()),
             Some(_) if total > 0 => add(22, "no findings".to_owned(), Style::new()),
-            None if self.views.findings.worker.is_busy() => add(22, "checking…".to_owned(), theme.faint()),
-            None if self.views.is_check_cancelled => add(22, "not checked".to_owned(), theme.faint()),
+            None if self.views.reports.is_checking() => add(22, "checking…".to_owned(), theme.faint()),
+            None if self.views.reports.is_check_cancelled => add(22, "not checked".to_owned(), theme.faint()),
             _ => {}
         }
         for (priority, count, one, many) in [

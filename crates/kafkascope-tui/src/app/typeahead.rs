@@ -8,7 +8,7 @@ use kafkascope_config::keys::Key;
 
 use super::{App, Request};
 use crate::draw::layout::Pane;
-use crate::views::{Readiness, ViewKind};
+use crate::views::{Readiness, View, ViewKind};
 
 #[derive(Debug, Default)]
 pub(crate) struct Typeahead {
@@ -150,6 +150,10 @@ impl App<'_, '_> {
         if !is_dependent || action == Action::Escape {
             return None;
         }
+        // The next column can be chosen while the rows are sorted by one.
+        if self.scans.is_busy() && !(self.scans.is_sorting() && action == Action::Sort) {
+            return Some("the rows");
+        }
         if self.search.worker.is_busy() {
             return Some("the search");
         }
@@ -176,6 +180,9 @@ impl App<'_, '_> {
         }
         let only_moves = is_in_list && matches!(action, Action::Move(_))
             || !self.reading.is_open() && matches!(action, Action::NextMessage | Action::PreviousMessage);
+        if !only_moves && self.views.table().is_some_and(|table| table.is_loading()) {
+            return Some("the rows");
+        }
         (self.message.is_loading() && !only_moves && (!self.is_covered() || action == Action::GoTo))
             .then_some("the message")
     }
@@ -197,8 +204,7 @@ impl App<'_, '_> {
                 let is_missing = self.list.exchanges.is_none() || is_sorting;
                 ("the exchanges", if is_missing { Readiness::Nothing } else { Readiness::Complete })
             }
-            ViewKind::Traffic => ("the histogram", self.views.traffic.readiness()),
-            _ => ("this view", self.page().map_or(Readiness::Complete, |pane| pane.readiness())),
+            _ => ("this view", self.views.view().map_or(Readiness::Complete, View::readiness)),
         }
     }
 }

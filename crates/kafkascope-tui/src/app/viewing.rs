@@ -1,13 +1,9 @@
-//! Switching between views, and the views that are pages.
+//! Switching between views, and drawing them.
 
 use kafkascope_analysis::ladder::{self, LadderScope};
-use kafkascope_base::units::counted;
 use kafkascope_config::action::{
-    Action, BYTES_HINTS, CLIENT_HINTS, CONNECTIONS_HINTS, EVENTS_HINTS, EVIDENCE_HINTS, FINDINGS_HINTS, GROUP_HINTS,
-    LIST_HINTS, Motion, OVERVIEW_HINTS, RANGE_HINTS, RECORDS_HINTS, TRAFFIC_HINTS, TREE_HINTS,
+    Action, BYTES_HINTS, EVIDENCE_HINTS, LIST_HINTS, RANGE_HINTS, TABLE_HINTS, TREE_HINTS,
 };
-use kafkascope_findings::Finding;
-use kafkascope_traffic::stream::Mark;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -15,34 +11,48 @@ use super::App;
 use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, draw_title, draw_wrapped};
 use crate::jobs::exchanges;
-use crate::panes::view::Destination;
-use crate::views::page::Target;
-use crate::views::{Cited, PagePane, Readiness, ViewKind, findings};
+use crate::table::Table;
+use crate::table::sheet::Line;
+use crate::views::target::Target;
+use crate::views::{Context, Readiness, View, ViewKind, Views};
 
-/// Lines for the details of a connection. Most need no more, so the table keeps its height while the selection moves.
-const DETAIL_LINES: usize = 9;
-
-impl App<'_, '_> {
+impl<'p> App<'_, 'p> {
+    /// Shows a view that the user has asked for. It starts at the selected message, if it has a row for that.
     pub(super) fn show(&mut self, view: ViewKind) {
-        if view == ViewKind::Ladder {
-            let Some(scope) = self.next_ladder_scope() else { return };
-            self.views.ladder_scope = scope;
+        let (selected, is_other) = (self.list.selected(), self.views.shown != view);
+        match view {
+            ViewKind::Ladder => {
+                let Some(scope) = self.next_ladder_scope() else { return };
+                self.views.ladder.set_scope(scope);
+            }
+            ViewKind::Records if is_other => self.views.records.select(selected),
+            ViewKind::Packets => {
+                let own = self.views.packets.selected().filter(|_| !is_other);
+                let packet = own.or_else(|| Some(self.index.packet_with(selected?, 0)?.0));
+                self.views.packets.show(packet, false);
+            }
+            _ => {}
         }
-        if view == ViewKind::Records && self.views.shown != view {
-            self.views.records.start(self.filter.parsed.as_ref(), None);
-            self.views.records.select(self.list.selected());
+        self.trail.clear();
+        self.switch_to(view, 0);
+        if let Some(entry) =
+            selected.filter(|_| view == ViewKind::Connections && is_other).and_then(|it| self.index.entry(it))
+        {
+            self.views.reports.table().select_where(move |target| {
+                matches!(target, Target::Connection(table, row)
+                    if table.keys().get(*row).is_some_and(|key| key.number == Some(entry.connection.0)))
+            });
         }
-        if view != ViewKind::Records && self.views.records.finder.is_busy() {
-            // It would keep taking memory.
-            self.views.records.reset();
+    }
+
+    /// Shows a view as it is, with some of the open descriptions.
+    pub(super) fn switch_to(&mut self, view: ViewKind, descriptions: usize) {
+        self.cancel_scan();
+        if view != ViewKind::Records {
+            self.views.records.hide();
         }
-        self.views.is_check_cancelled &= view != ViewKind::Findings;
-        self.views.shown = view;
-        self.views.opened = None;
-        self.views.cited = None;
-        if self.views.description.described.take().is_some() {
-            self.views.description.reset();
-        }
+        self.views.reports.show(view, descriptions);
+        (self.views.shown, self.views.opened, self.message.packet) = (view, None, None);
         self.panes.focus(Pane::List);
         if view != ViewKind::Exchanges && self.list.exchanges.is_some() {
             let selected = self.list.selected();
@@ -55,10 +65,8 @@ impl App<'_, '_> {
     /// What the ladder is to show. In the ladder, the same key switches between the client of the selected message and
     /// its group.
     fn next_ladder_scope(&mut self) -> Option<LadderScope> {
-        if self.views.shown == ViewKind::Ladder
-            && let Some(Target::Message(number) | Target::Expand(number)) = self.views.ladder.page.target()
-        {
-            return Some(LadderScope { messages: vec![*number], by_client: !self.views.ladder_scope.by_client });
+        if let Some(number) = self.views.ladder.selected().filter(|_| self.views.shown == ViewKind::Ladder) {
+            return Some(LadderScope { messages: vec![number], by_client: !self.views.ladder.scope.by_client });
         }
         if !self.sorting.rows.is_empty() {
             return Some(LadderScope { messages: self.sorting.rows.iter().copied().collect(), by_client: true });
@@ -69,41 +77,34 @@ impl App<'_, '_> {
     }
 
     /// Keys for the bottom line, the most useful first.
-    pub(super) fn hints(&self) -> &'static [(Action, &'static str)] {
-        let is_list = self.panes.focus == Pane::List;
-        match self.views.shown {
+    pub(super) fn hints(&mut self) -> Vec<(Action, &'static str)> {
+        let is_evidence = matches!(self.views.opened, Some((Target::Finding(_), _)));
+        let own: &[_] = match self.views.view() {
             _ if self.reading.is_open() => self.reading.hints().unwrap_or_default(),
-            ViewKind::Overview if self.views.description.described.is_some() => &CONNECTIONS_HINTS,
-            ViewKind::Overview => &OVERVIEW_HINTS,
-            ViewKind::Connections => &CONNECTIONS_HINTS,
-            ViewKind::Findings if self.is_covered() => &FINDINGS_HINTS,
-            ViewKind::Findings if is_list => &EVIDENCE_HINTS,
-            ViewKind::Ladder if self.is_covered() && self.views.ladder_scope.by_client => &CLIENT_HINTS,
-            ViewKind::Ladder if self.is_covered() => &GROUP_HINTS,
-            ViewKind::Events if self.is_covered() => &EVENTS_HINTS,
-            ViewKind::Traffic => &TRAFFIC_HINTS,
-            ViewKind::Records if is_list => &RECORDS_HINTS,
-            _ if is_list => &LIST_HINTS,
             _ if self.panes.focus == Pane::Tree => &TREE_HINTS,
-            _ if self.message.shown().is_some_and(|view| view.hex.anchor.is_some()) => &RANGE_HINTS,
-            _ => &BYTES_HINTS,
-        }
-    }
-
-    /// In the list of exchanges, escape returns to the messages if it has nothing else to undo.
-    fn leave_exchanges(&mut self, action: Action) -> bool {
-        let leaves = action == Action::Escape
-            && self.views.shown == ViewKind::Exchanges
-            && self.filter.text.is_none()
-            && self.sorting.by.is_none()
-            && self.sorting.rows.is_empty()
-            && !self.panes.layout.zoomed
-            && !self.search.worker.is_busy()
-            && !self.export.worker.is_busy();
-        if leaves {
-            self.show(ViewKind::Messages);
-        }
-        leaves
+            _ if self.panes.focus == Pane::Hex => {
+                if self.message.shown().is_some_and(|view| view.hex.anchor.is_some()) {
+                    &RANGE_HINTS
+                } else {
+                    &BYTES_HINTS
+                }
+            }
+            None => &LIST_HINTS,
+            Some(view) => {
+                // Two keys of its own, and then those that all views have.
+                let own = if is_evidence { &EVIDENCE_HINTS } else { view.hints() };
+                let (first, rest) = own.split_at(own.len().min(2));
+                let (common, others) = TABLE_HINTS.split_at(5);
+                return [first, common, rest, others].concat();
+            }
+        };
+        let is_packet = self.views.shown == ViewKind::Packets;
+        let own = own.iter().map(|&(action, hint)| match action {
+            Action::Packet if is_packet => (action, "message"),
+            Action::NextMessage if is_packet => (action, "next packet"),
+            _ => (action, hint),
+        });
+        own.collect()
     }
 
     pub(super) fn refresh_exchanges(&mut self) {
@@ -129,282 +130,115 @@ impl App<'_, '_> {
         self.views.exchanges.update(self.filter.text.as_deref(), &self.list.messages, is_filtering);
     }
 
-    /// Whether a page hides the messages.
+    /// Whether a view takes the place of the tree and the bytes, too.
     pub(super) fn is_covered(&self) -> bool {
-        match self.views.shown {
-            ViewKind::Messages | ViewKind::Exchanges => false,
-            ViewKind::Overview | ViewKind::Connections | ViewKind::Traffic => true,
-            ViewKind::Findings | ViewKind::Events | ViewKind::Ladder | ViewKind::Records => self.views.opened.is_none(),
-        }
-    }
-
-    /// The shown page.
-    pub(super) fn page(&mut self) -> Option<&mut PagePane> {
-        self.views.page(self.filter.text.is_some())
+        !self.views.shown.is_list() && self.views.shown != ViewKind::Packets && self.views.opened.is_none()
     }
 
     /// Where the shown view is, unless it is a list of messages.
-    pub(super) fn page_area(&self) -> Rect {
+    pub(super) fn view_area(&self) -> Rect {
         let (areas, top) = (self.panes.areas, self.panes.areas.status_bar.bottom());
         let all = Rect { y: top, height: areas.bottom.y.saturating_sub(top), ..areas.status_bar };
         if self.is_covered() { all } else { areas.list }
     }
 
-    /// Stops computing the shown view, and closes it.
-    pub(super) fn cancel_view(&mut self) {
-        match self.views.shown {
-            ViewKind::Traffic => self.views.traffic.reset(),
-            ViewKind::Records => self.views.records.reset(),
-            shown => {
-                self.views.is_check_cancelled |= shown == ViewKind::Findings && self.filter.text.is_none();
-                self.page().into_iter().for_each(PagePane::reset);
-            }
-        }
-        self.show(ViewKind::Messages);
+    /// The views, and what they know of the rest.
+    pub(super) fn views_in_context(&mut self) -> (&mut Views, Context<'_, 'p>) {
+        let size = (self.panes.areas.status_bar.width, self.view_area().height.saturating_sub(1));
+        let context = Context {
+            index: self.index,
+            list: &self.list,
+            filter: &self.filter,
+            status: &self.capture.status,
+            is_paused: self.capture.paused,
+            follow: &mut self.capture.follow,
+            theme: self.theme,
+            size,
+        };
+        (&mut self.views, context)
     }
 
-    /// Runs an action if it is for the shown view.
-    pub(super) fn act_on_page(&mut self, action: Action) -> bool {
-        if self.panes.focus != Pane::List {
-            return false;
-        }
-        let shown = self.views.shown;
-        match shown {
-            _ if shown.is_list() => return self.leave_exchanges(action),
-            ViewKind::Traffic if self.act_on_traffic(action) => return true,
-            ViewKind::Records if self.act_on_records(action) => return true,
-            _ => {}
-        }
-        match action {
-            Action::Move(motion) => self.move_on_page(motion),
-            Action::Open | Action::Toggle => self.open_item(),
-            Action::SearchNext if self.views.shown == ViewKind::Findings => self.next_evidence(true),
-            Action::SearchPrevious if self.views.shown == ViewKind::Findings => self.next_evidence(false),
-            Action::Escape if self.views.opened.is_some() => self.views.opened = None,
-            Action::Escape if self.views.cited.is_some() => self.show(ViewKind::Findings),
-            Action::Escape if self.views.description.described.is_some() => self.show(ViewKind::Overview),
-            Action::Escape => self.show(ViewKind::Messages),
-            Action::GoTo => return false,
-            _ if action.needs_message() && self.is_covered() => self.notify("press 1 for the messages"),
-            _ => return false,
-        }
-        true
+    /// Calls a function with the shown view, unless it is a list of messages.
+    pub(super) fn with_view<T>(
+        &mut self,
+        run: impl FnOnce(&mut dyn View, &mut Context<'_, 'p>) -> Option<T>,
+    ) -> Option<T> {
+        let (views, mut context) = self.views_in_context();
+        run(views.view()?, &mut context)
     }
 
-    fn move_on_page(&mut self, motion: Motion) {
-        if let Some(cited) = &mut self.views.cited {
-            cited.is_settled = true;
-        }
-        let Some(pane) = self.page() else { return };
-        let before = pane.page.position();
-        pane.page.apply(motion);
-        let is_folded = matches!(pane.page.target(), Some(Target::Expand(_)));
-        if pane.page.position() != before && !is_folded && self.views.opened.is_some() {
-            self.show_evidence(0);
-        }
-    }
-
-    pub(super) fn open_item(&mut self) {
-        let Some(pane) = self.page() else { return };
-        match pane.page.target().cloned() {
-            Some(Target::Filter(Some(filter))) => {
-                self.show(ViewKind::Messages);
-                self.narrow_filter(&filter);
-            }
-            Some(Target::Filter(None)) => self.notify("no filter can select this row"),
-            Some(Target::Connection(row)) => match row.filter() {
-                Some(filter) => {
-                    self.show(ViewKind::Messages);
-                    self.narrow_filter(&filter);
-                }
-                None => self.notify("no Kafka messages were found on this connection"),
-            },
-            Some(Target::Describe(described)) => self.views.description.described = Some(*described),
-            Some(Target::Expand(part)) => pane.expand(part),
-            Some(Target::Message(number)) if self.views.opened.is_some() => {
-                self.panes.focus(Pane::Tree);
-                self.scroll_to(number);
-            }
-            Some(Target::Packet(number)) => self.notify(format!("packet {number} has no Kafka message")),
-            Some(Target::Message(_)) => self.show_evidence(0),
-            Some(Target::Finding(_)) => self.next_evidence(true),
-            None => {}
-        }
-    }
-
-    fn finding(&mut self) -> Option<Finding> {
-        match self.page()?.page.target() {
-            Some(Target::Finding(finding)) => Some((**finding).clone()),
-            _ => None,
-        }
-    }
-
-    fn next_evidence(&mut self, forward: bool) {
-        let Some(finding) = self.finding() else { return };
-        let count = finding.evidence.len();
-        if let Some(&Mark { packet, .. }) = finding.packets.first().filter(|_| count == 0) {
+    /// Lets the shown view take what its workers have found, and shows what belongs to its selected row.
+    pub(super) fn refresh_views(&mut self) {
+        self.lay_out_view();
+        let (views, mut context) = self.views_in_context();
+        views.update(&mut context);
+        // A capture without messages starts with its connections, unless the user has done something already.
+        let is_untouched = !self.capture.piped.is_user_active && self.views.shown == ViewKind::Messages;
+        if self.views.reports.has_only_connections
+            && self.capture.status.finished
+            && is_untouched
+            && self.filter.text.is_none()
+        {
             self.show(ViewKind::Connections);
-            self.views.cited = Some(Cited { packet, is_settled: false });
-            self.notify(format!("evidence: packet {packet}; Esc returns to the findings"));
-            return;
+            return self.refresh_views();
         }
-        let next = match self.views.opened {
-            None => 0,
-            Some(at) if forward => (at + 1) % count.max(1),
-            Some(at) => at.checked_sub(1).unwrap_or(count.saturating_sub(1)),
-        };
-        self.show_evidence(next);
+        self.take_scans();
+        self.load_rows();
     }
 
-    /// Shows a message that proves the selected finding, and selects the field that matters.
-    fn show_evidence(&mut self, at: usize) {
-        if let Some(Target::Message(number)) = self.page().and_then(|pane| pane.page.target()) {
-            let number = *number;
-            self.views.opened = Some(0);
-            self.capture.follow = false;
-            self.scroll_to(number);
-            return;
-        }
-        let Some(finding) = self.finding() else { return };
-        let Some(evidence) = finding.evidence.get(at) else {
-            self.notify("this finding isn't about messages");
-            return;
-        };
-        self.views.opened = Some(at);
-        let mut text = format!("evidence {} of {}: #{}", at + 1, finding.evidence.len(), evidence.message);
-        if let Some(field) = &evidence.field {
-            self.message.destination = Some((evidence.message, Destination::Bytes(field.offset, field.length)));
-            text.extend([" ", &field.path]);
-        }
-        self.jump(evidence.message);
-        self.message.go_to_destination(self.panes.areas.tree.height);
-        self.notify(text);
+    /// Takes the rows of the table that were read, and asks for those that are missing.
+    pub(super) fn load_rows(&mut self) {
+        self.views.table().into_iter().for_each(Table::load);
+        self.follow_selected_row();
     }
 
-    /// Shows the connections if a capture has nothing else to show, unless the user has done something already.
-    fn fall_back_to_connections(&mut self) {
-        let is_empty = self.capture.status.finished && self.list.messages.total == 0 && self.filter.text.is_none();
-        if !is_empty || self.capture.piped.is_user_active || self.views.shown != ViewKind::Messages {
-            return;
+    /// Gives the table its area. Returns the details of the selected row, which have the rest.
+    fn lay_out_view(&mut self) -> Option<(Rect, String, Vec<Line>)> {
+        let (all, theme, is_covered) = (self.view_area(), self.theme, self.is_covered());
+        let table = self.views.table()?;
+        let mut area = Rect { y: all.y + all.height.min(1), height: all.height.saturating_sub(1), ..all };
+        let details =
+            table.selected().filter(|_| is_covered).and_then(|row| row.target.details(all.width.into(), theme));
+        if let Some((_, lines)) = &details {
+            let needed = u16::try_from(lines.len() + 1).unwrap_or(u16::MAX);
+            // The height of a finding's details varies, and the table shouldn't jump while the selection moves.
+            let left = match table.selected().map(|row| &row.target) {
+                Some(Target::Finding(_)) => area.height * 3 / 5,
+                _ => area.height.saturating_sub(needed).max(area.height / 3),
+            };
+            area.height = (table.height(area.width, left) + 1).min(left);
         }
-        let pane = &mut self.views.connections;
-        pane.start(None, None, true, LadderScope::default());
-        pane.take_replies();
-        pane.fit(self.panes.areas.status_bar.width, self.theme);
-        if pane.page.target().is_some() {
-            self.show(ViewKind::Connections);
-        }
-    }
-
-    /// Checks the whole capture for the status bar. That waits until a file was read, unless the findings are shown.
-    pub(super) fn refresh_check(&mut self) {
-        let status = &self.capture.status;
-        if (status.finished || status.may_wait) && !self.views.is_check_cancelled {
-            self.views.findings.start(None, None, status.finished, LadderScope::default());
-        }
-        // Hidden pages follow live input too, and their replies would pile up.
-        self.views.pages().into_iter().for_each(PagePane::take_replies);
-    }
-
-    /// Processes updates of the shown page or histogram.
-    pub(super) fn refresh_page(&mut self) {
-        self.fall_back_to_connections();
-        // An incomplete selection would look complete.
-        if self.filter.is_filling {
-            return;
-        }
-        let (area, theme, filter) = (self.page_area(), self.theme, self.filter.text.clone());
-        if self.views.shown == ViewKind::Traffic {
-            self.views.traffic.update(self.index, (&self.list, filter.as_deref()), area, self.capture.follow);
-        }
-        let is_finished = self.capture.status.finished;
-        let scope = match self.views.shown {
-            ViewKind::Ladder => self.views.ladder_scope.clone(),
-            _ => LadderScope::default(),
-        };
-        if let Some(pane) = self.views.page(filter.is_some()) {
-            pane.start(filter.as_deref(), self.list.messages.subset.as_deref(), is_finished, scope);
-            pane.fit(area.width, theme);
-        }
+        table.resize(area);
+        let rest = Rect { y: area.bottom(), height: all.bottom() - area.bottom(), ..all };
+        details.map(|(title, lines)| (rest, title, lines))
     }
 
     /// Draws the shown view, unless it is a list of messages.
     pub(super) fn draw_view(&mut self, buffer: &mut Buffer) {
-        let (area, theme) = (self.page_area(), self.theme);
-        let is_drawn = match self.views.shown {
-            ViewKind::Records => return self.draw_records(buffer),
-            // What there is belongs to the previous filter.
-            _ if self.filter.is_filling => false,
-            ViewKind::Traffic => self.views.traffic.draw(area, buffer, &self.list, theme),
-            _ => self.draw_page(buffer),
+        let (details, all, theme) = (self.lay_out_view(), self.view_area(), self.theme);
+        let (has_focus, readiness) = (self.panes.focus == Pane::List, self.readiness().1);
+        let Some((titles, why_empty)) = self.with_view(|view, it| Some((view.titles(it), view.why_empty(it)))) else {
+            return;
         };
-        if !is_drawn && !area.is_empty() {
-            let reason = match self.readiness().1 {
-                _ if self.filter.is_filling => "filtering…".to_owned(),
-                Readiness::Complete => self.why_no_messages(),
-                _ => "examining messages…".to_owned(),
-            };
-            let has_focus = self.panes.focus == Pane::List;
-            draw_title(&[self.views.shown.name().to_owned()], 0, Rect { height: 1, ..area }, buffer, theme, has_focus);
-            draw_wrapped(&reason, theme.faint(), Rect { y: area.y + 1, height: area.height - 1, ..area }, buffer);
-        }
-    }
-
-    /// Draws the shown page. Returns false if it is empty.
-    fn draw_page(&mut self, buffer: &mut Buffer) -> bool {
-        let (all, theme, is_covered) = (self.page_area(), self.theme, self.is_covered());
-        let has_focus = self.panes.focus == Pane::List;
-        let total = self.list.messages.len();
-        let name = self.views.shown.name();
-        let is_ladder = self.views.shown == ViewKind::Ladder;
-        let is_connections = self.views.shown == ViewKind::Connections;
-        if let Some(cited) = self.views.cited.as_mut().filter(|cited| !cited.is_settled) {
-            cited.is_settled = self.views.connections.page.select_packet(cited.packet);
-        }
-        let Some(pane) = self.page().filter(|pane| pane.page.height() > 0) else { return false };
-        let mut area = all;
-        // The title and lines of what is shown below the page.
-        let about = match pane.page.target() {
-            Some(Target::Finding(finding)) if is_covered => {
-                area.height = (pane.page.height() as u16 + 2).min(all.height * 3 / 5);
-                let lines = findings::about(finding, all.width.into(), theme);
-                Some((finding.info.name.to_owned(), lines.into_iter().map(|line| vec![line]).collect()))
-            }
-            Some(Target::Connection(row)) => {
-                let lines = row.details(all.width.into(), theme);
-                let height = usize::from(all.height);
-                let left = height.saturating_sub(lines.len().max(DETAIL_LINES) + 1).max(height / 3);
-                area.height = left.min(pane.page.height() + 2) as u16;
-                Some((row.title(), lines))
-            }
-            _ => None,
-        };
-        if area.is_empty() {
-            return true;
-        }
-        let name = if pane.page.title().is_empty() { name } else { pane.page.title() };
-        let progress = match pane.progress {
-            _ if is_ladder => String::new(),
-            progress if pane.worker.is_busy() && progress < total => format!("{progress} of {total} messages examined"),
-            _ if is_connections => String::new(),
-            progress => format!("{} examined", counted(progress, "message", "messages")),
-        };
-        let title = Rect { height: 1, ..area };
-        let names: Vec<_> = [name.to_owned(), progress].into_iter().filter(|name| !name.is_empty()).collect();
-        draw_title(&names, 0, title, buffer, theme, has_focus);
-        let below = Rect { y: area.y + 1, height: area.height - 1, ..area };
-        pane.page.draw(below, buffer, theme, has_focus);
-        if let Some((name, lines)) = about {
-            let rest = Rect { y: area.bottom(), height: all.bottom() - area.bottom(), ..all };
-            let title = Rect { height: rest.height.min(1), ..rest };
-            draw_title(&[name], 0, title, buffer, theme, false);
-            for (y, line) in (rest.y + 1..rest.bottom()).zip(lines) {
-                let mut pen = Pen::new(buffer, Rect { y, height: 1, ..rest });
-                for (text, style) in line {
-                    pen.put(&text, style);
-                }
+        draw_title(&titles, 0, Rect { height: all.height.min(1), ..all }, buffer, theme, has_focus);
+        match self.views.table() {
+            Some(table) if !table.is_blank() => table.draw(buffer, theme, has_focus),
+            _ => {
+                let reason = match (readiness, why_empty) {
+                    (Readiness::Complete, Some(reason)) if self.list.messages.total > 0 => reason,
+                    (Readiness::Complete, _) => self.why_no_messages(),
+                    _ if self.filter.is_filling => "filtering…".to_owned(),
+                    _ => "examining messages…".to_owned(),
+                };
+                let area = Rect { y: all.y + all.height.min(1), height: all.height.saturating_sub(1), ..all };
+                draw_wrapped(&reason, theme.faint(), area, buffer);
             }
         }
-        true
+        let Some((area, title, lines)) = details else { return };
+        draw_title(&[title], 0, Rect { height: area.height.min(1), ..area }, buffer, theme, false);
+        for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            line.into_iter().for_each(|(text, style)| pen.put(&text, style));
+        }
     }
 }

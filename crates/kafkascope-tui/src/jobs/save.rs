@@ -20,12 +20,12 @@ use super::messages::{MessageList, pipeline_input};
 use super::target::{Target, sentence};
 use super::worker::{JobContext, Worker};
 use crate::message::copy::Copied;
+use crate::table::scan::{Reader, Snapshot};
 
-/// Messages to save, and where.
-pub(crate) struct SaveJob {
-    pub(crate) selection: Selection,
-    pub(crate) format: SaveFormat,
-    pub(crate) target: Target,
+/// What to save, and where.
+pub(crate) enum SaveJob {
+    Messages(Selection, SaveFormat, Target),
+    Table(Snapshot, Target),
 }
 
 #[derive(Debug, Clone)]
@@ -123,6 +123,7 @@ pub(crate) struct Export {
 pub(crate) enum Pending {
     Copied(Copied),
     Messages(Selection, SaveFormat),
+    Table(Snapshot),
 }
 
 /// Saves messages of an index.
@@ -136,10 +137,32 @@ type Context<'a> = JobContext<'a, SaveReply>;
 
 impl<'p> Saver<'_, 'p> {
     pub(crate) fn run(&self, job: &SaveJob, context: &Context<'_>) {
-        context.reply(SaveReply::Done(self.save(job, context)));
+        context.reply(SaveReply::Done(match job {
+            SaveJob::Messages(selection, format, target) => self.save((selection, format, target), context),
+            SaveJob::Table(rows, target) => self.save_rows(rows, target, context),
+        }));
     }
 
-    fn save(&self, SaveJob { selection, format, target }: &SaveJob, context: &Context<'_>) -> Result<String, String> {
+    fn save_rows(&self, rows: &Snapshot, target: &Target, context: &Context<'_>) -> Result<String, String> {
+        let go_on = &|done| {
+            context.report_progress(|| SaveReply::Progress(done, rows.section_len()));
+            !context.is_cancelled()
+        };
+        let mut file = target.create()?;
+        let count = rows.save(&mut file, Reader { index: self.index, decoding: self.decoding, go_on });
+        let count = count.map_err(|error| sentence(&error))?;
+        if context.is_cancelled() {
+            return Err("cancelled".to_owned());
+        }
+        file.publish().map_err(|error| sentence(&error))?;
+        Ok(format!("saved {} to {target}", counted(count, "row", "rows")))
+    }
+
+    fn save(
+        &self,
+        (selection, format, target): (&Selection, &SaveFormat, &Target),
+        context: &Context<'_>,
+    ) -> Result<String, String> {
         let mut messages = match selection {
             Selection::Messages(messages) => messages.clone(),
             Selection::Connection(connection) => {

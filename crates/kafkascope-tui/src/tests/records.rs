@@ -13,7 +13,7 @@ use super::*;
 
 const WIDTH: u16 = 200;
 
-/// What the command `records` prints on a terminal.
+/// The role, partition and offset of each record that the command `records` prints.
 fn printed(ui: &TestUi<'_, '_>, path: &Path, filter: &str) -> Vec<String> {
     let catalog = ui.app.index.catalog();
     let decoding = DecodeOptions::new(catalog);
@@ -34,15 +34,15 @@ fn printed(ui: &TestUi<'_, '_>, path: &Path, filter: &str) -> Vec<String> {
         early_damage: Vec::new(),
         on_damage: Box::new(|_| {}),
     };
-    let options = FormatOptions { width: Some(usize::from(WIDTH) - 1), ..FormatOptions::plain(decoding, Zone::utc()) };
-    let mut out = Vec::new();
+    let (options, mut out) = (FormatOptions::plain(decoding, Zone::utc()), Vec::new());
     records::write(Input::Captures(Box::new(input)), RecordsFormat::Text, &options, &mut out).unwrap();
-    String::from_utf8(out).unwrap().lines().map(|line| line.trim_end().to_owned()).collect()
+    let text = String::from_utf8(out).unwrap();
+    text.lines().map(|line| line.split_whitespace().skip(1).step_by(2).take(2).collect::<Vec<_>>().join(" ")).collect()
 }
 
-fn shown(ui: &TestUi<'_, '_>) -> Vec<String> {
-    let count = ui.app.views.records.position().1 as usize;
-    ui.text().lines().skip(2).take(count).map(|line| line.trim_end().to_owned()).collect()
+/// The cells of all rows.
+fn shown(ui: &mut TestUi<'_, '_>) -> Vec<Vec<String>> {
+    ui.copied("c t").lines().skip(1).map(|line| line.split('\t').map(str::to_owned).collect()).collect()
 }
 
 #[test]
@@ -56,7 +56,8 @@ fn lines_and_filters_are_those_of_the_command() {
             ui.press(&format!("f ctrl-u \"{filter}\" enter g g"));
             let expected = printed(ui, &tour, filter);
             assert!(!expected.is_empty(), "{filter}");
-            assert_eq!(shown(ui), expected, "{filter}");
+            let rows: Vec<_> = shown(ui).iter().map(|row| format!("{} {}@{}", row[1], row[3], row[4])).collect();
+            assert_eq!(rows, expected, "{filter}");
         }
     });
 }
@@ -74,10 +75,10 @@ fn enter_leads_to_the_bytes_of_each_record() {
         let mut buffers = [0; 2];
         for line in lines {
             let view = ui.app.message.view.as_ref().unwrap();
-            if let Some(key) = line.split_whitespace().nth(4).filter(|key| key.starts_with("key-")) {
+            if let Some(key) = line.get(7).filter(|key| key.starts_with("key-")) {
                 let mut fields = view.message.tree.children(view.tree.selected() as usize).map(|node| node as u32);
                 let field = fields.find(|node| view.message.name(*node) == "key").unwrap();
-                assert_eq!(view.message.content(field), Some(key.as_bytes()), "{line}");
+                assert_eq!(view.message.content(field), Some(key.as_bytes()), "{line:?}");
                 buffers[usize::from(view.hex.buffer > 0)] += 1;
             }
             ui.press("j");
@@ -99,16 +100,16 @@ fn follows_live_records() {
     let catalog = Catalog::builtin();
     let all = with_ui(&production(), (80, 24), MONOCHROME, |ui| {
         ui.press("8");
-        ui.app.views.records.position().1
+        ui.place().1
     });
     with_live_ui(&Options { follow: true, ..options(&catalog) }, (&production(), 400), (80, 24), |ui, resume| {
         ui.press_with("8", TestUi::draw);
         ui.wait_for(|ui| ui.text().contains(" fetched "));
-        assert!(ui.app.views.records.position().1 < all);
+        assert!(ui.place().1 < all);
         drop(resume);
         ui.wait_for(|ui| ui.app.index.status().finished);
         ui.settle();
-        assert_eq!(ui.app.views.records.position(), (all, all));
+        assert_eq!(ui.place(), (all, all));
     });
 }
 

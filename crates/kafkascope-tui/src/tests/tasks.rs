@@ -16,7 +16,7 @@ fn finding(name: &str) -> std::path::PathBuf {
 #[test]
 fn slowest_produce_request_of_a_client() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
-        ui.press("3 j j enter enter 3 right enter S");
+        ui.press(r#"3 right / "/^producer-tx-p$/" enter enter enter 3 / "/^Produce$/" enter enter S"#);
         assert_eq!(ui.app.filter.text.as_deref(), Some("client_id == producer-tx-p api == Produce"));
         // Its response came 43.1 ms later.
         assert_eq!(ui.app.list.selected(), Some(227));

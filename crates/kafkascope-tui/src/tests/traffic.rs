@@ -135,7 +135,7 @@ fn arrows_skip_empty_rows() {
         busy.dedup();
         for expected in busy.iter().rev().skip(1).take(20) {
             ui.press("left");
-            assert_eq!(ui.app.views.traffic.position().0.cast_signed(), expected - busy[0] + 1);
+            assert_eq!(ui.place().0.cast_signed(), expected - busy[0] + 1);
         }
     });
 }
@@ -152,7 +152,7 @@ fn follows_live_traffic() {
             drop(resume);
             ui.wait_for(|ui| ui.app.index.status().finished);
             ui.settle();
-            let (row, len) = ui.app.views.traffic.position();
+            let (row, len) = ui.place();
             assert!(row == len && ui.app.views.traffic.selected_times().unwrap().0 > before.1);
             ui.terminal.backend_mut().resize(120, 20);
             ui.settle();

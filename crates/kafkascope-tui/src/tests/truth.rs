@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use super::*;
-use crate::app::Request;
 use crate::jobs::worker::Threads;
 
 #[test]
@@ -11,12 +10,12 @@ fn status_bar_counts_the_findings_of_the_whole_capture() {
     with_ui(&capture("44-java-failover.pcap"), (80, 24), MONOCHROME, |ui| {
         let status = ui.text().lines().nth(1).unwrap().to_owned();
         ui.press("4");
-        let count = format!(" {} findings ", ui.app.views.findings.page.position().1);
+        let count = format!(" {} findings ", ui.place().1);
         assert!(status.contains(&count) && !status.contains("error"), "{status}");
         ui.press(r#"f "apiversions" enter"#);
         // Only Metadata responses, which the filter hides, show that the broker was a leader.
         ui.assert_shown(&[&count, "10 messages examined", "while it was a leader"]);
-        assert_eq!(ui.app.views.filtered_findings.page.position().1, 1);
+        assert_eq!(ui.place().1, 1);
     });
     // Its only error code is routine for a new producer.
     with_ui(&capture("44-franz-zstd.pcap"), (80, 24), MONOCHROME, |ui| ui.assert_shown(&["no findings"]));

@@ -8,7 +8,7 @@ use crate::views::ViewKind;
 fn findings_lead_to_their_evidence() {
     with_ui(&capture("44-java-failover.pcap"), (120, 40), MONOCHROME, |ui| {
         ui.press("4 j");
-        let finding = "result: \"checkout\" got no response to 4 requests: the broker closed the connection";
+        let finding = "result: \"checkout\" got no response to 4 requests: the broker closed the";
         assert!(ui.text().contains(finding) && ui.text().contains("#57 #58 #59 #60"), "{}", ui.text());
         for number in [57, 58, 59, 60, 57] {
             ui.press("enter");
@@ -36,15 +36,15 @@ fn evidence_selects_the_cited_field() {
 fn rows_of_the_overview_filter_messages() {
     with_ui(&capture("44-java-errors-part.pcap"), (120, 40), MONOCHROME, |ui| {
         ui.press("3");
-        assert!(ui.text().contains("Client (8 of 12)"), "{}", ui.text());
-        // The last item of the first table shows all of its rows.
-        ui.press("j j j j j j j j enter");
-        assert!(!ui.text().contains("Client (8 of 12)"), "{}", ui.text());
+        ui.assert_shown(&["! small      first +1", "… 4 more"]);
+        // The last row of the clients shows all of them.
+        ui.press("right j j j j j j j j enter");
+        assert!(!ui.text().contains("… 4 more"), "{}", ui.text());
         ui.press("right right enter");
-        assert!(ui.text().contains("! small  first +1"), "{}", ui.text());
+        ui.assert_shown(&["► topic small ═", "! small  first +1"]);
         ui.press("end");
-        assert!(ui.text().contains("topic small") && ui.text().contains("1 refused"), "{}", ui.text());
-        ui.press("esc enter enter");
+        assert!(ui.text().contains("1 refused"), "{}", ui.text());
+        ui.press("home enter");
         assert_eq!(ui.app.filter.text.as_deref(), Some("topic == small"));
         // Now, the views cover only these messages.
         let listed = ui.app.list.messages.len();
@@ -59,7 +59,7 @@ fn rows_of_the_overview_filter_messages() {
 fn events_lead_to_their_messages() {
     with_ui(&capture("44-java-errors-part.pcap"), (160, 40), MONOCHROME, |ui| {
         ui.press("9");
-        assert!(ui.text().contains("\n    0."), "{}", ui.text());
+        assert!(ui.text().contains("\n! 0.478185  error "), "{}", ui.text());
         assert!(ui.text().contains("denied got TOPIC_AUTHORIZATION_FAILED for \"secret\""), "{}", ui.text());
         ui.press("enter");
         assert!(ui.app.views.opened.is_some(), "{}", ui.text());
@@ -128,7 +128,7 @@ fn ladder_goes_from_generation_to_generation() {
             ui.press(key);
             let text = ui.text();
             let lines: Vec<&str> = text.lines().collect();
-            assert_eq!(lines[4].trim_end(), "    Delta │            │            │  Message");
+            assert_eq!(lines[4].trim_end(), "    Delta  │           │           │  Message");
             assert!(lines[5].starts_with(heading), "{text}");
         }
     });
@@ -169,7 +169,7 @@ fn connections_open_first_without_messages() {
             assert!(text.contains(detail), "{text}");
         }
         ui.press("enter");
-        assert_eq!(ui.notice(), "no Kafka messages were found on this connection");
+        assert_eq!(ui.app.views.shown, ViewKind::Packets);
         ui.press("1");
         assert_eq!(ui.app.views.shown, ViewKind::Messages);
     });
@@ -182,17 +182,6 @@ fn connections_filter_their_messages() {
         ui.press("6 j enter");
         assert_eq!((ui.app.views.shown, ui.app.filter.text.as_deref()), (ViewKind::Messages, Some("connection == 2")));
         ui.press("6");
-        assert_eq!(ui.app.views.connections.page.position(), (1, 1));
-    });
-}
-
-#[test]
-fn findings_about_packets_lead_to_their_connection() {
-    with_ui(&failure("tls12-expired-java-client.pcap.gz"), (80, 24), MONOCHROME, |ui| {
-        ui.press("4 enter");
-        assert_eq!(ui.app.views.shown, ViewKind::Connections);
-        assert!(ui.app.views.cited.is_some_and(|cited| cited.is_settled));
-        ui.press("esc");
-        assert_eq!(ui.app.views.shown, ViewKind::Findings);
+        assert_eq!(ui.place(), (1, 1));
     });
 }

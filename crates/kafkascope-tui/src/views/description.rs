@@ -1,79 +1,62 @@
 //! What `describe` prints about a row of the overview.
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::index::MessageIndex;
-use kafkascope_base::table::wrap;
-use kafkascope_findings::Thresholds;
-use kafkascope_report::describe::{self, Scope, Tone};
-use ratatui::style::{Modifier, Style};
+use kafkascope_base::table::Align;
+use kafkascope_report::describe::table::Link;
+use kafkascope_report::describe::{self, Overview};
 
-use super::page::{Page, Target};
-use super::{Content, Reply, examine};
-use crate::draw::theme::Theme;
-use crate::jobs::worker::JobContext;
+use super::answers::Facts;
+use super::columns::{self, FIRST_ROWS};
+use super::target::Target;
+use crate::table::sheet::{Cell, Column, Row, Sheet};
 
-/// A row of the overview: its subject, and the filter for its messages.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Described {
-    pub(super) scope: Scope,
-    pub(super) filter: String,
-}
-
-struct Description {
-    page: describe::Page,
-    filter: String,
-}
-
-pub(super) fn make<'p>(
-    index: &MessageIndex<'p>,
-    analysis: Analysis<'p>,
-    (described, thresholds): (&Described, &Thresholds),
-    context: &JobContext<'_, Reply>,
-) {
-    examine(index, analysis, context, |analysis, _| {
-        let mut summary = index.status().summary();
-        summary.limits.extend(analysis.limits());
-        Box::new(Description {
-            page: describe::page(analysis, &described.scope, thresholds, &summary),
-            filter: described.filter.clone(),
-        })
+pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, subject: &Link) -> Sheet {
+    let page = describe::page(&examination.analysis, &subject.scope, &examiner.thresholds, summary);
+    let Overview { heading, mut tables, findings, remarks } = page.overview;
+    let (faint, mut sheet) = (examiner.theme.faint(), Sheet::default());
+    let sentence = |text: String, is_marked| Row {
+        is_marked,
+        ..Row::new(vec![text.into()], Target::Filter(subject.filter.clone()))
+    };
+    sheet.table(vec![Column::wrapped("")], [sentence(format!("Messages with {}", subject.filter), false)]);
+    // The last is about the whole capture, like the overview.
+    heading.into_iter().rev().skip(1).for_each(|mismatch| sheet.text(mismatch, faint));
+    // The subject itself comes first.
+    tables.sort_by_key(|table| match table.title {
+        "Brokers" if subject.scope.broker.is_none() => 2,
+        "Clients" if subject.scope.client.is_some() => 0,
+        _ => 1,
     });
-}
-
-impl Content for Description {
-    fn page(&self, width: usize, theme: Theme, _: &[u64]) -> Page {
-        let mut page = Page::default();
-        "description".clone_into(&mut page.title);
-        let first = vec![(format!(" Messages with {}", self.filter), Style::new())];
-        page.item(vec![first], 0, Target::Filter(Some(self.filter.clone())));
-        page.text("", Style::new());
-        for (tone, line) in self.page.overview.lines(width.saturating_sub(2)) {
-            let style = match tone {
-                Tone::Plain => Style::new(),
-                Tone::Heading => theme.heading(),
-                Tone::Marked => Style::new().add_modifier(Modifier::BOLD),
-            };
-            // As items, so that the cursor can scroll through a long table.
-            if line.is_empty() {
-                page.text("", style);
-            } else {
-                page.item(vec![vec![(format!(" {line}"), style)]], 0, Target::Filter(Some(self.filter.clone())));
-            }
+    for table in tables {
+        let is_of_partitions = table.title == "Partitions";
+        if is_of_partitions && subject.scope.client.is_none() {
+            // The way down goes on at the partition with the highest lag, which is in the last column.
+            let lags = table.rows.iter().map(|row| row.cells.last().and_then(|lag| lag.order).unwrap_or(-1.0));
+            let highest = (0..).zip(lags).reduce(|one, other| if other.1 > one.1 { other } else { one });
+            sheet.first_selected = sheet.next_position() + highest.map_or(0, |(row, _)| row);
         }
-        for (section, number) in self.page.sections.iter().zip(1..) {
-            page.text("", Style::new());
-            page.text(format!(" {}", section.title), theme.heading());
-            for line in &section.lines {
-                let rows = line
-                    .rows(width.saturating_sub(2))
-                    .map(|(label, row)| vec![(format!(" {label}"), theme.faint()), (row, Style::new())]);
-                page.item(rows.collect(), number, Target::Filter(Some(section.filter.clone())));
-            }
-        }
-        page.text("", Style::new());
-        for line in self.page.closing.iter().flat_map(|text| wrap(text, width.saturating_sub(1), 1)) {
-            page.text(line, theme.faint());
-        }
-        page
+        // Partitions are in the order of their numbers, so the first ones aren't the most important.
+        let shown = if is_of_partitions { usize::MAX } else { FIRST_ROWS };
+        columns::add_described(&mut sheet, table, shown, faint);
     }
+    let findings = findings.into_iter().map(|text| sentence(text, true));
+    sheet.table(vec![Column::wrapped("")], findings.chain(remarks.into_iter().map(|text| sentence(text, false))));
+    for section in page.sections {
+        // The title may extend over the second column.
+        let columns = vec![
+            Column {
+                heading: vec![section.title.clone(), String::new()],
+                ..Column::new(section.title, Align::Left, 0)
+            },
+            Column::wrapped(""),
+        ];
+        let row = |line: describe::Line| {
+            Row::new(
+                vec![Cell::from(line.label).styled(faint), line.text.into()],
+                Target::Filter(section.filter.clone()),
+            )
+        };
+        sheet.table(columns, section.lines.into_iter().map(row));
+    }
+    page.closing.into_iter().for_each(|text| sheet.text(text, faint));
+    sheet
 }

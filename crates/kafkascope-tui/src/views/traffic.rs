@@ -2,31 +2,32 @@
 
 mod chart;
 
+use std::iter::successors;
 use std::ops::{Range, RangeInclusive};
 
 use kafkascope_analysis::index::histogram::{Bucket, Histogram, Intervals};
-use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_analysis::index::{Entry, MessageIndex, Step, Wanted};
 use kafkascope_base::time::Time;
-use kafkascope_base::units;
-use kafkascope_config::action::Motion;
+use kafkascope_base::units::{self, counted};
+use kafkascope_config::action::{Action, Motion, TRAFFIC_HINTS};
 use kafkascope_models::stats::round_lengths;
-use kafkascope_query::zone::Zone;
 use kafkascope_report::time_format::{TimeFormat, with_milliseconds};
-use ratatui::layout::Rect;
 
-use super::Readiness;
-use crate::draw::scroll::Scroll;
-use crate::jobs::worker::{JobContext, Worker};
-use crate::panes::list::ListPane;
+use super::target::Target;
+use super::{Context, Readiness, View};
+use crate::input::place::message_at;
+use crate::jobs::worker::{JobContext, Threads, Worker};
+use crate::table::Table;
 
-/// The histogram of the listed messages.
+/// The histogram of the listed messages. Its table has the intervals around the cursor.
 pub(crate) struct Traffic {
-    pub(crate) worker: Worker<Job, Counted>,
+    worker: Worker<Job, Counted>,
     /// The filter that the rest is for.
     filter: Option<String>,
     state: State,
-    /// Where the rows were drawn.
-    area: Rect,
+    table: Table,
+    /// The number of rows that fit into the window.
+    height: u16,
 }
 
 #[derive(Default)]
@@ -44,8 +45,10 @@ struct State {
     cursor: Option<Time>,
     /// The other end of the selected range.
     anchor: Option<Time>,
-    /// The first visible row.
-    top: u64,
+    /// What the table was filled with: the intervals, their numbers, the time format and the width.
+    filled: Option<(Intervals, RangeInclusive<i64>, TimeFormat, u16)>,
+    /// The position in the table that the cursor was last seen at.
+    position: Option<u64>,
     /// The interval that was zoomed into. The cursor goes to its busiest part.
     zoomed_into: Option<Range<Time>>,
 }
@@ -69,7 +72,7 @@ pub(crate) struct Job {
 /// Intervals around the cursor that are counted at once. No window has more than a quarter as many rows.
 const BUCKETS: i64 = 2048;
 
-pub(crate) fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_, Counted>) {
+fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_, Counted>) {
     let Job { mut counted, subset, last, reports_progress } = job;
     let mut listed = subset.iter().flatten().peekable();
     let from = listed.peek().map_or(counted.last, |first| **first - 1);
@@ -91,70 +94,47 @@ pub(crate) fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_,
 }
 
 impl Traffic {
-    pub(crate) fn new(worker: Worker<Job, Counted>) -> Self {
-        Self { worker, filter: None, state: State::default(), area: Rect::default() }
+    pub(super) fn new<'b>(index: &'b MessageIndex<'_>, threads: &mut Threads<'b, '_>) -> Self {
+        let worker = threads.spawn(move |job, context| count(index, job, context));
+        Self { worker, filter: None, state: State::default(), table: Table::default(), height: 0 }
     }
 
-    /// Discards what was counted.
-    pub(crate) fn reset(&mut self) {
-        self.worker.cancel();
-        self.state = State::default();
-    }
-
-    pub(crate) fn readiness(&self) -> Readiness {
-        if self.state.is_complete || self.state.times.is_none() { Readiness::Complete } else { Readiness::Nothing }
-    }
-
-    /// Takes the worker's replies, and has it count what is missing. `area` includes the title and the header.
-    pub(crate) fn update(
-        &mut self,
-        index: &MessageIndex<'_>,
-        (pane, filter): (&ListPane, Option<&str>),
-        area: Rect,
-        follow: bool,
-    ) {
-        if self.filter.as_deref() != filter {
-            self.filter = filter.map(ToOwned::to_owned);
-            self.reset();
+    /// Takes over a move of the table's cursor.
+    fn follow_table(&mut self) {
+        let position = self.table.selected_position();
+        if let Some(((_, numbers, ..), position)) = self.state.filled.as_ref().zip(position)
+            && self.state.position.replace(position) != Some(position)
+        {
+            self.go_to(numbers.start().saturating_add_unsigned(position));
         }
-        self.area = Rect { y: area.y + area.height.min(2), height: area.height.saturating_sub(2), ..area };
-        let state = &mut self.state;
-        if let Some(counted) = self.worker.replies().pop() {
-            state.counted = Some(counted);
+    }
+
+    /// Gives the table the current rows, cursor and range.
+    fn fill_table(&mut self, has_new_counts: bool, context: &Context<'_, '_>) {
+        let Some(((intervals, window), all)) = self.state.window.clone().zip(self.numbers()) else { return };
+        let numbers = window.start.max(*all.start())..=(window.end - 1).min(*all.end());
+        let filled = Some((intervals, numbers.clone(), context.list.time, context.size.0));
+        if has_new_counts || self.state.filled != filled {
+            self.table.replace(self.sheet(intervals, numbers.clone(), context));
+            self.state.filled = filled;
         }
-        state.is_complete |= state.window.is_some() && !self.worker.is_busy();
-
-        let (total, subset) = (pane.messages.total, pane.messages.subset.as_deref());
-        let ends = subset.map_or(Some((&1, &total)), |subset| subset.first().zip(subset.last()));
-        let time = |number: u64| index.entry(number).map(|entry| entry.time);
-        let Some((first, last)) = ends.and_then(|(first, last)| time(*first).zip(time(*last))) else {
-            return self.reset();
-        };
-        // Packets can be out of order, so the first and last message needn't be the earliest and the latest.
-        let known = [Some((last, first)), state.times, state.counted.as_ref().and_then(|done| done.histogram.times)];
-        let widen = |(start, end): (Time, Time), (from, to): (Time, Time)| (start.min(from), end.max(to));
-        let (start, end) = known.into_iter().flatten().fold((first, last), widen);
-        state.times = Some((start, end));
-        let cursor = state.cursor.or_else(|| time(pane.selected()?)).unwrap_or(start);
-        state.cursor = Some(if follow { end } else { cursor.clamp(start, end) });
-
-        // Either way, the labels are round.
-        let origin = index.status().first.filter(|_| pane.time != TimeFormat::Absolute).unwrap_or_default();
-        let length = state.zoom.unwrap_or_else(|| fitting_length(origin, (start, end), self.area.height));
-        self.count_missing(Intervals { origin, length }, (total, subset));
-        self.go_to_busiest();
+        let position = |number: i64| number.max(*numbers.start()).abs_diff(*numbers.start());
+        self.table.select(position(intervals.number(self.state.cursor.unwrap_or_default())));
+        self.table.range = self.selected().map(|selected| position(*selected.start())..=position(*selected.end()));
+        self.state.position = self.table.selected_position();
     }
 
     fn count_missing(&mut self, intervals: Intervals, (total, subset): (u64, Option<&[u64]>)) {
         let state = &mut self.state;
-        let (cursor, margin) = (intervals.number(state.cursor.unwrap_or_default()), i64::from(self.area.height));
+        // Sorted rows stay, wherever the cursor is among them.
+        let margin = if self.table.sorted_by().is_some() { 0 } else { i64::from(self.height) };
+        let cursor = intervals.number(state.cursor.unwrap_or_default());
         let is_covered = state.window.as_ref().is_some_and(|(shown, range)| {
             *shown == intervals && range.contains(&(cursor - margin)) && range.contains(&(cursor + margin))
         });
         if !is_covered {
             if state.window.as_ref().is_none_or(|(shown, _)| *shown != intervals) {
-                let row = cursor - state.times.map_or(cursor, |(start, _)| intervals.number(start));
-                (state.counted, state.top) = (None, (row - margin / 2).max(0).unsigned_abs());
+                state.counted = None;
             }
             (state.window, state.is_complete) = (Some((intervals, cursor - BUCKETS / 2..cursor + BUCKETS / 2)), false);
         } else if self.worker.is_busy() {
@@ -195,19 +175,10 @@ impl Traffic {
         self.state.counted.as_ref()?.histogram.get(number)
     }
 
-    /// The number of the first interval, the scroll position in rows from it, and the number of rows.
-    fn rows(&self) -> Option<(i64, Scroll, u64)> {
+    /// Numbers of all intervals.
+    fn numbers(&self) -> Option<RangeInclusive<i64>> {
         let (intervals, (start, end)) = self.intervals().zip(self.state.times)?;
-        let first = intervals.number(start);
-        let row = |time: Time| intervals.number(time.clamp(start, end)).abs_diff(first);
-        let mut scroll = Scroll { cursor: row(self.state.cursor?), top: self.state.top };
-        scroll.reveal_cursor(row(end) + 1, self.area.height.into());
-        Some((first, scroll, row(end) + 1))
-    }
-
-    /// The selected row, from 1, and the number of rows.
-    pub(crate) fn position(&self) -> (u64, u64) {
-        self.rows().map_or((0, 0), |(_, scroll, len)| (scroll.cursor + 1, len))
+        Some(intervals.number(start)..=intervals.number(end))
     }
 
     /// Numbers of the selected intervals.
@@ -221,62 +192,46 @@ impl Traffic {
         self.state.cursor = self.intervals().map(|intervals| intervals.start(number));
     }
 
-    /// Changes the scroll position, given the number of rows and the height.
-    fn scroll_with(&mut self, change: impl FnOnce(&mut Scroll, u64, u64)) {
-        let Some((first, mut scroll, len)) = self.rows() else { return };
-        change(&mut scroll, len, self.area.height.into());
-        self.state.top = scroll.top;
-        self.go_to(first.saturating_add_unsigned(scroll.cursor));
+    /// Starts a range at the cursor, unless there is one, or clears it. Returns whether there was one.
+    pub(crate) fn set_range(&mut self, is_set: bool) -> bool {
+        // The cursor is still where the button was pressed.
+        self.follow_table();
+        let anchor = self.state.anchor.or(self.state.cursor).filter(|_| is_set);
+        std::mem::replace(&mut self.state.anchor, anchor).is_some()
     }
 
-    pub(crate) fn apply(&mut self, motion: Motion) {
-        self.scroll_with(|scroll, len, height| scroll.apply(motion, len, height));
-    }
-
-    pub(crate) fn scroll(&mut self, down: bool, rows: u64) {
-        self.scroll_with(|scroll, len, height| scroll.scroll(down, rows, len, height));
-    }
-
-    /// Selects the row at a line of the window, and clears the range. Returns whether the row was selected already.
-    pub(crate) fn click(&mut self, y: u16) -> bool {
-        let before = self.selected();
-        if (self.area.top()..self.area.bottom()).contains(&y) {
-            self.point(y);
-            self.state.anchor = None;
-            return before == self.selected();
-        }
-        false
-    }
-
-    /// Extends the range to a line of the window.
-    pub(crate) fn drag(&mut self, y: u16) {
-        self.state.anchor = self.state.anchor.or(self.state.cursor);
-        self.point(y);
-    }
-
-    fn point(&mut self, y: u16) {
-        let distance = i64::from(y) - i64::from(self.area.y);
-        self.scroll_with(|scroll, len, height| scroll.jump(scroll.top.saturating_add_signed(distance), len, height));
-    }
-
-    /// Starts a range at the cursor, or clears it.
-    pub(crate) fn toggle_range(&mut self) {
-        self.state.anchor = self.state.anchor.xor(self.state.cursor);
-    }
-
-    pub(crate) fn has_range(&self) -> bool {
-        self.state.anchor.is_some()
+    /// Goes to the next interval with a listed message, or with one that has an error.
+    fn next_interval(&mut self, step: Step, with_error: bool, context: &mut Context<'_, '_>) -> String {
+        let Some((start, end)) = self.selected_times() else { return String::new() };
+        let (index, listed, is_forward) = (context.index, &context.list.messages, step == Step::Forward);
+        let after = message_at(index, if is_forward { end } else { start }).unwrap_or(index.len() + 1);
+        let is_beyond = |entry: &Entry| if is_forward { entry.time >= end } else { entry.time < start };
+        let from = after - u64::from(is_forward);
+        let found = if with_error {
+            let is_wanted = |entry: &Entry| is_beyond(entry) && entry.has_errors && listed.contains(entry.index);
+            index.find_next(from, step, Wanted::Problem, is_wanted).and_then(|number| index.entry(number))
+        } else {
+            let numbers = successors(listed.next(from, step), |number| listed.next(*number, step));
+            numbers.filter_map(|number| index.entry(number)).find(is_beyond)
+        };
+        let Some(entry) = found else {
+            let what = if with_error { "errors" } else { "traffic" };
+            return format!("no {} {what}", if is_forward { "more" } else { "earlier" });
+        };
+        self.select(entry.time);
+        *context.follow = false;
+        String::new()
     }
 
     /// Shortens or lengthens the intervals by a step.
     ///
     /// # Errors
     /// If that is the end of the scale.
-    pub(crate) fn zoom(&mut self, is_in: bool) -> Result<(), &'static str> {
+    fn zoom(&mut self, is_in: bool) -> Result<(), &'static str> {
         let Some(((intervals, times), cursor)) = self.intervals().zip(self.state.times).zip(self.state.cursor) else {
             return Ok(());
         };
-        let fitting = fitting_length(intervals.origin, times, self.area.height);
+        let fitting = fitting_length(intervals.origin, times, self.height);
         if is_in {
             let shorter = round_lengths().take_while(|length| *length < intervals.length).last();
             self.state.zoom = Some(shorter.ok_or("1 ms is the shortest interval")?);
@@ -290,11 +245,6 @@ impl Traffic {
         Ok(())
     }
 
-    /// Returns to the scale at which all intervals fit. Returns false if that is shown already.
-    pub(crate) fn unzoom(&mut self) -> bool {
-        self.state.zoom.take().is_some()
-    }
-
     /// Selects the interval of a time.
     pub(crate) fn select(&mut self, time: Time) {
         self.state.cursor = Some(time);
@@ -305,17 +255,140 @@ impl Traffic {
         let (intervals, numbers) = self.intervals().zip(self.selected())?;
         Some((intervals.start(*numbers.start()), intervals.start(numbers.end().saturating_add(1))))
     }
+}
 
-    /// The filter for the selected intervals.
-    pub(crate) fn selected_filter(&self, format: TimeFormat, zone: &Zone) -> Option<String> {
+impl View for Traffic {
+    fn table(&mut self) -> &mut Table {
+        &mut self.table
+    }
+
+    fn update(&mut self, context: &mut Context<'_, '_>) {
+        let Context { index, list, filter, .. } = *context;
+        if self.filter != filter.text {
+            self.filter.clone_from(&filter.text);
+            self.cancel();
+        }
+        // An incomplete selection would look complete.
+        if filter.is_filling {
+            return;
+        }
+        self.height = context.size.1.saturating_sub(1);
+        self.follow_table();
+        let (state, counted) = (&mut self.state, self.worker.replies().pop());
+        let has_new_counts = counted.is_some();
+        state.counted = counted.or(state.counted.take());
+        state.is_complete |= state.window.is_some() && !self.worker.is_busy();
+
+        let (total, subset) = (list.messages.total, list.messages.subset.as_deref());
+        let ends = subset.map_or(Some((&1, &total)), |subset| subset.first().zip(subset.last()));
+        let time = |number: u64| index.entry(number).map(|entry| entry.time);
+        let Some((first, last)) = ends.and_then(|(first, last)| time(*first).zip(time(*last))) else {
+            return self.cancel();
+        };
+        // Packets can be out of order, so the first and last message needn't be the earliest and the latest.
+        let known = [Some((last, first)), state.times, state.counted.as_ref().and_then(|done| done.histogram.times)];
+        let widen = |(start, end): (Time, Time), (from, to): (Time, Time)| (start.min(from), end.max(to));
+        let (start, end) = known.into_iter().flatten().fold((first, last), widen);
+        state.times = Some((start, end));
+        let cursor = state.cursor.or_else(|| time(list.selected()?)).unwrap_or(start);
+        state.cursor = Some(if *context.follow { end } else { cursor.clamp(start, end) });
+
+        // Either way, the labels are round.
+        let origin = context.status.first.filter(|_| list.time != TimeFormat::Absolute).unwrap_or_default();
+        let length = state.zoom.unwrap_or_else(|| fitting_length(origin, (start, end), self.height));
+        self.count_missing(Intervals { origin, length }, (total, subset));
+        self.go_to_busiest();
+        self.fill_table(has_new_counts, context);
+    }
+
+    fn readiness(&mut self) -> Readiness {
+        if self.state.is_complete || self.state.times.is_none() { Readiness::Complete } else { Readiness::Nothing }
+    }
+
+    fn titles(&mut self, context: &Context<'_, '_>) -> Vec<String> {
+        let mut titles = vec!["traffic".to_owned()];
+        let Some(intervals) = self.intervals() else { return titles };
+        titles.push(format!("{} per row", units::duration(intervals.length)));
+        if !self.state.is_complete {
+            let done = self.state.counted.as_ref().map_or(0, |counted| counted.histogram.messages);
+            titles.push(format!("{done} of {} messages counted", context.list.messages.len()));
+        } else if let Some((start, end)) = self.selected_times().filter(|_| self.state.anchor.is_some()) {
+            // A long range can reach beyond the counted intervals.
+            let requests: Option<u64> =
+                self.selected().into_iter().flatten().map(|number| Some(self.bucket(number)?.requests)).sum();
+            let requests = requests.map(|count| format!(", {}", counted(count, "request", "requests")));
+            titles.push(format!("{} selected{}", units::duration(end.since(start)), requests.unwrap_or_default()));
+        }
+        if self.state.filled.as_ref().map(|(_, numbers, ..)| numbers) != self.numbers().as_ref() {
+            titles.push(format!("the table has {} rows around the cursor", self.table.len()));
+        }
+        titles
+    }
+
+    fn hints(&self) -> &'static [(Action, &'static str)] {
+        &TRAFFIC_HINTS
+    }
+
+    fn cancel(&mut self) {
+        self.worker.cancel();
+        self.table.clear();
+        self.state = State::default();
+    }
+
+    fn act(&mut self, action: Action, context: &mut Context<'_, '_>) -> Option<String> {
+        let (times, is_sorted) = (self.state.times?, self.table.sorted_by().is_some());
+        match action {
+            Action::Move(Motion::Right) => return Some(self.next_interval(Step::Forward, false, context)),
+            Action::Move(Motion::Left) => return Some(self.next_interval(Step::Backward, false, context)),
+            Action::NextProblem => return Some(self.next_interval(Step::Forward, true, context)),
+            Action::PreviousProblem => return Some(self.next_interval(Step::Backward, true, context)),
+            // The table may not have these rows.
+            Action::Move(Motion::First | Motion::LineStart) if !is_sorted => {
+                self.select(times.0);
+                *context.follow = false;
+            }
+            Action::Move(Motion::Last | Motion::LineEnd) if !is_sorted => {
+                self.select(times.1);
+                *context.follow = !context.status.finished;
+            }
+            Action::Taller | Action::Shorter => {
+                return Some(self.zoom(action == Action::Taller).err().unwrap_or_default().to_owned());
+            }
+            Action::SelectRange | Action::Toggle => {
+                self.set_range(self.state.anchor.is_none());
+                *context.follow = false;
+            }
+            Action::Escape if self.state.anchor.is_some() => _ = self.set_range(false),
+            Action::Escape if !is_sorted => _ = self.state.zoom.take()?,
+            _ => return None,
+        }
+        Some(String::new())
+    }
+
+    fn target(&mut self, Context { list, .. }: &Context<'_, '_>) -> Option<Target> {
         let (origin, (start, end)) = (self.intervals()?.origin, self.selected_times()?);
         let text = |time: Time| match time.since(origin) {
-            _ if format == TimeFormat::Absolute => with_milliseconds(time, zone),
+            _ if list.time == TimeFormat::Absolute => with_milliseconds(time, &list.zone),
             since @ 0.. => format!("+{}s", units::seconds(since).trim_end_matches('0').trim_end_matches('.')),
             // Filters have no times before the first packet. This form is as precise as the origin.
             _ => time.to_string(),
         };
-        Some(format!("time >= {} time < {}", text(start), text(end)))
+        Some(Target::Filter(format!("time >= {} time < {}", text(start), text(end))))
+    }
+
+    fn place(&mut self) -> (u64, u64) {
+        let (row, len) = self.table.place();
+        match (&self.state.filled, self.numbers()) {
+            (Some((_, numbers, ..)), Some(all)) if self.table.sorted_by().is_none() => {
+                (row + numbers.start().abs_diff(*all.start()), all.end().abs_diff(*all.start()) + 1)
+            }
+            _ => (row, len),
+        }
+    }
+
+    #[cfg(test)]
+    fn is_busy(&self) -> bool {
+        self.worker.is_busy()
     }
 }
 

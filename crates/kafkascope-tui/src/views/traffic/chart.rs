@@ -1,19 +1,22 @@
-//! Draws the rows of the histogram.
+//! The rows of the histogram.
+
+use std::ops::RangeInclusive;
 
 use kafkascope_analysis::index::histogram::{Bucket, Intervals};
+use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
-use kafkascope_base::units::{self, counted};
+use kafkascope_base::units;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_report::time_format::{TimeFormat, interval_label};
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::symbols::block;
 
 use super::Traffic;
-use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
 use crate::panes::list::ListPane;
+use crate::table::sheet::{Cell, Column, Row, Sheet};
+use crate::views::Context;
+use crate::views::target::Target;
 
 /// A column of numbers with their bars.
 struct Series {
@@ -64,65 +67,38 @@ const SERIES: [Series; 4] = [
 ];
 
 impl Traffic {
-    /// Draws the title, the header and the visible rows. Returns false if there are none.
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, list: &ListPane, theme: Theme) -> bool {
-        let Some((intervals, (first, scroll, len))) = self.intervals().zip(self.rows()) else { return false };
-        self.state.top = scroll.top;
-        draw_title(&self.titles(intervals, list), 0, Rect { height: area.height.min(1), ..area }, buffer, theme, true);
-        let label = |row: u64| label(intervals, first.saturating_add_unsigned(row), list);
+    /// A row for each of some intervals.
+    pub(super) fn sheet(&self, intervals: Intervals, numbers: RangeInclusive<i64>, context: &Context<'_, '_>) -> Sheet {
+        let Context { list, theme, size: (width, _), .. } = *context;
         let heading = if list.time == TimeFormat::Absolute { list.time_header() } else { "Elapsed".to_owned() };
-        let times = heading.len().max(label(0).len()).max(label(len - 1).len()) + 1;
-        let numbers: usize = SERIES.iter().map(|series| series.width + 2).sum();
+        let labels = [numbers.start(), numbers.end()].map(|number| label(intervals, *number, list).len());
+        // The margin, and an arrow after one of the titles.
+        let times = labels.into_iter().fold(heading.len(), usize::max) + 3;
+        let figures: usize = SERIES.iter().map(|series| series.width + 4).sum();
         let shares: usize = SERIES.iter().map(|series| series.share).sum();
-        let bar_width =
-            |series: &Series| usize::from(area.width).saturating_sub(times + numbers) * series.share / shares;
+        let bar_width = |series: &Series| usize::from(width).saturating_sub(times + figures) * series.share / shares;
 
-        let mut pen = Pen::new(buffer, Rect { y: area.y + 1, height: area.height.saturating_sub(1), ..area });
-        pen.put(&format!("{heading:>times$}"), theme.heading());
+        let mut columns = vec![Column::new(heading, Align::Right, 0)];
         for series in &SERIES {
-            pen.put(&format!(" {:>1$}", series.name, series.width), theme.heading());
-            pen.skip(bar_width(series) as u16 + 1);
+            columns.push(Column { width: series.width, ..Column::new(series.name, Align::Right, 0) });
+            columns.push(Column { width: bar_width(series), ..Column::new("", Align::Left, 1).at_least(width.into()) });
         }
-
         // Bars keep their scale while the rows scroll.
         let buckets = self.state.counted.as_ref().map_or(&[][..], |counted| counted.histogram.buckets());
         let highest = SERIES.each_ref().map(|series| buckets.iter().filter_map(series.value).max().unwrap_or(0));
-        let selected = self.selected();
-        for (y, row) in (self.area.top()..self.area.bottom()).zip(scroll.top..len) {
-            let (line, number) = (Rect { y, height: 1, ..area }, first.saturating_add_unsigned(row));
-            let is_selected = selected.as_ref().is_some_and(|selected| selected.contains(&number));
-            if is_selected {
-                // Before the bars, so that they keep their colors.
-                theme.select_line(line, row == scroll.cursor, buffer);
-            }
-            let mut pen = Pen::new(buffer, line);
-            pen.put(&format!("{:>times$}", label(row)), if is_selected { Style::new() } else { theme.faint() });
+        let row = |number: i64| {
+            let mut cells = vec![Cell::number(label(intervals, number, list), number).styled(theme.faint())];
             for (series, highest) in SERIES.iter().zip(highest) {
-                let (value, mut text) = (self.bucket(number).as_ref().and_then(series.value), String::new());
-                value.inspect(|value| (series.write)(&mut text, *value));
-                pen.put(&format!(" {text:>0$}", series.width), Style::new());
-                pen.skip(1);
-                let bar = bar(value.unwrap_or(0), highest, bar_width(series));
-                pen.put(&bar, (series.style)(theme));
-                pen.skip(bar_width(series).saturating_sub(bar.chars().count()) as u16);
+                let value = self.bucket(number).as_ref().and_then(series.value);
+                let figure = value.map(|value| Cell::number(units::text(series.write, value), value.cast_signed()));
+                let bar = value.map(|value| (bar(value, highest, bar_width(series)), (series.style)(theme)));
+                cells.extend([figure.unwrap_or_default(), Cell::drawn(String::new(), bar.into_iter().collect())]);
             }
-        }
-        true
-    }
-
-    fn titles(&self, intervals: Intervals, list: &ListPane) -> Vec<String> {
-        let mut titles = vec!["traffic".to_owned(), format!("{} per row", units::duration(intervals.length))];
-        if !self.state.is_complete {
-            let done = self.state.counted.as_ref().map_or(0, |counted| counted.histogram.messages);
-            titles.push(format!("{done} of {} messages counted", list.messages.len()));
-        } else if let Some((start, end)) = self.selected_times().filter(|_| self.has_range()) {
-            // A long range can reach beyond the counted intervals.
-            let requests: Option<u64> =
-                self.selected().into_iter().flatten().map(|number| Some(self.bucket(number)?.requests)).sum();
-            let requests = requests.map(|count| format!(", {}", counted(count, "request", "requests")));
-            titles.push(format!("{} selected{}", units::duration(end.since(start)), requests.unwrap_or_default()));
-        }
-        titles
+            Row::new(cells, Target::Nothing)
+        };
+        let mut sheet = Sheet::default();
+        sheet.table(columns, numbers.map(row));
+        sheet
     }
 }
 

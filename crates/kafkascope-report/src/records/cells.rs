@@ -1,0 +1,73 @@
+//! A record as the cells of a table.
+
+use kafkascope_base::text::escaped;
+use kafkascope_models::history::History;
+use kafkascope_models::records::{Batch, Record};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::names::code_name;
+use kafkascope_traffic::conversation::Message;
+
+use super::{notes, readable, troubles};
+
+/// Its texts are safe to print.
+#[derive(Debug)]
+pub struct RecordCells {
+    pub client: String,
+    /// `orders[3]`.
+    pub partition: String,
+    pub offset: Option<i64>,
+    /// Time since it was produced, in nanoseconds.
+    pub age: Option<i64>,
+    pub notes: String,
+    /// It was aborted, refused or sent again, or it is damaged.
+    pub has_trouble: bool,
+    pub key: String,
+    pub value: String,
+}
+
+/// Bytes of a cell at most. Thousands of rows are in memory at once.
+const MAX_CELL: usize = 16 << 10;
+
+impl RecordCells {
+    pub fn new(
+        (message, history): (&Message<'_, '_>, &History),
+        batch: &Batch,
+        record: &Record,
+        DecodeOptions { catalog, show_secrets, .. }: DecodeOptions<'_>,
+    ) -> Self {
+        let id = message.client_id().map(|id| id.text(show_secrets)).filter(|id| !id.is_empty());
+        let partition = batch.partition.map_or_else(|| "?".to_owned(), |number| number.to_string());
+        let mut of_batch: Vec<String> = troubles(catalog, Some(history), batch).into_iter().flatten().collect();
+        let has_trouble = !of_batch.is_empty() || record.faults > 0;
+        of_batch.extend(message.is_forwarded().then(|| "forwarded".to_owned()));
+        let notes = notes(&of_batch, record);
+        let (key, value) = match record.control {
+            Some(control) => {
+                (String::new(), format!("{} marker", code_name(catalog, "ControlRecordType", control.into())))
+            }
+            None => {
+                (cut(&readable(&record.key, &record.key_decoded)), cut(&readable(&record.value, &record.value_decoded)))
+            }
+        };
+        Self {
+            client: id.map_or_else(|| message.client.to_string(), |id| cut(&escaped(&id))),
+            partition: format!("{}[{partition}]", cut(&escaped(batch.topic.as_deref().unwrap_or("?")))),
+            offset: record.offset,
+            age: batch.history.produced.map(|produced| message.time.since(produced)),
+            notes: notes
+                .trim_start()
+                .strip_prefix('(')
+                .and_then(|it| it.strip_suffix(')'))
+                .unwrap_or(&notes)
+                .to_owned(),
+            has_trouble,
+            key,
+            value,
+        }
+    }
+}
+
+fn cut(text: &str) -> String {
+    let kept = text.get(..text.floor_char_boundary(MAX_CELL)).unwrap_or_default();
+    if kept.len() < text.len() { format!("{kept}…") } else { text.to_owned() }
+}

@@ -1,0 +1,289 @@
+//! The packets of a connection, of those that the filter selects, or of the whole capture.
+
+use std::ops::Range;
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::{Duration, Instant};
+
+use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
+use kafkascope_base::table::Align::{Left, Right};
+use kafkascope_base::text::sanitize;
+use kafkascope_base::time::Time;
+use kafkascope_config::action::{Action, PACKETS_HINTS};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
+use kafkascope_report::time_format::TimeFormat;
+use ratatui::style::Style;
+
+use super::pace::Pace;
+use super::target::Target;
+use super::{Context, Readiness, View};
+use crate::draw::theme::Theme;
+use crate::jobs::worker::{Threads, Worker};
+use crate::table::Table;
+use crate::table::sheet::{Cell, Column, Row, Sheet, Source};
+
+pub(crate) struct Packets {
+    worker: Worker<Job, (Vec<u64>, Duration)>,
+    /// A packet of the listed connection. Without one, the filter decides.
+    connection: Option<u64>,
+    /// The packet to select, or else the next one, once it is listed.
+    wanted: Option<u64>,
+    state: State,
+    table: Table,
+}
+
+#[derive(Default)]
+struct State {
+    filter: Option<String>,
+    /// The listed packets; `None` for all.
+    numbers: Option<Arc<RwLock<Vec<u64>>>>,
+    /// By the number of packets and of listed messages.
+    pace: Pace<(u64, u64)>,
+    /// The number of packets that the running job looks at.
+    count: u64,
+    /// The number of packets when the rows were read, and whether those were all.
+    seen: Option<(u64, bool)>,
+    has_caught_up: bool,
+    /// The time format of the table, once it has its source.
+    time: Option<TimeFormat>,
+}
+
+enum Job {
+    Connection(u64, Range<u64>),
+    /// A filter, and the messages that match it.
+    Filter(Filter, Vec<u64>, Range<u64>),
+}
+
+impl Packets {
+    pub(super) fn new<'b>(table: Table, index: &'b MessageIndex<'_>, threads: &mut Threads<'b, '_>) -> Self {
+        let worker = threads.spawn(move |job: Job, context| {
+            let start = Instant::now();
+            let numbers = match job {
+                Job::Connection(packet, within) => index.select_packets(PacketSelection::ConnectionOf(packet), within),
+                Job::Filter(filter, matches, within) => {
+                    index.select_packets(PacketSelection::Filter { filter: &filter, matches: &matches }, within)
+                }
+            };
+            context.reply((numbers, start.elapsed()));
+        });
+        Self { worker, connection: None, wanted: None, state: State::default(), table }
+    }
+
+    /// Lists the connection of a packet or, without `is_alone`, all that the filter selects. Selects the packet.
+    pub(crate) fn show(&mut self, packet: Option<u64>, is_alone: bool) {
+        let connection = packet.filter(|_| is_alone);
+        let is_listed = self.connection.is_some() && connection.is_some_and(|packet| self.position(packet).1);
+        if !is_listed && self.connection != connection {
+            self.connection = connection;
+            self.cancel();
+        }
+        self.wanted = packet;
+    }
+
+    /// Selects a packet if it is listed, and otherwise lists all.
+    pub(crate) fn go_to(&mut self, packet: u64) {
+        if self.position(packet).1 { self.wanted = Some(packet) } else { self.show(Some(packet), true) }
+    }
+
+    /// The row of a packet or of the next one, and whether it is that packet's.
+    fn position(&self, packet: u64) -> (u64, bool) {
+        let Some(numbers) = &self.state.numbers else { return (packet.saturating_sub(1), self.state.time.is_some()) };
+        let found = numbers.read().unwrap_or_else(PoisonError::into_inner).binary_search(&packet);
+        (found.unwrap_or_else(|next| next) as u64, found.is_ok())
+    }
+
+    /// The selected packet, which is known before its row is.
+    pub(crate) fn selected(&self) -> Option<u64> {
+        let position = self.table.selected_position().filter(|_| self.wanted.is_none());
+        position.and_then(|position| number(self.state.numbers.as_deref(), position)).or(self.wanted)
+    }
+}
+
+fn number(numbers: Option<&RwLock<Vec<u64>>>, position: u64) -> Option<u64> {
+    numbers.map_or(Some(position + 1), |it| {
+        it.read().unwrap_or_else(PoisonError::into_inner).get(position as usize).copied()
+    })
+}
+
+impl View for Packets {
+    fn table(&mut self) -> &mut Table {
+        &mut self.table
+    }
+
+    fn update(&mut self, context: &mut Context<'_, '_>) {
+        let Context { index, list, filter, status, .. } = *context;
+        if self.state.time.is_some() && self.state.filter != filter.text {
+            // A new filter asks for other packets than those of one connection.
+            (self.wanted, self.connection) = (self.selected(), None);
+            self.cancel();
+        }
+        if self.state.time.is_none() {
+            self.state.filter.clone_from(&filter.text);
+            self.state.numbers = (self.connection.is_some() || filter.text.is_some()).then(Arc::default);
+        }
+        if self.state.time.replace(list.time) != Some(list.time) {
+            self.table.replace(PacketRows::sheet(self.state.numbers.clone(), context));
+        }
+        let state = &mut self.state;
+        let count = if context.is_paused && state.has_caught_up { state.count } else { index.packet_count() };
+        // Later packets complete the messages of earlier ones, and acknowledge them.
+        if state.seen.replace((count, status.finished)) != Some((count, status.finished)) {
+            self.table.reload();
+        }
+        let has_all = status.finished || context.is_live();
+        let Some(shared) = state.numbers.clone() else {
+            (state.count, state.has_caught_up) = (count, state.has_caught_up || has_all);
+            self.table.grow(count);
+            return self.select_wanted();
+        };
+        for (numbers, cost) in self.worker.replies() {
+            let selected = self.selected();
+            let mut known = shared.write().unwrap_or_else(PoisonError::into_inner);
+            // A connection that begins to match the filter brings its earlier packets.
+            let has_moved = !numbers.starts_with(&known);
+            *known = numbers;
+            if has_moved {
+                self.wanted = selected;
+                self.table.clear();
+                self.table.replace(PacketRows::sheet(Some(Arc::clone(&shared)), context));
+            }
+            self.table.grow(known.len() as u64);
+            self.state.has_caught_up |= has_all && (self.state.count == count || context.is_live());
+            self.state.pace.rest(cost);
+        }
+        let matches = list.messages.subset.as_deref().filter(|_| self.connection.is_none()).unwrap_or_default();
+        let is_waiting = self.worker.is_busy() || self.connection.is_none() && filter.is_filling;
+        if !is_waiting && self.state.pace.is_due((count + u64::from(has_all), matches.len() as u64), status.finished) {
+            self.state.count = count;
+            match (self.connection, &filter.parsed) {
+                (Some(packet), _) => self.worker.start(Job::Connection(packet, 1..count + 1)),
+                (None, Some(filter)) => self.worker.start(Job::Filter(filter.clone(), matches.to_vec(), 1..count + 1)),
+                (None, None) => {}
+            }
+        }
+        self.select_wanted();
+    }
+
+    fn readiness(&mut self) -> Readiness {
+        if self.wanted.is_some() { Readiness::Nothing } else { Readiness::of(self.state.has_caught_up, &self.table) }
+    }
+
+    fn titles(&mut self, _: &Context<'_, '_>) -> Vec<String> {
+        let stream = self.table.selected().and_then(|row| row.target.filter());
+        let scope = match (self.connection, &self.state.filter) {
+            (Some(packet), _) => stream.or_else(|| Some(format!("like packet {packet}"))),
+            (None, Some(_)) => Some("connections that match the filter".to_owned()),
+            (None, None) => None,
+        };
+        ["packets".to_owned()].into_iter().chain(scope).collect()
+    }
+
+    fn hints(&self) -> &'static [(Action, &'static str)] {
+        &PACKETS_HINTS
+    }
+
+    fn cancel(&mut self) {
+        self.worker.cancel();
+        self.table.clear();
+        self.state = State::default();
+    }
+
+    fn why_empty(&self, _: &Context<'_, '_>) -> Option<String> {
+        self.state.filter.is_none().then(|| "no packets".to_owned())
+    }
+
+    fn next_update(&self) -> Option<Instant> {
+        self.state.pace.next_update().filter(|_| !self.worker.is_busy())
+    }
+
+    #[cfg(test)]
+    fn is_busy(&self) -> bool {
+        self.worker.is_busy()
+    }
+}
+
+impl Packets {
+    fn select_wanted(&mut self) {
+        let Some((position, _)) = self.wanted.map(|packet| self.position(packet)) else { return };
+        if position < self.table.len() || self.state.has_caught_up {
+            self.table.select(position);
+            self.wanted = None;
+        }
+    }
+}
+
+/// Notes that say how a packet was captured, or that a connection was idle.
+const HARMLESS: [&str; 4] = ["generated", "second copy", "keep-alive", "reassembled from IP fragments"];
+
+struct PacketRows {
+    numbers: Option<Arc<RwLock<Vec<u64>>>>,
+    time: TimeFormat,
+    zone: Zone,
+    theme: Theme,
+}
+
+impl PacketRows {
+    fn sheet(numbers: Option<Arc<RwLock<Vec<u64>>>>, Context { list, theme, .. }: &Context<'_, '_>) -> Sheet {
+        let time = if list.time == TimeFormat::Delta { TimeFormat::Relative } else { list.time };
+        let columns = vec![
+            Column::new("No.", Right, 0),
+            Column::new("Time", Right, 1),
+            Column::new("Source", Left, 0).at_least(21),
+            Column::new("Destination", Left, 5).at_least(21),
+            Column::new("Protocol", Left, 7),
+            Column::new("Seq", Right, 2),
+            Column::new("Ack", Right, 3),
+            Column::new("Win", Right, 6),
+            Column::new("Len", Right, 1),
+            Column::new("Info", Left, 0).at_least(26),
+        ];
+        Sheet::stored(columns, Arc::new(Self { numbers, time, zone: list.zone.clone(), theme: *theme }))
+    }
+
+    fn row(&self, packet: PacketRow, start: Time) -> Row {
+        let (theme, tcp) = (self.theme, packet.tcp.as_ref());
+        let is_marked = packet.notes.iter().any(|note| !HARMLESS.contains(&note.as_str()));
+        let figure = |value: Option<u32>| value.map(|it| Cell::number(it.to_string(), it.into())).unwrap_or_default();
+        let notes = if packet.notes.is_empty() { String::new() } else { format!("[{}] ", packet.notes.join(", ")) };
+        let ink = if is_marked { theme.warning() } else { theme.faint() };
+        // Without the handshake, the factor of the window is unknown.
+        let window = tcp.map(|tcp| {
+            Cell::number(
+                format!("{}{}", tcp.window, if tcp.window_scale.is_some() { "" } else { "×?" }),
+                tcp.window.into(),
+            )
+        });
+        // Nearly all segments with data have one of these.
+        let flags = tcp.filter(|tcp| tcp.length == 0 || !matches!(&*tcp.flags, "ACK" | "PSH,ACK"));
+        let contents = flags.map(|tcp| format!("{} ", tcp.flags)).unwrap_or_default() + &packet.contents;
+        let text = format!("{notes}{contents}").trim_end().to_owned();
+        let time = self.time.text(packet.time, start, None, &self.zone);
+        let cells = vec![
+            Cell::number(packet.number.to_string(), packet.number.cast_signed()),
+            Cell::number(time.as_str(), packet.time.since(start)).styled(theme.faint()),
+            packet.source.into(),
+            packet.destination.into(),
+            packet.protocol.into(),
+            figure(tcp.map(|tcp| tcp.sequence)),
+            figure(tcp.and_then(|tcp| tcp.acknowledgment)),
+            window.unwrap_or_default(),
+            figure(tcp.map(|tcp| tcp.length)),
+            Cell::drawn(text, vec![(notes, ink), (contents, Style::new())]),
+        ];
+        Row { is_marked, ..Row::new(cells, Target::Packet(packet.number, tcp.map(|tcp| tcp.stream))) }
+    }
+}
+
+impl Source for PacketRows {
+    fn read<'p>(&self, positions: &[u64], index: &MessageIndex<'p>, _: DecodeOptions<'p>) -> Vec<Row> {
+        let numbers: Vec<u64> = positions.iter().filter_map(|at| number(self.numbers.as_deref(), *at)).collect();
+        let start = index.status().first.unwrap_or_default();
+        let rows = index.packet_rows(&numbers).into_iter().zip(numbers).map(|(packet, number)| match packet {
+            Ok(packet) => self.row(packet, start),
+            Err(error) => Row::new(vec![sanitize(&format!("{number}: {error}")).into()], Target::Packet(number, None)),
+        });
+        rows.collect()
+    }
+}
