@@ -107,6 +107,8 @@ pub(crate) fn column_of(message: &DecodedMessage<'_>, node: u32) -> Result<Strin
         "records.headers.value" => header_field(message, node).unwrap_or(path),
         // Filters have the sums of these and the bases of their batch.
         "records.offsetDelta" | "records.timestampDelta" => path.trim_end_matches("Delta").to_owned(),
+        // The paths of lengths and unused fields would stand for others.
+        _ if field_of(message, node).is_some_and(|field| field.hidden) => return Err(no_value()),
         _ => filter_name(&path, field_of(message, node).filter(|_| !path.starts_with("records."))).to_owned(),
     })
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use kafkascope_analysis::grouping::FieldColumns;
-use kafkascope_base::width::{end, start, width};
+use kafkascope_base::width::{start, width};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_report::aligned::fair_width;
 use kafkascope_report::list::layout::{Canvas, Ink};
@@ -13,7 +13,7 @@ use kafkascope_report::list::layout::{Canvas, Ink};
 const MAX_FIELDS: usize = 9;
 const MIN_WIDTH: usize = 6;
 const MAX_WIDTH: usize = 40;
-/// A long path only gets this much, unless the values need more.
+/// A long path only gets this much, unless the values need more. It is then shown by its last key.
 const MAX_TITLE: usize = 18;
 
 #[derive(Debug, Default)]
@@ -69,7 +69,9 @@ impl Fields {
 
     pub(super) fn draw_titles(&self, canvas: &mut impl Canvas, widths: &[usize]) {
         for ((name, _), columns) in self.shown.iter().zip(widths) {
-            draw_cell(canvas, &end(name, *columns), *columns, Ink::Header);
+            let last = name.rsplit('.').next().unwrap_or(name);
+            let title = if width(name) <= *columns { name } else { last };
+            draw_cell(canvas, &start(title, *columns), *columns, Ink::Header);
         }
     }
 

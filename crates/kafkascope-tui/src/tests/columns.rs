@@ -23,6 +23,9 @@ fn a_field_becomes_a_column_of_messages_and_exchanges() {
         ui.press("f \"Produce\" enter g g I");
         assert_eq!(ui.notice(), "select a field in the tree first");
         ui.press("enter");
+        ui.select_node("key_length");
+        ui.press("I");
+        assert!(ui.notice().contains("no value for a column"), "{}", ui.notice());
         ui.select_node("TimeoutMs");
         ui.press("I");
         assert_eq!(ui.below("timeoutMs", 2), ["30000", ""]);
