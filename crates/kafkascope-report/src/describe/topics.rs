@@ -125,7 +125,7 @@ fn reader_state(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -> Sta
     let all = Vec::from_iter(&reader.partitions);
     if facts.marks.has_reader(flow.topic, reader) {
         State::Marked
-    } else if gets_nothing(facts, reader) {
+    } else if gets_nothing(facts, reader) && !is_one_of_many_idle(facts, flow, reader) {
         State::Uneven
     } else {
         progress_state(&all)
@@ -155,6 +155,16 @@ fn gets_nothing(facts: &Facts<'_>, reader: &Outflow<'_>) -> bool {
                 && it.activity.calls(ApiKey::FETCH).is_some()
                 && facts.survey.sight.has_contents(it.instance)
         })
+}
+
+/// A consumer of many topics to which nothing is written would fill the table with them. That of clients has it once.
+fn is_one_of_many_idle(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -> bool {
+    let has_many = |client: &Instance| {
+        let places = facts.description.clients.get(client).and_then(|it| it.consumer.as_ref()).map(|it| &it.places);
+        let mut topics = Ordered::<Symbol, ()>::default();
+        places.into_iter().flatten().any(|(topic, _)| topics.insert_full(*topic, ()).0 >= MAX_DETAILED)
+    };
+    flow.written().is_none_or(|(count, _)| count == 0) && reader.clients.iter().all(has_many)
 }
 
 /// That in its fetches or else, as with a consumer that prefetches, that after its commits.

@@ -152,7 +152,10 @@ impl Table {
             } else if column.wraps && width(&cell.text) > room {
                 let mut parts = wrap(&cell.text, room, 0).into_iter();
                 line.extend(parts.next().map(|text| (text, cell.style)));
-                below.extend(parts.map(|text| vec![(format!("{:x$}{text}", ""), cell.style)]));
+                // The rest of a long text extends to the left, so that it takes fewer lines.
+                let (rest, window) = (parts.collect::<Vec<_>>().join(" "), usize::from(self.area.width));
+                let indent = x.min(window.saturating_sub(width(&rest)).max(window / 3));
+                below.extend(wrap(&rest, window, indent).into_iter().map(|text| vec![(text, cell.style)]));
             } else if is_last {
                 line.push((start(&cell.text, room).into_owned(), cell.style));
             } else {

@@ -224,7 +224,10 @@ impl Snapshot {
         let mut write = |row: &Row| {
             let mut line = Vec::new();
             // A dash only fills an empty cell on the screen.
-            csv(&mut line, self.texts(row).map(|it| if it == "-" { CellRef::Null } else { CellRef::Text(it.into()) }));
+            csv(
+                &mut line,
+                self.texts(row).map(|it| if matches!(it, "" | "-") { CellRef::Null } else { CellRef::Text(it.into()) }),
+            );
             out.write_all(&line)
         };
         let (mut outcome, mut count) = (write(&self.titles()), 0);

@@ -30,7 +30,7 @@ fn bytes_are_beside_the_tree_from_80_columns() {
 #[test]
 fn views_keep_their_names_with_a_filter() {
     for (size, tabs) in [
-        ((80, 24), " 1 msgs 2 exch 3 stats 4 check 5 ladder 6 conns 7 traffic 8 records "),
+        ((80, 24), " 1 msgs 2 exch 3 stats 4 check 5 ladder 6 conns 7 traffic 8 recs 9 events Z pkts"),
         ((120, 35), " 1 messages  2 exchanges  3 overview  4 findings  5 ladder  6 connections  7 traffic  8 records "),
     ] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {

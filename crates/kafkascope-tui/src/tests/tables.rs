@@ -6,7 +6,7 @@ use crate::views::ViewKind;
 /// The keys of the views that are tables, each with a text that only some of its rows have, and not the first.
 const TABLES: [(&str, &str); 9] = [
     ("3", "LeaveGroup"),
-    ("3 enter", "refused"),
+    ("3 enter", "no keys"),
     ("4", "TOPIC_AUTHORIZATION"),
     (r#": "137" enter 5"#, "SyncGroup"),
     ("6", "denied"),
@@ -187,7 +187,12 @@ fn enter_leads_to_the_next_record_of_a_consumer_and_escape_returns() {
             screens.push(ui.text());
             ui.press("enter");
         }
-        assert!(screens[2].contains(": group checkout-reports fetches it next"), "{}", screens.join("\n"));
+        // Its last fetch of this partition got the offsets 26 to 32, and the first captured Produce request has 61.
+        assert!(screens[1].contains("► topic prices, group checkout-reports ═"), "{}", screens[1]);
+        let notice = "the first record after offset 33, which isn't listed (group checkout-reports fetches it next)";
+        assert!(screens[2].contains(notice) && screens[2].contains("topic=prices partition=0"), "{}", screens[2]);
+        assert!(ui.copied("esc c r").contains("produced\tgateway-main\tprices[0]\t61\t"));
+        ui.press("enter");
         ui.assert_shown(&["byte 1 of", " in records["]);
         ui.press("esc");
         for screen in screens.into_iter().rev() {
@@ -215,7 +220,7 @@ fn one_key_leads_from_a_byte_to_its_packet_and_back() {
         // The cluster id of this response starts with `MkU3`.
         ui.press(r#": "20" enter : "0x12" enter z"#);
         assert_eq!(ui.app.views.shown, ViewKind::Packets);
-        assert_eq!(ui.copied("V l l l c h").trim(), "4d6b5533");
+        assert_eq!(ui.copied("V l l l c h").trim(), "4d 6b 55 33");
         ui.press("z");
         assert_eq!((ui.app.views.shown, ui.app.message.message_byte()), (ViewKind::Messages, Some((20, 0x15))));
     });

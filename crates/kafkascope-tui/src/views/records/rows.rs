@@ -97,7 +97,7 @@ impl RecordRows {
             Column::new("Offset", Right, 0),
             Column::new("Age", Right, 4),
             Column::new("Notes", Left, 1).at_least(8),
-            Column::new("Key", Left, 0).at_least(8),
+            Column::new("Key", Left, 0).at_least(11),
             Column::new("Value", Left, 0).at_least(24),
         ];
         Sheet::stored(columns, Arc::new(Self { runs, has_replication, time, zone: list.zone.clone(), theme }))
