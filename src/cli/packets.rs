@@ -40,7 +40,7 @@ pub(crate) struct PacketsArgs {
 const EXAMPLES: &str = "Packets have Wireshark's numbers, and relative sequence numbers.
 
 Examples:
-  kafkascope packets -f packet=35 shop.pcapng            the connection of a packet that `check` cites
+  kafkascope packets -f packet=35 shop.pcapng            the connection of a cited packet
   kafkascope packets -f client_id=billing shop.pcapng    the connections of a client
   kafkascope show --packet 35 shop.pcapng                the headers and bytes of a packet";
 

@@ -128,7 +128,7 @@ fn show_options(command: clap::Command) -> clap::Command {
 fn own_help(command: &str, option: &str) -> Option<&'static str> {
     match (command, option) {
         ("packets", "count") => Some("Stop after COUNT packets"),
-        ("packets", "filter") => Some("Only the connections that match FILTER: packet=35, tcp.stream==1, topic=orders"),
+        ("packets", "filter") => Some("Only connections that match FILTER: packet=35, topic=orders"),
         ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s"),
         ("packets", "to") => Some("Only packets before TIME"),
         ("records", "count") => Some("Stop after COUNT records"),

@@ -6,6 +6,8 @@ use kafkascope::dissect::DecodeOptions;
 use kafkascope::index::{MessageBuffer, MessageIndex};
 use kafkascope::protocol::{Catalog, Side};
 use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::packet_tree::Kind;
 use tempfile::TempDir;
 
@@ -89,5 +91,15 @@ fn selections_in_ranges_add_up() {
     let expected: Vec<u64> = rows.iter().filter(|row| stream(row) == stream(&rows[49])).map(|row| row.number).collect();
     let select = |start| index.select_packets(PacketSelection::ConnectionOf(50), start..start + 37);
     assert_eq!((0..end + 100).step_by(37).flat_map(select).collect::<Vec<_>>(), expected);
+
+    // Matches come and go while traffic arrives.
+    let filter = &Filter::parse("Produce", &catalog, &Zone::utc()).unwrap();
+    let (one, other) = (rows.iter().find_map(|row| row.messages.first()).unwrap(), &index.len());
+    for matches in [&[*one][..], &[*one, *other], &[*other], &[]] {
+        let has_match = |row: &&PacketRow| row.messages.iter().any(|message| matches.contains(message));
+        let streams: Vec<u32> = rows.iter().filter(has_match).map(stream).collect();
+        let expected = rows.iter().filter(|row| streams.contains(&stream(row))).map(|row| row.number);
+        assert!(expected.eq(index.select_packets(PacketSelection::Filter { filter, matches }, 1..end)));
+    }
     assert!(index.packet_rows(&[0, end]).iter().all(Result::is_err));
 }
