@@ -111,8 +111,9 @@ impl Line {
         self.is_misleading |= matches!(name, "-o" | "--output" | "-f" | "-V") && habit.values != "#";
         self.habits.push((name.to_owned(), habit));
         // Other values can be passwords.
-        let typed =
-            value.filter(|_| matches!(name, "-e" | "-E" | "-z")).map_or(name.to_owned(), |it| format!("{name} {it}"));
+        let typed = value
+            .filter(|_| matches!(name, "-e" | "-E" | "-z"))
+            .map_or(name.to_owned(), |it| format!("{name} {}", super::without_secret(it)));
         for word in habit.ours.split_whitespace() {
             match word.split_once('=') {
                 Some(("-f", filter)) if filter != "{}" => self.filters.push(filter.replace("{}", &literal(captured))),
