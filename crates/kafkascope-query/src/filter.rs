@@ -179,9 +179,14 @@ impl Filter {
         self.bits(|condition| matches!(&condition.field, Field::Path(path) if datum::split(path).is_some())) != 0
     }
 
-    /// Says why it may have missed messages, if it asks for a topic by its name and some have none.
+    /// Says why it may have missed messages, if it asks for a topic by a name that may be that of an id.
     pub fn topic_hint(&self, names: &TopicNames) -> Option<&'static str> {
-        let has_name = |it: &Condition| it.values.iter().any(|value| !matches!(value, Value::TopicId(_)));
+        let lacks_id = |value: &Value| match value {
+            Value::Text(Pattern::Exact(name)) => str::from_utf8(name).is_ok_and(|it| names.known_id(it, 0).is_none()),
+            Value::TopicId(_) => false,
+            _ => true,
+        };
+        let has_name = |it: &Condition| it.values.iter().any(lacks_id);
         (self.bits(|it| it.field == Field::Topic && has_name(it)) != 0 && names.unnamed() > 0).then_some(
             "some topics are only known by id; for names, save the output of `kafka-topics --describe` and add \
              --topics FILE",
