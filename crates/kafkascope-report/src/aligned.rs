@@ -55,7 +55,9 @@ impl Aligner {
     pub(crate) fn new(mut columns: Vec<(Column, usize)>, options: &FormatOptions<'_>) -> Self {
         let window = options.width.filter(|_| !options.verbose);
         if window.is_some() {
-            columns.iter_mut().for_each(|(_, width)| *width = 0);
+            for (_, width) in &mut columns {
+                *width = 0;
+            }
         }
         let held = (!options.is_live).then(|| (String::new(), 0, Instant::now()));
         Self { columns, window, limit: usize::MAX, held, is_bold: false, text: String::new() }

@@ -528,7 +528,7 @@ impl<'b, 'p> App<'b, 'p> {
                 Err(error) => self.fail(error),
             },
             Question::Element => self.go_to_element(text.trim()),
-            Question::Filter => self.enter_filter(text.trim()),
+            Question::Filter => self.filter_in_place(|app| app.enter_filter(text.trim())),
             Question::File | Question::LargeFile => match self.target(text.trim()) {
                 Ok(target) if target.exists => self.mode = Mode::Replace(target),
                 Ok(target) => self.save(target),

@@ -52,7 +52,7 @@ impl Cells {
             Atom::Float(number) => _ = write!(text, "{number}"),
             Atom::Duration(nanoseconds) => text.push_str(&exact_milliseconds(nanoseconds)),
             Atom::Time(microseconds) => {
-                self.zone.write(text, Time::from_nanoseconds(microseconds.saturating_mul(1000)))
+                self.zone.write(text, Time::from_nanoseconds(microseconds.saturating_mul(1000)));
             }
             Atom::Text(bytes) => escape(text, bytes.get(..self.limit).unwrap_or(bytes)),
             Atom::Address(address, Some(port)) => _ = write!(text, "{}", SocketAddr::new(address, port)),

@@ -47,8 +47,8 @@ pub struct Link {
 #[derive(Debug, Clone)]
 pub struct NextRecord {
     pub offset: i64,
-    /// Such as `group billing fetches it next`.
-    pub why: String,
+    /// Such as `group billing fetches offset 44 next`.
+    pub text: String,
 }
 
 #[derive(Debug, Clone, Default)]

@@ -395,9 +395,12 @@ pub(super) fn partitions_of_focus(facts: &Facts<'_>) -> Table {
 fn next_record(facts: &Facts<'_>, reader: &Outflow<'_>, progress: &Progress<'_>) -> Option<NextRecord> {
     let holder = progress.holder.filter(|_| reader.group.is_none());
     let name = holder.map_or_else(|| reader_name(facts, reader).text(), |it| facts.names.client(it.client()));
-    let fetched = progress.position.map(|offset| (offset, format!("{name} fetches it next")));
-    let committed = progress.points(Stage::Committed).last().map(|it| (it.offset, format!("{name} has committed it")));
-    fetched.or(committed).map(|(offset, why)| NextRecord { offset, why })
+    let fetched = progress.position.map(|offset| (offset, format!("{name} fetches offset {offset} next")));
+    let committed = progress
+        .points(Stage::Committed)
+        .last()
+        .map(|it| (it.offset, format!("{name} has committed offset {}", it.offset)));
+    fetched.or(committed).map(|(offset, text)| NextRecord { offset, text })
 }
 
 /// The cells before those of its consumers. `total` is what was written to its topic.

@@ -36,7 +36,7 @@ pub(super) fn read(b: &mut Builder<'_>, link: LinkType) {
             b.fault("Headers", "invalid, so the packet is skipped".into());
         }
         Some(reason @ (SkipReason::LinkType(_) | SkipReason::Tunnel)) => {
-            b.derived("Not decoded", "", reason.to_string())
+            b.derived("Not decoded", "", reason.to_string());
         }
         _ => {}
     }

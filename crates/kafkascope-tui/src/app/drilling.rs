@@ -25,19 +25,35 @@ pub(super) struct Stop {
 const MAX_TRAIL: usize = 100;
 
 impl App<'_, '_> {
-    /// Remembers the current place, and goes to a view.
-    fn descend(&mut self, view: ViewKind) {
-        let descriptions = self.views.reports.depth();
-        self.trail.drain(..self.trail.len().saturating_sub(MAX_TRAIL));
-        self.trail.push(Stop {
+    fn here(&self) -> Stop {
+        Stop {
             view: self.views.shown,
-            descriptions,
+            descriptions: self.views.reports.depth(),
             filter: self.filter.parsed.clone(),
             opened: self.views.opened.clone(),
             focus: self.panes.focus,
             message: self.list.selected(),
-        });
-        self.switch_to(view, descriptions);
+        }
+    }
+
+    fn remember_place(&mut self, stop: Stop) {
+        self.trail.drain(..self.trail.len().saturating_sub(MAX_TRAIL));
+        self.trail.push(stop);
+    }
+
+    /// Remembers the current place, and goes to a view.
+    fn descend(&mut self, view: ViewKind) {
+        self.remember_place(self.here());
+        self.switch_to(view, self.views.reports.depth());
+    }
+
+    /// Changes the filter so that, in a table, `Esc` undoes it before it leaves the view.
+    pub(super) fn filter_in_place(&mut self, change: impl FnOnce(&mut Self)) {
+        let (before, text) = (self.here(), self.filter.text.clone());
+        change(self);
+        if !self.views.shown.is_list() && self.filter.text.is_some() && self.filter.text != text {
+            self.remember_place(before);
+        }
     }
 
     /// Returns to the previous place, if there is one.
@@ -100,8 +116,10 @@ impl App<'_, '_> {
         // The other conditions of the filter could hide the record, as when they select the reader's messages.
         self.set_filter_text(&link.filter);
         self.views.records.select(None);
+        self.views.records.remark = None;
         if let Some(next) = &link.next {
-            self.seek_record(next.clone());
+            self.views.records.remark = Some((link.filter.clone(), next.text.clone()));
+            self.seek_record(next.offset);
         }
     }
 

@@ -55,13 +55,14 @@ impl App<'_, '_> {
                 match view.message.next_fault(view.tree.selected(), forward) {
                     Some(fault) => view.select(fault, height),
                     None => {
-                        self.notify(format!("no {} faults in this packet", if forward { "more" } else { "earlier" }))
+                        self.notify(format!("no {} faults in this packet", if forward { "more" } else { "earlier" }));
                     }
                 }
             }
+            Action::View if self.message.is_at_part_of_message() => self.cross(),
             Action::FieldColumn => self.notify("columns are for the fields of messages, not of packets"),
             _ if FOR_MESSAGES.contains(&action) => {
-                self.notify("this key is for messages; z goes to that of the packet")
+                self.notify("this key is for messages; press z for the message in this packet");
             }
             _ => return false,
         }

@@ -194,7 +194,7 @@ impl App<'_, '_> {
         if let Some(current) = current {
             add(30, current, theme.heading());
         }
-        if let Some(matches) = self.match_count() {
+        if let Some(matches) = self.match_count().filter(|_| !self.is_in_table()) {
             add(29, matches, Style::new());
         }
         if let Some(rate) = &self.capture.rate {

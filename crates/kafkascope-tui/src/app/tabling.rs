@@ -2,7 +2,6 @@
 
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_report::describe::table::NextRecord;
 
 use super::{App, Mode, Request};
 use crate::draw::layout::Pane;
@@ -19,8 +18,8 @@ pub(crate) struct Scans {
     pub(crate) worker: Worker<(Snapshot, Task), Outcome>,
     /// What the outcome is for.
     purpose: Purpose,
-    /// The record to select once all are listed.
-    wanted: Option<NextRecord>,
+    /// The offset of the record to select once all are listed.
+    wanted: Option<i64>,
 }
 
 #[derive(Default)]
@@ -31,7 +30,7 @@ enum Purpose {
     Marked {
         is_forward: bool,
     },
-    Record(NextRecord),
+    Record(i64),
     Sort,
 }
 
@@ -120,8 +119,8 @@ impl App<'_, '_> {
             Action::Copy => self.mode = Mode::TableCopyMenu,
             Action::Save => self.mode = Mode::SaveMenu,
             Action::Include | Action::Exclude => match self.selected_target().and_then(|target| target.filter()) {
-                Some(filter) if action == Action::Include => self.narrow_filter(&filter),
-                Some(filter) => self.narrow_filter(&format!("not ({filter})")),
+                Some(filter) if action == Action::Include => self.filter_in_place(|app| app.narrow_filter(&filter)),
+                Some(filter) => self.filter_in_place(|app| app.narrow_filter(&format!("not ({filter})"))),
                 None if is_opened => return false,
                 None => self.with_message_of_row(action),
             },
@@ -164,18 +163,17 @@ impl App<'_, '_> {
         let Some(table) = self.views.table() else { return };
         table.pattern = pattern.or(table.pattern.take());
         match table.pattern.clone() {
-            Some((text, Pattern::Text(regex))) => {
+            Some((text, pattern)) => {
                 self.notify(format!("searching for {text}"));
-                self.scan(Task::Search(regex, is_forward), Purpose::Search(text));
+                self.scan(Task::Search(pattern, is_forward), Purpose::Search(text));
             }
-            Some(_) => self.fail("a table has only text; search for bytes in the messages"),
             None => self.notify("no previous search"),
         }
     }
 
     /// Selects a record as soon as the view has all of them.
-    pub(super) fn seek_record(&mut self, record: NextRecord) {
-        (self.scans.wanted, self.capture.follow) = (Some(record), false);
+    pub(super) fn seek_record(&mut self, offset: i64) {
+        (self.scans.wanted, self.capture.follow) = (Some(offset), false);
     }
 
     /// Copies what a letter of [`COPY_MENU`] stands for.
@@ -220,8 +218,8 @@ impl App<'_, '_> {
 
     pub(super) fn take_scans(&mut self) {
         let is_complete = self.views.view().is_some_and(|view| view.readiness() == Readiness::Complete);
-        if let Some(record) = self.scans.wanted.take_if(|_| is_complete) {
-            self.scan(Task::Seek(OFFSET, record.offset), Purpose::Record(record));
+        if let Some(offset) = self.scans.wanted.take_if(|_| is_complete) {
+            self.scan(Task::Seek(OFFSET, offset), Purpose::Record(offset));
         }
         for outcome in self.scans.worker.replies() {
             self.finish_scan(outcome);
@@ -236,11 +234,11 @@ impl App<'_, '_> {
                 table.select_rank(rank);
                 (self.capture.follow, self.notice) = (self.capture.follow && !is_chronological, None);
                 match purpose {
-                    Purpose::Record(NextRecord { offset, why }) if is_plain => {
-                        self.notify(format!("offset {offset}: {why}"))
-                    }
-                    Purpose::Record(NextRecord { offset, why }) => {
-                        self.notify(format!("the first record after offset {offset}, which isn't listed ({why})"));
+                    Purpose::Record(_) if is_plain => self.notify("this is the next record"),
+                    Purpose::Record(offset) => {
+                        self.notify(format!(
+                            "offset {offset} isn't among these records; this is the first one after it"
+                        ));
                     }
                     _ if !is_plain => self.notify("search wrapped around"),
                     _ => {}
@@ -250,14 +248,15 @@ impl App<'_, '_> {
             (Outcome::NotFound, Purpose::Marked { is_forward }) => {
                 self.notify(format!("no {} rows with !", if is_forward { "more" } else { "earlier" }));
             }
-            (Outcome::NotFound, Purpose::Record(NextRecord { offset, why })) => {
+            (Outcome::NotFound, Purpose::Record(offset)) => {
                 table.apply(Motion::Last);
-                self.notify(format!("no record from offset {offset} on is listed ({why})"));
+                self.notify(format!("neither offset {offset} nor a later one is among these records"));
             }
             (Outcome::NotFound, _) => {}
             (Outcome::Sorted(order), _) => {
-                let title = table.use_order(order).map(|title| format!("sorted by {title}"));
-                title.into_iter().for_each(|notice| self.notify(notice));
+                if let Some(notice) = table.use_order(order).map(|title| format!("sorted by {title}")) {
+                    self.notify(notice);
+                }
             }
             (Outcome::Copied(text, count), _) => {
                 self.notify(format!("copied {}", counted(count, "row", "rows")));

@@ -238,7 +238,9 @@ impl<'p> App<'_, 'p> {
         draw_title(&[title], 0, Rect { height: area.height.min(1), ..area }, buffer, theme, false);
         for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-            line.into_iter().for_each(|(text, style)| pen.put(&text, style));
+            for (text, style) in line {
+                pen.put(&text, style);
+            }
         }
     }
 }

@@ -48,6 +48,15 @@ impl Pattern {
         if let Self::Correlation(id) = self { message.correlation() == Some(*id) } else { true }
     }
 
+    /// Whether a text or some bytes contain it.
+    pub(crate) fn is_in(&self, bytes: &[u8]) -> bool {
+        match self {
+            Self::Text(regex) => regex.is_match(bytes),
+            Self::Bytes(wanted) => memchr::memmem::find(bytes, wanted).is_some(),
+            Self::Correlation(_) => false,
+        }
+    }
+
     /// Whether the row of a message in the list matches.
     pub(crate) fn matches_row(&self, row: &Row) -> bool {
         const CELLS: [Cell; 7] =

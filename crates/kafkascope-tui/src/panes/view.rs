@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kafkascope_analysis::index::Step;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_traffic::packet_tree::Kind;
 use unicode_width::UnicodeWidthStr;
 
 use super::hex::{HexOptions, HexPane};
@@ -154,6 +155,13 @@ impl<'p> MessagePanes<'p> {
         }
         let View { message, hex, .. } = self.view.as_ref().filter(|view| !view.message.is_repaired)?;
         Some((message.number, if hex.buffer == 0 { hex.cursor } else { message.compressed_start(hex.buffer)? }))
+    }
+
+    /// Whether the selected node of a packet is a part of a message.
+    pub(crate) fn is_at_part_of_message(&self) -> bool {
+        let view = self.loaded.as_ref().and_then(|(_, view)| view.as_ref().ok());
+        view.and_then(|view| view.message.node(view.tree.selected()))
+            .is_some_and(|node| matches!(node.kind, Kind::Message { .. }))
     }
 
     /// Shows the next repair of the message or, after the last, the message itself. Returns the repair's position.

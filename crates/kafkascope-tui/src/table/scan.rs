@@ -5,15 +5,16 @@ use std::io::{self, Write};
 use std::ops::Range;
 use std::sync::Arc;
 
+use foldhash::HashSet;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::Align;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::sheet::CellRef;
 use kafkascope_report::rows::csv;
-use regex::bytes::Regex;
 
 use super::sheet::{Column, Row, Rows};
 use crate::message::copy::MAX_CLIPBOARD;
+use crate::message::pattern::Pattern;
 
 /// The rows of a table in their order, also the folded ones.
 #[derive(Clone)]
@@ -38,7 +39,7 @@ pub(crate) struct Reader<'a, 'p> {
 
 pub(crate) enum Task {
     /// The next row with a text, forward or backward. The search wraps around.
-    Search(Regex, bool),
+    Search(Pattern, bool),
     /// The next marked row, forward or backward.
     Marked(bool),
     /// The first row with a number in a column, or else with the next higher one.
@@ -124,8 +125,18 @@ impl Snapshot {
     /// Returns the first of some ranks whose row is wanted. Also ends, with `None`, if the reader stops.
     fn find(
         &self,
-        mut ranks: impl Iterator<Item = u64>,
+        ranks: impl Iterator<Item = u64>,
         reader: Reader<'_, '_>,
+        is_wanted: impl FnMut(u64, &Row) -> bool,
+    ) -> Option<u64> {
+        self.find_with(ranks, (reader, None), is_wanted)
+    }
+
+    /// A row is also wanted if its source finds a pattern in it.
+    fn find_with(
+        &self,
+        mut ranks: impl Iterator<Item = u64>,
+        (reader, pattern): (Reader<'_, '_>, Option<&Pattern>),
         mut is_wanted: impl FnMut(u64, &Row) -> bool,
     ) -> Option<u64> {
         let position =
@@ -139,8 +150,17 @@ impl Snapshot {
             // A near match is found without reading far.
             let chunk: Vec<u64> = ranks.by_ref().take(done.clamp(64, CHUNK) as usize).collect();
             done += Some(chunk.len() as u64).filter(|count| *count > 0)?;
-            let rows = self.read(&chunk.iter().copied().map(position).collect::<Vec<_>>(), reader);
-            if let Some((rank, _)) = chunk.into_iter().zip(rows).find(|(rank, (_, row))| is_wanted(*rank, row)) {
+            let positions: Vec<u64> = chunk.iter().copied().map(position).collect();
+            let inside: HashSet<u64> = match (&self.rows, pattern) {
+                (Rows::Stored(source, _), Some(pattern)) => {
+                    source.search(&positions, pattern, reader.index, reader.decoding).into_iter().collect()
+                }
+                _ => HashSet::default(),
+            };
+            let mut rows = chunk.into_iter().zip(self.read(&positions, reader));
+            if let Some((rank, _)) =
+                rows.find(|(rank, (position, row))| inside.contains(position) || is_wanted(*rank, row))
+            {
                 return Some(rank);
             }
         }
@@ -151,13 +171,14 @@ impl Snapshot {
     pub(crate) fn run(&self, task: &Task, reader: Reader<'_, '_>) -> Outcome {
         let (cursor, len) = (self.cursor, self.len);
         let found = match *task {
-            Task::Search(ref regex, is_forward) => {
+            Task::Search(ref pattern, is_forward) => {
                 let ranks = (1..=len).map(|step| if is_forward { cursor + step } else { cursor + len - step } % len);
                 let has_text = |_, row: &Row| {
                     let above = row.above.iter().flatten().map(|(text, _)| text);
-                    row.cells.iter().map(|cell| &cell.text).chain(above).any(|text| regex.is_match(text.as_bytes()))
+                    row.cells.iter().map(|cell| &cell.text).chain(above).any(|text| pattern.is_in(text.as_bytes()))
                 };
-                self.find(ranks, reader, has_text).map(|rank| (rank, rank != cursor && (rank > cursor) == is_forward))
+                let found = self.find_with(ranks, (reader, Some(pattern)), has_text);
+                found.map(|rank| (rank, rank != cursor && (rank > cursor) == is_forward))
             }
             Task::Marked(true) => self.find(cursor + 1..len, reader, |_, row| row.is_marked).zip(Some(true)),
             Task::Marked(false) => self.find((0..cursor).rev(), reader, |_, row| row.is_marked).zip(Some(true)),

@@ -9,6 +9,7 @@ use kafkascope_base::width::width;
 use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
 
+use crate::message::pattern::Pattern;
 use crate::views::target::Target;
 
 /// Pieces of text that are drawn one after the other.
@@ -47,6 +48,11 @@ pub(super) enum Rows {
 pub(crate) trait Source: Send + Sync {
     /// Returns a row for each of the positions, which ascend.
     fn read<'p>(&self, positions: &[u64], index: &MessageIndex<'p>, decoding: DecodeOptions<'p>) -> Vec<Row>;
+
+    /// Which of some rows stand for something that has a pattern, although their cells may not.
+    fn search<'p>(&self, _: &[u64], _: &Pattern, _: &MessageIndex<'p>, _: DecodeOptions<'p>) -> Vec<u64> {
+        Vec::new()
+    }
 }
 
 #[derive(Debug, Clone)]

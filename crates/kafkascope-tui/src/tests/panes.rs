@@ -81,9 +81,9 @@ fn packet_takes_the_place_of_the_message() {
         ui.assert_shown(&["0x1006 (4102), byte 3 of 8 in #20"]);
         ui.press("o");
         assert_eq!(ui.notice(), "offsets in the packet");
-        for key in ["v", "R", "p"] {
+        for key in ["R", "p"] {
             ui.press(key);
-            assert_eq!(ui.notice(), "this key is for messages; z goes to that of the packet", "{key}");
+            assert_eq!(ui.notice(), "this key is for messages; press z for the message in this packet", "{key}");
         }
         ui.app.message.packet = None;
         ui.settle();

@@ -53,6 +53,8 @@ fn all_views_have_the_same_keys() {
 
             ui.press(r#"f "client_id=nobody" enter"#);
             assert!(ui.app.views.shown == view && !ui.text().contains(text), "{}", ui.text());
+            ui.press("esc");
+            assert_eq!((ui.app.views.shown, ui.app.filter.text.as_deref()), (view, None));
         });
     }
 }
@@ -189,8 +191,9 @@ fn enter_leads_to_the_next_record_of_a_consumer_and_escape_returns() {
         }
         // Its last fetch of this partition got the offsets 26 to 32, and the first captured Produce request has 61.
         assert!(screens[1].contains("► topic prices, group checkout-reports ═"), "{}", screens[1]);
-        let notice = "the first record after offset 33, which isn't listed (group checkout-reports fetches it next)";
-        assert!(screens[2].contains(notice) && screens[2].contains("topic=prices partition=0"), "{}", screens[2]);
+        for text in ["group checkout-reports fetches offset 33 next", "offset 33 isn't among", "partition=0"] {
+            assert!(screens[2].contains(text), "{}", screens[2]);
+        }
         assert!(ui.copied("esc c r").contains("produced\tgateway-main\tprices[0]\t61\t"));
         ui.press("enter");
         ui.assert_shown(&["byte 1 of", " in records["]);
@@ -211,6 +214,19 @@ fn findings_lead_to_their_packets() {
         assert!(ui.copied("c r").contains("SYN") && ui.copied("j c r").contains("RST"), "{}", ui.text());
         ui.press("esc");
         assert_eq!(ui.app.views.shown, ViewKind::Findings);
+    });
+}
+
+/// `tour.pcapng` has a login of `alice` with the password `throwaway`.
+#[test]
+fn packets_are_searched_without_their_secrets() {
+    with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
+        ui.press(r#": "293" enter z g g / "0x616c696365" enter"#);
+        assert!(ui.copied("c r").contains("SaslAuthenticate request"), "{}", ui.text());
+        for text in ["throw", "0x6c6963650000", "0x6c6963650074"] {
+            ui.press(&format!("/ \"{text}\" enter"));
+            assert_eq!(ui.notice(), format!("{text} not found"));
+        }
     });
 }
 

@@ -9,7 +9,7 @@ use kafkascope_report::sheet::{is_text, order, text};
 use ratatui::style::Style;
 
 use super::target::Target;
-use crate::table::sheet::{Cell, Column, Row, Sheet};
+use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
 
 /// Rows of a table at most, and before the rest is folded.
 pub(super) const MAX_ROWS: usize = 5000;
@@ -17,7 +17,7 @@ pub(super) const FIRST_ROWS: usize = 8;
 /// Width of a name or a list of names at most.
 const MAX_CELL: usize = 100;
 
-/// The columns and the first rows of a table of `stats`. Columns without a priority are left out.
+/// The columns and the first rows of a table of `stats`. Columns without a priority are hidden.
 pub(super) fn of_stats(
     table: &sheet::Sheet,
     priority: impl Fn(usize) -> Option<u8>,
@@ -32,7 +32,9 @@ pub(super) fn of_stats(
     });
     let (columns, shown): (Vec<Column>, Vec<bool>) = columns.unzip();
     let cell = |(cell, is_shown): (&sheet::Cell, &bool)| {
-        if *is_shown { Cell { order: order(cell), ..text(cell, MAX_CELL).into() } } else { Cell::default() }
+        // A column without a width is hidden, but still copied and saved.
+        let drawing = if *is_shown { Line::new() } else { vec![(String::new(), Style::new())] };
+        Cell { order: order(cell), drawing, ..text(cell, MAX_CELL).into() }
     };
     let rows = rows().zip(0..).map(|(row, at)| Row::new(row.iter().zip(&shown).map(cell).collect(), target(at)));
     (columns, rows.collect())

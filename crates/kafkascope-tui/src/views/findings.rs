@@ -25,6 +25,7 @@ pub(super) fn totals(checked: &Checked) -> (u64, Option<Severity>) {
 pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, checked: Checked) -> Sheet {
     let (theme, mut sheet) = (examiner.theme, Sheet::default());
     let (closing, count) = (closing(&examination.analysis, &checked, summary), checked.findings.len());
+    let marked = checked.findings.iter().filter(|finding| finding.is_marked()).count();
     let columns = vec![
         Column::new("Severity", Align::Left, 0),
         Column::new("Name", Align::Left, 1).at_least(24),
@@ -42,7 +43,10 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, ch
     };
     sheet.table(columns, checked.findings.into_iter().take(MAX_ROWS).map(row));
     note_limit(&mut sheet, count, theme.faint());
-    closing.into_iter().for_each(|text| sheet.text(text, theme.faint()));
+    let uncounted = (1..count).contains(&marked).then(|| "The status only counts the findings with !".to_owned());
+    for text in uncounted.into_iter().chain(closing) {
+        sheet.text(text, theme.faint());
+    }
     if examination.unreadable > 0 {
         sheet.text(counted(examination.unreadable, "unreadable message", "unreadable messages"), theme.faint());
     }
@@ -51,7 +55,8 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, ch
 
 /// ` [#57 #58 …]`, or ` [packet 34]`.
 fn evidence(finding: &Finding) -> String {
-    let messages: Vec<String> = finding.messages().iter().map(|number| format!("#{number}")).collect();
+    let mut messages: Vec<String> = finding.messages().iter().map(|number| format!("#{number}")).collect();
+    messages.dedup();
     let packets: Vec<String> = finding.packets.iter().map(|packet| packet.packet.to_string()).collect();
     match (&messages[..], &packets[..]) {
         ([], []) => String::new(),

@@ -14,7 +14,9 @@ use crate::table::sheet::Sheet;
 pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>) -> Sheet {
     let (analysis, faint, mut sheet) = (&examination.analysis, examiner.theme.faint(), Sheet::default());
     let (totals, tables) = overview_tables(analysis, summary, examiner.decoding, &examiner.zone);
-    totals.into_iter().for_each(|line| sheet.text(line, Style::new()));
+    for line in totals {
+        sheet.text(line, Style::new());
+    }
     columns::add_described(&mut sheet, flows(analysis, &examiner.thresholds, summary), FIRST_ROWS, faint);
     for table in tables {
         let target = |row| match table.link(row) {

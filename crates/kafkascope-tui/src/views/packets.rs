@@ -1,28 +1,22 @@
 //! The packets of a connection, of those that the filter selects, or of the whole capture.
 
+mod rows;
+
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
-use kafkascope_base::table::Align::{Left, Right};
-use kafkascope_base::text::sanitize;
-use kafkascope_base::time::Time;
+use kafkascope_analysis::index::packets::PacketSelection;
 use kafkascope_config::action::{Action, PACKETS_HINTS};
-use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
-use kafkascope_query::zone::Zone;
 use kafkascope_report::time_format::TimeFormat;
-use ratatui::style::Style;
 
+use self::rows::{PacketRows, number};
 use super::pace::Pace;
-use super::target::Target;
 use super::{Context, Readiness, View};
-use crate::draw::theme::Theme;
 use crate::jobs::worker::{Threads, Worker};
 use crate::table::Table;
-use crate::table::sheet::{Cell, Column, Row, Sheet, Source};
 
 pub(crate) struct Packets {
     worker: Worker<Job, (Vec<u64>, Duration)>,
@@ -53,7 +47,7 @@ struct State {
 enum Job {
     Connection(u64, Range<u64>),
     /// A filter, and the messages that match it.
-    Filter(Filter, Vec<u64>, Range<u64>),
+    Filter(Box<Filter>, Vec<u64>, Range<u64>),
 }
 
 impl Packets {
@@ -99,12 +93,14 @@ impl Packets {
         let position = self.table.selected_position().filter(|_| self.wanted.is_none());
         position.and_then(|position| number(self.state.numbers.as_deref(), position)).or(self.wanted)
     }
-}
 
-fn number(numbers: Option<&RwLock<Vec<u64>>>, position: u64) -> Option<u64> {
-    numbers.map_or(Some(position + 1), |it| {
-        it.read().unwrap_or_else(PoisonError::into_inner).get(position as usize).copied()
-    })
+    fn select_wanted(&mut self) {
+        let Some((position, _)) = self.wanted.map(|packet| self.position(packet)) else { return };
+        if position < self.table.len() || self.state.has_caught_up {
+            self.table.select(position);
+            self.wanted = None;
+        }
+    }
 }
 
 impl View for Packets {
@@ -159,7 +155,9 @@ impl View for Packets {
             self.state.count = count;
             match (self.connection, &filter.parsed) {
                 (Some(packet), _) => self.worker.start(Job::Connection(packet, 1..count + 1)),
-                (None, Some(filter)) => self.worker.start(Job::Filter(filter.clone(), matches.to_vec(), 1..count + 1)),
+                (None, Some(filter)) => {
+                    self.worker.start(Job::Filter(Box::new(filter.clone()), matches.to_vec(), 1..count + 1))
+                }
                 (None, None) => {}
             }
         }
@@ -201,89 +199,5 @@ impl View for Packets {
     #[cfg(test)]
     fn is_busy(&self) -> bool {
         self.worker.is_busy()
-    }
-}
-
-impl Packets {
-    fn select_wanted(&mut self) {
-        let Some((position, _)) = self.wanted.map(|packet| self.position(packet)) else { return };
-        if position < self.table.len() || self.state.has_caught_up {
-            self.table.select(position);
-            self.wanted = None;
-        }
-    }
-}
-
-/// Notes that say how a packet was captured, or that a connection was idle.
-const HARMLESS: [&str; 4] = ["generated", "second copy", "keep-alive", "reassembled from IP fragments"];
-
-struct PacketRows {
-    numbers: Option<Arc<RwLock<Vec<u64>>>>,
-    time: TimeFormat,
-    zone: Zone,
-    theme: Theme,
-}
-
-impl PacketRows {
-    fn sheet(numbers: Option<Arc<RwLock<Vec<u64>>>>, Context { list, theme, .. }: &Context<'_, '_>) -> Sheet {
-        let time = if list.time == TimeFormat::Delta { TimeFormat::Relative } else { list.time };
-        let columns = vec![
-            Column::new("No.", Right, 0),
-            Column::new("Time", Right, 1),
-            Column::new("Source", Left, 0).at_least(21),
-            Column::new("Destination", Left, 5).at_least(21),
-            Column::new("Protocol", Left, 7),
-            Column::new("Seq", Right, 2),
-            Column::new("Ack", Right, 3),
-            Column::new("Win", Right, 6),
-            Column::new("Len", Right, 1),
-            Column::new("Info", Left, 0).at_least(26),
-        ];
-        Sheet::stored(columns, Arc::new(Self { numbers, time, zone: list.zone.clone(), theme: *theme }))
-    }
-
-    fn row(&self, packet: PacketRow, start: Time) -> Row {
-        let (theme, tcp) = (self.theme, packet.tcp.as_ref());
-        let is_marked = packet.notes.iter().any(|note| !HARMLESS.contains(&note.as_str()));
-        let figure = |value: Option<u32>| value.map(|it| Cell::number(it.to_string(), it.into())).unwrap_or_default();
-        let notes = if packet.notes.is_empty() { String::new() } else { format!("[{}] ", packet.notes.join(", ")) };
-        let ink = if is_marked { theme.warning() } else { theme.faint() };
-        // Without the handshake, the factor of the window is unknown.
-        let window = tcp.map(|tcp| {
-            Cell::number(
-                format!("{}{}", tcp.window, if tcp.window_scale.is_some() { "" } else { "×?" }),
-                tcp.window.into(),
-            )
-        });
-        // Nearly all segments with data have one of these.
-        let flags = tcp.filter(|tcp| tcp.length == 0 || !matches!(&*tcp.flags, "ACK" | "PSH,ACK"));
-        let contents = flags.map(|tcp| format!("{} ", tcp.flags)).unwrap_or_default() + &packet.contents;
-        let text = format!("{notes}{contents}").trim_end().to_owned();
-        let time = self.time.text(packet.time, start, None, &self.zone);
-        let cells = vec![
-            Cell::number(packet.number.to_string(), packet.number.cast_signed()),
-            Cell::number(time.as_str(), packet.time.since(start)).styled(theme.faint()),
-            packet.source.into(),
-            packet.destination.into(),
-            packet.protocol.into(),
-            figure(tcp.map(|tcp| tcp.sequence)),
-            figure(tcp.and_then(|tcp| tcp.acknowledgment)),
-            window.unwrap_or_default(),
-            figure(tcp.map(|tcp| tcp.length)),
-            Cell::drawn(text, vec![(notes, ink), (contents, Style::new())]),
-        ];
-        Row { is_marked, ..Row::new(cells, Target::Packet(packet.number, tcp.map(|tcp| tcp.stream))) }
-    }
-}
-
-impl Source for PacketRows {
-    fn read<'p>(&self, positions: &[u64], index: &MessageIndex<'p>, _: DecodeOptions<'p>) -> Vec<Row> {
-        let numbers: Vec<u64> = positions.iter().filter_map(|at| number(self.numbers.as_deref(), *at)).collect();
-        let start = index.status().first.unwrap_or_default();
-        let rows = index.packet_rows(&numbers).into_iter().zip(numbers).map(|(packet, number)| match packet {
-            Ok(packet) => self.row(packet, start),
-            Err(error) => Row::new(vec![sanitize(&format!("{number}: {error}")).into()], Target::Packet(number, None)),
-        });
-        rows.collect()
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Records {
     wanted: Option<u64>,
     /// The user has unfolded the copies that followers fetch.
     shows_replication: bool,
+    /// A filter for a partition, and what its reader needs next.
+    pub(crate) remark: Option<(String, String)>,
     table: Table,
 }
 
@@ -60,7 +62,7 @@ impl Records {
         let finder = threads.spawn(move |filter, context| {
             records::follow(index, decoding, filter, &context.cancelled, &|update| context.reply(update));
         });
-        Self { finder, search: None, wanted: None, shows_replication: false, table }
+        Self { finder, search: None, wanted: None, shows_replication: false, remark: None, table }
     }
 
     fn selected_message(&self) -> Option<u64> {
@@ -148,6 +150,10 @@ impl View for Records {
         let Some(search) = &self.search else { return vec!["records".to_owned()] };
         let titles = [
             Some("records".to_owned()),
+            self.remark
+                .as_ref()
+                .filter(|(filter, _)| search.filter.as_ref() == Some(filter))
+                .map(|(_, text)| text.clone()),
             (!search.has_caught_up)
                 .then(|| format!("{} of {} messages examined", search.done, context.list.messages.total)),
             (search.replicated > 0 && !search.has_replication)

@@ -37,7 +37,7 @@ pub(in crate::grouping) fn list<'p>(
     reader.faults
 }
 
-impl<'r, 'p> Reader<'r, 'p> {
+impl<'p> Reader<'_, 'p> {
     fn list_envelope(&mut self, start: Time) {
         let Some(zone) = self.nest.cells.as_ref().map(|cells| cells.zone.clone()) else { return };
         let message = self.message;

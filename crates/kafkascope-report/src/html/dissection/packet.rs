@@ -32,13 +32,13 @@ pub(crate) fn render<'p>(
     if contents == Contents::Hidden && hide_contents((packet, index), options, &mut hidden) {
         notes.push("Bytes that may be contents of records are left out, unless --show-records is given.".to_owned());
     }
-    let nodes = packet.tree.nodes.get(..MAX_ROWS).unwrap_or(&packet.tree.nodes);
-    if nodes.len() < packet.tree.nodes.len() {
+    let shown = packet.tree.nodes.get(..MAX_ROWS).unwrap_or(&packet.tree.nodes);
+    if shown.len() < packet.tree.nodes.len() {
         notes.push(format!("The tree is cut; show --packet {} has all of it.", packet.row.number));
     }
     let row = |(position, node): (usize, &Node)| {
         let value = shortened(node.value.clone(), MAX_TEXT);
-        let next_depth = nodes.get(position + 1).map_or(0, |next| next.depth);
+        let next_depth = shown.get(position + 1).map_or(0, |next| next.depth);
         let line = match node.kind {
             Kind::Derived => NodeLine { name: format!("[{}]", node.name), value, ..NodeLine::default() },
             _ => NodeLine { name: node.name.to_string(), value, ..NodeLine::default() },
@@ -60,7 +60,7 @@ pub(crate) fn render<'p>(
             closed_levels: node.depth.saturating_sub(next_depth),
         }
     };
-    Dissection { grids: vec![grid(packet, &hidden)], rows: nodes.iter().enumerate().map(row).collect(), notes }.html()
+    Dissection { grids: vec![grid(packet, &hidden)], rows: shown.iter().enumerate().map(row).collect(), notes }.html()
 }
 
 /// Hides the bytes that the page of their message would, and those of no message. Returns whether there are any.

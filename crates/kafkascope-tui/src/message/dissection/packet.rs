@@ -40,7 +40,7 @@ impl Packet {
         }
     }
 
-    fn node(&self, node: u32) -> Option<&Node> {
+    pub(crate) fn node(&self, node: u32) -> Option<&Node> {
         self.decoded.tree.nodes.get(node as usize)
     }
 

@@ -45,9 +45,9 @@ pub(super) fn sheet(ladder: &Ladder, window: usize, theme: Theme) -> (Sheet, usi
     let mut rows = Vec::new();
     for (arrows, fold) in ladder.runs() {
         let fold = arrows.first().zip(fold).map(|(first, fold)| {
-            let lines = Cell::drawn(String::new(), vec![(lifelines("┆"), theme.faint())]);
+            let dotted = Cell::drawn(String::new(), vec![(lifelines("┆"), theme.faint())]);
             let about = Cell::from(describe(arrows, &fold)).styled(theme.faint());
-            let cells = times(first, theme).into_iter().chain([lines, about]);
+            let cells = times(first, theme).into_iter().chain([dotted, about]);
             rows.push(Row::new(cells.collect(), Target::Unfold(first.row.index)));
             first.row.index
         });

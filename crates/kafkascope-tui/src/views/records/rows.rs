@@ -13,7 +13,7 @@ use kafkascope_models::model::Role;
 use kafkascope_models::records::{self, Decoding, Found};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::regions::Region;
-use kafkascope_query::filter::RowFilter;
+use kafkascope_query::filter::{Field, RowFilter};
 use kafkascope_query::zone::Zone;
 use kafkascope_report::records::RecordCells;
 use kafkascope_report::time_format::TimeFormat;
@@ -89,16 +89,18 @@ impl RecordRows {
         let Context { list, theme, .. } = *context;
         // Records have no previous message.
         let time = if list.time == TimeFormat::Delta { TimeFormat::Relative } else { list.time };
+        // If the filter names the partition, the client says more.
+        let has_one = context.filter.parsed.as_ref().is_some_and(|filter| filter.conditions_on(&Field::Partition) != 0);
         let columns = vec![
-            Column::new("Time", Right, 2),
+            Column::new("Time", Right, 3),
             Column::new("Role", Left, 0),
-            Column::new("Client", Left, 3).at_least(14),
-            Column::new("Partition", Left, 0).at_least(12),
+            Column::new("Client", Left, if has_one { 2 } else { 4 }).at_least(12),
+            Column::new("Partition", Left, if has_one { 4 } else { 0 }).at_least(12),
             Column::new("Offset", Right, 0),
-            Column::new("Age", Right, 4),
+            Column::new("Age", Right, 5),
             Column::new("Notes", Left, 1).at_least(8),
-            Column::new("Key", Left, 0).at_least(11),
-            Column::new("Value", Left, 0).at_least(24),
+            Column::new("Key", Left, 0).at_least(10),
+            Column::new("Value", Left, 0).at_least(22),
         ];
         Sheet::stored(columns, Arc::new(Self { runs, has_replication, time, zone: list.zone.clone(), theme }))
     }
