@@ -165,6 +165,63 @@ fn notes_say_what_the_packets_show() {
     assert_eq!(rows(&["--from", "+0.5s", "--to", "+1s", &file]).len(), 2);
 }
 
+/// A broker that still has the ports in TIME_WAIT answers the first SYN with an ACK of the old connection.
+#[test]
+fn numbers_count_from_the_syn_after_a_stale_acknowledgment() {
+    let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());
+    wire.bytes.truncate(24);
+    for (is_from_client, numbers, flags) in [
+        (true, (0, 0), 0x02),
+        (false, (7, 9000), ACK),
+        (true, (9000, 0), 0x04),
+        (true, (0, 0), 0x02),
+        (false, (50_000, 1), 0x12),
+        (true, (1, 50_001), ACK),
+    ] {
+        wire.push(&ip(is_from_client, 6, 0, &tcp(is_from_client, numbers, (flags, 200), &[])));
+    }
+    let text = stdout(&["packets", &wire.save(&folder)]);
+    let numbers = |line: &str| line.split_whitespace().skip(5).map(str::to_owned).collect::<Vec<_>>().join(" ");
+    assert_eq!(text.lines().skip(5).map(numbers).collect::<Vec<_>>(), ["SYN,ACK 0 1 200 0", "ACK 1 1 200 0"], "{text}");
+}
+
+#[test]
+fn retransmissions_may_have_random_identifications() {
+    let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());
+    for identification in [0x3cec_u16, 0x2164, 0x1eb6, 0xea7c] {
+        let mut packet = ip(true, 6, 0, &tcp(true, (1, 1), (ACK, 200), b"0123456789"));
+        packet[4..6].copy_from_slice(&identification.to_be_bytes());
+        wire.push(&packet);
+    }
+    assert!(rows(&[&wire.save(&folder)])[3..].iter().all(|row| has_note(row, "retransmitted")));
+}
+
+#[test]
+fn withholds_what_only_looks_like_dns_or_tls() {
+    let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());
+    wire.bytes.truncate(24);
+    wire.push(&ip(true, 17, 0, &[&[0xc9, 0x42, 0, 53, 0, 23, 0, 0][..], b"hunter2-hunter2"].concat()));
+    wire.send(1, b"\x17\x03\x03\x01\x00");
+    wire.send(6, b"hunter2-hunter2");
+    let file = wire.save(&folder);
+    let dump = |more: &[&str]| stdout(&[&["show", "--packet", "1-3", "--format", "dump", &file], more].concat());
+    assert!(dump(&["--show-secrets"]).contains("68 75 6e") && !dump(&[]).contains("68 75 6e"), "{}", dump(&[]));
+}
+
+/// The size of this AlterConfigs request ends inside its body.
+#[test]
+fn wrong_size_of_a_request_with_a_password_is_a_fault() {
+    let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());
+    let hello = [&[0, 0, 0, 13, 0, 18, 0, 0, 0, 0, 0, 1, 0, 3][..], b"app"].concat();
+    let mut wrong = request(33, 2, b"\0\0\0\x01\x04\0\x011\0\0\0\x01\0\x10ssl.key.password\0\x07hunter2\0");
+    wrong[3] = 32;
+    wire.send(1, &hello);
+    wire.send(1 + hello.len(), &wrong);
+    wire.push(&ip(true, 6, 0, &tcp(true, (1 + (hello.len() + wrong.len()) as u32, 1), (0x11, 200), &[])));
+    let text = stdout(&["show", &wire.save(&folder)]);
+    assert!(text.contains("AlterConfigsRequest") && !text.contains("hunter2"), "{text}");
+}
+
 #[test]
 fn slices_are_labelled() {
     let folder = TempDir::new().unwrap();

@@ -182,6 +182,10 @@ impl Table {
     pub(crate) fn select(&mut self, position: u64) {
         if self.selected_position() != Some(position) {
             let rank = self.order.as_ref().and_then(|order| order.iter().position(|it| *it == position));
+            if rank.is_none() && self.order.is_some() && position < self.sheet.rows.len() {
+                // It has arrived after the sort.
+                (self.sort, self.order) = (None, None);
+            }
             self.select_rank(rank.map_or(position, |rank| rank as u64));
         }
     }

@@ -81,9 +81,11 @@ fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &Message
         if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
             return false;
         }
-        let other = MessageLayout { header: catalog.header_for(plan, Side::Request), body: Some(plan), ..*layout };
+        // With a wrong size, this request would be doubted in turn, without end.
+        let (header, body) = (catalog.header_for(plan, Side::Request), Some(plan));
+        let other = MessageLayout { header, body, has_size: false, ..*layout };
         let mut search = SecretSearch { options, is_found: false };
-        dissect::<dyn Visitor<'p>>(&other, frame, &mut search).is_exact() && search.is_found
+        dissect::<dyn Visitor<'p>>(&other, message, &mut search).is_exact() && search.is_found
     })
 }
 

@@ -95,7 +95,10 @@ fn read_header(b: &mut Builder<'_>, header: Header, is_followed: bool) -> Option
         Header::Protocol(ip_number::UDP) => ("UDP", "udp", Transport, transport::udp),
         Header::Protocol(ip_number::ICMP) => ("ICMP", "icmp", Transport, icmp::version_4),
         Header::Protocol(ip_number::IPV6_ICMP) => ("ICMPv6", "icmpv6", Transport, icmp::version_6),
-        Header::Dns if !b.is_excerpt => ("DNS", "dns", Application, dns::message),
+        // Other protocols use its port too. Messages of DNS have one question or none (RFC 9619).
+        Header::Dns if !b.is_excerpt && matches!(b.rest(), [_, _, _, _, 0, 0 | 1, ..]) => {
+            ("DNS", "dns", Application, dns::message)
+        }
         Header::Dns | Header::Fragment | Header::Protocol(_) => return Some(()),
     };
     (b.layer, b.order) = (layer, ByteOrder::Big);

@@ -225,7 +225,7 @@ impl App<'_, '_> {
                 self.open_below(target, 0);
                 self.defer(action);
             }
-            None => self.notify("this key needs a message; Enter leads to those of this row"),
+            None => self.notify("this key needs a message, and this row has none of its own"),
         }
     }
 }

@@ -8,7 +8,7 @@ const TABLES: [(&str, &str); 9] = [
     ("3", "LeaveGroup"),
     ("3 enter", "no keys"),
     ("4", "TOPIC_AUTHORIZATION"),
-    (r#": "137" enter 5"#, "SyncGroup"),
+    (r#": "137" enter 5"#, "OffsetCommit"),
     ("6", "denied"),
     ("7", "18 s"),
     ("8", "key-22"),

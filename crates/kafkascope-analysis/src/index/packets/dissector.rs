@@ -15,7 +15,7 @@ use super::{DecodedPacket, PacketRow};
 use crate::index::{IndexError, MessageBuffer, MessageIndex};
 
 /// Messages that stay decoded for the next packets: their number, and their bytes apart from the latest.
-const MAX_KEPT: usize = 64;
+const MAX_KEPT: usize = 1024;
 const MAX_KEPT_BYTES: usize = 32 << 20;
 /// They are computed from the payload, so they give a short secret away, and confirm the guess of a long one.
 const CHECKSUMS: [&str; 5] = ["tcp.checksum", "udp.checksum", "icmp.checksum", "icmpv6.checksum", "gre.checksum"];
@@ -43,7 +43,7 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
         let mut bytes = std::mem::take(&mut self.buffer.bytes);
         let mut hidden = vec![false; bytes.len()];
         if !self.decoding.show_secrets {
-            hide_payloads(&tree, &read, &mut hidden);
+            hide_payloads(&tree, &mut hidden);
         }
         if let Some(payload) = tree.tcp_payload() {
             let mut parts = Vec::new();
@@ -128,16 +128,14 @@ fn set(hidden: &mut [bool], bytes: &Range<u32>, is_hidden: bool) {
     hidden.get_mut(bytes.start as usize..bytes.end as usize).unwrap_or_default().fill(is_hidden);
 }
 
-/// Hides all bytes that aren't decoded, except for those in TLS records.
-fn hide_payloads(tree: &PacketTree, read: &ReadRow, hidden: &mut [bool]) {
+/// Hides all bytes that aren't decoded, except for those in the messages of a TLS handshake, which are public. Other
+/// records may not be encrypted at all: five bytes can look like their header by chance, and some cipher suites are null.
+fn hide_payloads(tree: &PacketTree, hidden: &mut [bool]) {
     for node in tree.nodes.iter().filter(|node| node.kind == Kind::Payload) {
         set(hidden, &node.bytes, true);
     }
-    if let Some((payload, continued)) = tree.tcp_payload().zip(read.continued()) {
-        set(hidden, &(payload.start..payload.end.min(payload.start + continued)), false);
-        for record in tree.nodes.iter().filter(|node| node.field == "tls.record") {
-            set(hidden, &record.bytes, false);
-        }
+    for message in tree.nodes.iter().filter(|node| node.field == "tls.handshake") {
+        set(hidden, &message.bytes, false);
     }
 }
 

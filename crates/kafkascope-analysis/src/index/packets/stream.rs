@@ -28,11 +28,14 @@ pub(super) struct Stream {
 pub(super) struct Sender {
     /// Relative sequence numbers count from this one.
     pub(super) base: Option<u32>,
+    has_syn: bool,
     syn: Syn,
     /// The end of what the receiver has acknowledged.
     acknowledged: Option<u32>,
     /// From the first to the last byte after it that the receiver has acknowledged selectively.
     selective: Range<u32>,
+    /// The snap length has cut options that may have had more.
+    is_selective_cut: bool,
     /// Retransmissions of the first byte without an acknowledgment, since the one before it has got one.
     repeats: u32,
     lap: u32,
@@ -68,6 +71,10 @@ impl Stream {
         }
         let [first, second] = &mut self.senders;
         let (sender, receiver) = if is_from_first { (first, second) } else { (second, first) };
+        // An ACK before it belongs to an earlier connection with the same ports (RFC 5961, section 4.2).
+        if segment.syn && !std::mem::replace(&mut sender.has_syn, true) {
+            sender.base = None;
+        }
         sender.base.get_or_insert(segment.sequence.wrapping_sub((!segment.syn).into()));
         sender.lap = (trace.delivered >> LAP_BITS) as u32;
         if segment.syn {
@@ -82,6 +89,8 @@ impl Stream {
             receiver.base.get_or_insert(acknowledgment.wrapping_sub(1));
             if !segment.rst {
                 receiver.acknowledge(acknowledgment);
+                let is_cut = packet.data.len() < packet.original_length as usize && segment.payload.is_empty();
+                receiver.is_selective_cut |= is_cut && TcpOutline::of(packet).is_none_or(|it| !it.has_all_options());
             }
         }
         if notes.has(Notes::REPORTS_GAP) {
@@ -138,6 +147,9 @@ impl Sender {
         let (acknowledged, end) = (self.acknowledged?, header.sequence.wrapping_add(header.length));
         let is_recent = u64::from(self.lap) <= placed.lap + 1;
         if self.repeats == 0 || header.length == 0 || !is_recent || !is_before(acknowledged, end) {
+            return None;
+        }
+        if self.is_selective_cut && !self.is_awaited(header) {
             return None;
         }
         let Range { start: left, end: right } = self.selective;

@@ -18,6 +18,9 @@ const MAX_HOLES: usize = 32;
 /// Sequence numbers that are further ahead belong to something else.
 const MAX_HOLE: i64 = 1 << 26;
 
+/// The distance of two IP identifications that are taken for those of one counter.
+const NEAR_IDENTIFICATION: u16 = 256;
+
 /// Positions count from the first sequence number that was captured.
 #[derive(Debug, Default)]
 pub(super) struct Sender {
@@ -101,7 +104,7 @@ impl Sender {
     }
 
     /// Whether a packet has left the sender before the newest one, or is a copy of it. `None` if it doesn't show.
-    fn is_older(&self, signals: Signals) -> Option<bool> {
+    fn is_older(&self, signals: Signals, is_late: bool) -> Option<bool> {
         let (newest, _) = self.newest?;
         let clock = signals.timestamp.zip(newest.timestamp).map(|(own, last)| own.wrapping_sub(last).cast_signed());
         match clock.map(|difference| difference.cmp(&0)) {
@@ -109,7 +112,8 @@ impl Sender {
             Some(Ordering::Greater) => Some(false),
             _ => {
                 let (own, last) = signals.identification.zip(newest.identification).filter(|_| self.is_counting)?;
-                (own.wrapping_sub(last).cast_signed() <= 0).then_some(true)
+                // Some senders choose them at random. After a timeout, only a near one is more than chance.
+                (last.wrapping_sub(own) <= if is_late { NEAR_IDENTIFICATION } else { 1 << 15 }).then_some(true)
             }
         }
     }
@@ -117,8 +121,8 @@ impl Sender {
     /// Adds a segment of this side. `idle` is the time since the last packet of the connection.
     pub(super) fn send(&mut self, segment: &Segment<'_>, signals: Signals, idle: i64, is_blocked: bool) -> Notes {
         let mark = Mark { packet: segment.packet, time: segment.time };
-        let is_older = self.is_older(signals);
         let is_late = self.newest.is_none_or(|(_, time)| mark.time.since(time) >= MIN_TIMEOUT);
+        let is_older = self.is_older(signals, is_late);
         // Offloading gives the parts of a copy newer identifications.
         let is_again = is_older.map_or(is_late || self.has_gap, |is_older| !is_older);
         // Packets without a socket all have the identification 0.
@@ -158,6 +162,8 @@ impl Sender {
         }
         notes |= Notes::ZERO_WINDOW.when(signals.is_window_closed && !segment.syn && !segment.fin);
         let sequence = segment.sequence.wrapping_add(segment.syn.into());
+        // An ACK before the SYN belongs to an earlier connection with the same ports.
+        self.origin.take_if(|_| segment.syn && self.next == 0);
         self.origin.get_or_insert(sequence);
         let Some(start) = self.position(sequence).filter(|start| start - self.next < MAX_HOLE) else { return notes };
         let size = (segment.payload.len() as u32).saturating_add(segment.truncated);
