@@ -326,9 +326,13 @@ impl Table {
     pub(crate) fn load(&mut self) {
         let Some(loader) = &mut self.loader else { return };
         let (rows, is_busy) = (loader.replies(), loader.is_busy());
-        for (position, row) in rows.into_iter().flatten() {
-            self.sheet.sections.iter_mut().for_each(|section| section.measure(&row));
-            self.loaded.insert(position, row);
+        for rows in rows {
+            for (position, row) in rows {
+                self.sheet.sections.iter_mut().for_each(|section| section.measure(&row));
+                self.loaded.insert(position, row);
+            }
+            // The headings only take their line once there are columns.
+            self.reveal();
         }
         if is_busy {
             return;

@@ -224,7 +224,9 @@ impl Theme {
 fn highlight_line(line: Rect, style: Style, buffer: &mut Buffer, recolor: impl Fn(Color) -> Option<Color>) {
     for at in line.intersection(buffer.area).positions() {
         let Some(cell) = buffer.cell_mut(at) else { continue };
-        let color = recolor(cell.fg).filter(|_| style.bg.is_some());
+        // Bars are readable on any background.
+        let is_bar = cell.symbol().starts_with(|letter| ('█'..='▏').contains(&letter));
+        let color = if is_bar { Some(cell.fg) } else { recolor(cell.fg) }.filter(|_| style.bg.is_some());
         cell.set_style(Style { fg: color.or(style.fg), ..style });
     }
 }

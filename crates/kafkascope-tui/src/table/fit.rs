@@ -46,7 +46,7 @@ pub(super) fn shortened(text: &str, columns: usize) -> Cow<'_, str> {
     if width(text) <= columns || columns < 8 {
         return start(text, columns);
     }
-    let tail = end(text, columns / 2 + 1);
+    let tail = end(text, columns * 2 / 5 + 1);
     let tail = tail.strip_prefix('…').unwrap_or(&tail);
     format!("{}{tail}", start(text, columns - width(tail))).into()
 }
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn names_keep_both_ends() {
-        assert_eq!(shortened("consumer-checkout-17", 12), "consu…out-17");
+        assert_eq!(shortened("consumer-checkout-17", 12), "consume…t-17");
         assert_eq!(shortened("orders", 12), "orders");
     }
 }

@@ -236,6 +236,7 @@ fn one_key_leads_from_a_byte_to_its_packet_and_back() {
         // The cluster id of this response starts with `MkU3`.
         ui.press(r#": "20" enter : "0x12" enter z"#);
         assert_eq!(ui.app.views.shown, ViewKind::Packets);
+        assert!(ui.text().lines().any(|line| line.contains("Kafka") && line.contains("#20 ")), "{}", ui.text());
         assert_eq!(ui.copied("V l l l c h").trim(), "4d 6b 55 33");
         ui.press("z");
         assert_eq!((ui.app.views.shown, ui.app.message.message_byte()), (ViewKind::Messages, Some((20, 0x15))));

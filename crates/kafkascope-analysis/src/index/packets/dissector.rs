@@ -9,7 +9,6 @@ use kafkascope_traffic::packet_tree::{self, Kind, Layer, PacketTree};
 
 use super::parts::Part;
 use super::read::PacketBuffer;
-use super::row::ReadRow;
 use super::visible::Fields;
 use super::{DecodedPacket, PacketRow};
 use crate::index::{IndexError, MessageBuffer, MessageIndex};
