@@ -165,7 +165,7 @@ fn notes_say_what_the_packets_show() {
     assert_eq!(rows(&["--from", "+0.5s", "--to", "+1s", &file]).len(), 2);
 }
 
-/// A broker that still has the ports in TIME_WAIT answers the first SYN with an ACK of the old connection.
+/// A broker that still has the ports in `TIME_WAIT` answers the first SYN with an ACK of the old connection.
 #[test]
 fn numbers_count_from_the_syn_after_a_stale_acknowledgment() {
     let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());
@@ -208,7 +208,7 @@ fn withholds_what_only_looks_like_dns_or_tls() {
     assert!(dump(&["--show-secrets"]).contains("68 75 6e") && !dump(&[]).contains("68 75 6e"), "{}", dump(&[]));
 }
 
-/// The size of this AlterConfigs request ends inside its body.
+/// The size of this `AlterConfigs` request ends inside its body.
 #[test]
 fn wrong_size_of_a_request_with_a_password_is_a_fault() {
     let (folder, mut wire) = (TempDir::new().unwrap(), Wire::new());

@@ -156,7 +156,7 @@ impl View for Packets {
             match (self.connection, &filter.parsed) {
                 (Some(packet), _) => self.worker.start(Job::Connection(packet, 1..count + 1)),
                 (None, Some(filter)) => {
-                    self.worker.start(Job::Filter(Box::new(filter.clone()), matches.to_vec(), 1..count + 1))
+                    self.worker.start(Job::Filter(Box::new(filter.clone()), matches.to_vec(), 1..count + 1));
                 }
                 (None, None) => {}
             }
