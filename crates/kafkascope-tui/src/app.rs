@@ -214,6 +214,8 @@ pub(super) enum Request {
 /// Answers that are remembered.
 const MAX_ANSWERS: usize = 200;
 const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
+/// A view that is due may still have to wait for a filter or a file, which mustn't keep the screen busy.
+const MIN_VIEW_WAIT: Duration = Duration::from_millis(50);
 /// Time between checks for decoded messages while waiting.
 const POLL_INTERVAL: Duration = Duration::from_micros(500);
 
@@ -757,7 +759,7 @@ impl<'b, 'p> App<'b, 'p> {
             .chain(notes)
             .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
             .chain(self.renaming.next_update(now))
-            .chain(self.views.next_update().map(|time| time.saturating_duration_since(now)))
+            .chain(self.views.next_update().map(|time| time.saturating_duration_since(now).max(MIN_VIEW_WAIT)))
             .min()
     }
 

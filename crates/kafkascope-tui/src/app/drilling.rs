@@ -196,7 +196,8 @@ impl App<'_, '_> {
         offset.inspect(|offset| self.message.select_packet_byte(packet, *offset));
         if let Some(Target::Finding(finding)) = target {
             let packets: Vec<String> = finding.packets.iter().map(|mark| mark.packet.to_string()).collect();
-            self.notify(format!("evidence: packet {}; Esc returns to the findings", packets.join(", ")));
+            let noun = if packets.len() == 1 { "packet" } else { "packets" };
+            self.notify(format!("evidence: {noun} {}; Esc returns to the findings", packets.join(", ")));
         }
     }
 

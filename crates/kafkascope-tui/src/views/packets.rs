@@ -68,15 +68,14 @@ impl Packets {
     /// Lists the connection of a packet or, without `is_alone`, all that the filter selects. Selects the packet.
     pub(crate) fn show(&mut self, packet: Option<u64>, is_alone: bool) {
         let connection = packet.filter(|_| is_alone);
-        let is_listed = self.connection.is_some() && connection.is_some_and(|packet| self.position(packet).1);
-        if !is_listed && self.connection != connection {
+        if is_alone || self.connection.is_some() {
             self.connection = connection;
             self.cancel();
         }
         self.wanted = packet;
     }
 
-    /// Selects a packet if it is listed, and otherwise lists all.
+    /// Selects a packet. If it isn't listed, its connection is.
     pub(crate) fn go_to(&mut self, packet: u64) {
         if self.position(packet).1 { self.wanted = Some(packet) } else { self.show(Some(packet), true) }
     }
@@ -169,9 +168,9 @@ impl View for Packets {
     }
 
     fn titles(&mut self, _: &Context<'_, '_>) -> Vec<String> {
-        let stream = self.table.selected().and_then(|row| row.target.filter());
+        let stream = self.table.selected().map(|row| row.target.filter());
         let scope = match (self.connection, &self.state.filter) {
-            (Some(packet), _) => stream.or_else(|| Some(format!("like packet {packet}"))),
+            (Some(_), _) => stream.map(|it| it.unwrap_or_else(|| "no TCP segment; Z lists all packets".to_owned())),
             (None, Some(_)) => Some("connections that match the filter".to_owned()),
             (None, None) => None,
         };
