@@ -2,21 +2,20 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::ops::Range;
-use std::thread::{Scope, ScopedJoinHandle, sleep};
-use std::time::{Duration, Instant};
+use std::thread::{Scope, ScopedJoinHandle};
+use std::time::Duration;
 
 use kafkascope_analysis::index::matching::Matches as FilterReply;
 use kafkascope_analysis::index::{MessageIndex, Status, Step};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_protocol::values::FailureKind;
 use kafkascope_query::filter::Filter;
 use kafkascope_report::message::decoded::DecodedMessage;
 
 use self::rate::Rate;
 use super::draw::layout::{Layout, Pane, Panes};
 use super::draw::theme::Theme;
-use super::input::piped::{InputState, PipedInput, Reaction};
+use super::input::piped::PipedInput;
 use super::input::prompt::{Input, Prompt, Question};
 use super::input::seen::{Collector, SeenValues};
 use super::jobs::filter::{self, ActiveFilter};
@@ -37,8 +36,6 @@ use super::table::scan::{Reader, Snapshot};
 use super::views::{Readiness, View, ViewKind, Views};
 use super::{Options, Subject};
 
-/// How often to look for notes of a proxy.
-const NOTES_INTERVAL: Duration = Duration::from_millis(250);
 use drilling::Stop;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
@@ -70,6 +67,7 @@ mod sorting;
 mod status_bar;
 mod tabling;
 mod typeahead;
+mod updating;
 mod viewing;
 
 /// The UI.
@@ -214,10 +212,6 @@ pub(super) enum Request {
 /// Answers that are remembered.
 const MAX_ANSWERS: usize = 200;
 const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
-/// A view that is due may still have to wait for a filter or a file, which mustn't keep the screen busy.
-const MIN_VIEW_WAIT: Duration = Duration::from_millis(50);
-/// Time between checks for decoded messages while waiting.
-const POLL_INTERVAL: Duration = Duration::from_micros(500);
 
 impl<'b, 'p> App<'b, 'p> {
     /// Creates the UI and starts its worker threads.
@@ -675,134 +669,5 @@ impl<'b, 'p> App<'b, 'p> {
     /// Visible rows of the list.
     fn list_height(&self) -> u64 {
         self.panes.areas.list.height.saturating_sub(1).into()
-    }
-
-    /// Like [`App::update`], but waits briefly for messages that are about to be shown.
-    fn refresh(&mut self) {
-        self.update();
-        let deadline = Instant::now() + self.decoders.timeout;
-        while self.is_waiting() && Instant::now() < deadline {
-            sleep(POLL_INTERVAL);
-            self.take_decoded();
-        }
-    }
-
-    /// Processes updates from the index and the workers, and starts the work that the state asks for.
-    fn update(&mut self) {
-        self.update_status();
-        self.apply_topic_names();
-        self.take_filter_replies();
-        self.take_resent();
-        self.take_sorted();
-        self.take_seen_values();
-        self.take_search_replies();
-        self.take_save_replies();
-        self.take_notes();
-        self.refresh_exchanges();
-        self.take_comparison();
-        self.refresh_views();
-        if self.capture.follow {
-            self.list.scroll.cursor = self.list.len().saturating_sub(1);
-        }
-        // While a filter fills the list, the selected message stays until its row is known.
-        let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
-        let selected = self.list.selected();
-        if selected != self.message.wanted && !is_filling {
-            self.message.wanted = selected;
-            self.message.unreadable = None;
-            self.navigation.last = selected.or(self.navigation.last);
-            match selected {
-                Some(number) => self.decoders.message.start(number),
-                None => self.message.clear(),
-            }
-        }
-        self.list.counterpart = selected.and_then(|number| self.counterpart(number));
-        self.take_decoded();
-    }
-
-    fn update_status(&mut self) {
-        let (status, now) = (self.index.status(), Instant::now());
-        if status.finished || status.total.is_some() {
-            self.capture.rate = None;
-        } else {
-            self.capture.rate.get_or_insert_default().update(now, self.index.len(), status.bytes);
-        }
-        if status.total.is_none() {
-            let state = match (status.finished, status.opened) {
-                (true, _) => InputState::Finished,
-                (false, true) => InputState::Open,
-                (false, false) => InputState::Waiting,
-            };
-            let reaction = self.capture.piped.update(now, state);
-            if reaction != Reaction::Nothing {
-                self.request.get_or_insert(Request::Redraw);
-            }
-            self.capture.follow |= reaction == Reaction::Follow;
-        }
-        if self.capture.paused {
-            return;
-        }
-        let known = self.capture.status.errors.len();
-        if let Some(error) = status.errors.get(known..).and_then(<[String]>::last) {
-            self.fail(error.clone());
-        }
-        self.capture.status = status;
-        self.list.messages.total = self.index.len();
-    }
-
-    /// Time until something changes by itself.
-    pub(super) fn next_update(&mut self, now: Instant) -> Option<Duration> {
-        let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
-        let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
-        rate.into_iter()
-            .chain(self.capture.piped.next_update(now))
-            .chain(notes)
-            .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
-            .chain(self.renaming.next_update(now))
-            .chain(self.views.next_update().map(|time| time.saturating_duration_since(now).max(MIN_VIEW_WAIT)))
-            .min()
-    }
-
-    /// Shows the newest note of a proxy. The help has all of them.
-    fn take_notes(&mut self) {
-        if let Some(text) = self.subject.proxy.as_ref().and_then(|proxy| proxy.notes.take().pop()) {
-            self.notice = Some(Notice { text, is_error: true });
-        }
-    }
-
-    /// Whether something visible isn't decoded yet.
-    pub(super) fn is_waiting(&mut self) -> bool {
-        self.message.is_loading()
-            || self.views.table().is_some_and(|table| table.is_loading())
-            || !self.list.missing_rows(self.list_height()).is_empty()
-    }
-
-    fn take_decoded(&mut self) {
-        self.load_rows();
-        for rows in self.decoders.rows.replies() {
-            self.list.add(rows, self.capture.status.first);
-        }
-        let missing = self.list.missing_rows(self.list_height());
-        if !missing.is_empty() && !self.decoders.rows.is_busy() {
-            self.decoders.rows.start((missing, self.list.fields.columns()));
-        }
-        self.load_packet();
-        for message in self.decoders.message.replies() {
-            match message {
-                Ok(message) => {
-                    if let Some(failure) = message.tree.failure(FailureKind::Unavailable) {
-                        self.fail(failure.reason.to_string());
-                    }
-                    self.message.show(*message, self.panes.areas.tree.height);
-                    self.name_mistake();
-                }
-                Err(error) => {
-                    self.message.clear();
-                    let error = format!("#{}: {error}", self.message.wanted.unwrap_or_default());
-                    self.message.unreadable = Some(sanitize(&error));
-                    self.fail(error);
-                }
-            }
-        }
     }
 }
