@@ -52,7 +52,7 @@ pub(super) fn list(arguments: &PacketsArgs, common: &Common) -> anyhow::Result<E
             out.write_all(&list.lines(&rows))?;
             out.flush()?;
         }
-        let note = "a window with ? lacks its scale, because the handshake wasn't captured";
+        let note = "windows with ? are unscaled, because the handshake wasn't captured";
         Ok(list.lacks_scale.then_some(note))
     })
 }

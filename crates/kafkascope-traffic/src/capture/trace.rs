@@ -48,7 +48,7 @@ pub(crate) fn trace(link: LinkType, data: &[u8], truncated: u32) -> (Vec<Step>, 
     (recorder.steps.into_inner(), reason)
 }
 
-/// Is told of each header before it is checked. With `()`, that costs nothing.
+/// Observes each header before it is validated. The implementation for `()` compiles to nothing.
 pub(super) trait Tracer: Copy {
     fn enter(self, header: Header, bytes: &[u8]);
 }

@@ -25,7 +25,7 @@ pub(super) struct Spec {
 pub(super) enum Format {
     Decimal,
     Hex,
-    /// A length in units of so many bytes.
+    /// A length, with the size of its unit in bytes.
     Size(u64),
     /// A number of units of eight bytes.
     Offset,

@@ -101,13 +101,15 @@ fn texts<'p>(
 ) -> Vec<String> {
     reader.read(message);
     let mut texts: Vec<String> = reader.texts().map(str::to_owned).collect();
-    let lacks: Vec<bool> =
+    let missing: Vec<bool> =
         columns.inherited().zip(&texts).map(|(from, text)| from.is_some() && text.is_empty()).collect();
-    if let Some(answered) = message.request.filter(|_| lacks.contains(&true))
+    if let Some(answered) = message.request.filter(|_| missing.contains(&true))
         && let Ok(request) = index.message(answered.request, &mut MessageBuffer::default())
     {
         reader.read(&request);
-        for ((text, inherited), _) in texts.iter_mut().zip(reader.texts()).zip(lacks).filter(|(_, lacks)| *lacks) {
+        for ((text, inherited), _) in
+            texts.iter_mut().zip(reader.texts()).zip(missing).filter(|(_, is_missing)| *is_missing)
+        {
             inherited.clone_into(text);
         }
     }

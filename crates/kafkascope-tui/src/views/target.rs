@@ -57,7 +57,7 @@ impl Target {
         }
     }
 
-    /// The filter that selects what it is about.
+    /// The filter that selects its messages.
     pub(crate) fn filter(&self) -> Option<String> {
         let filter = match self {
             Self::Filter(filter) => filter.clone(),
