@@ -4,6 +4,8 @@
 Three brokers, 60 topics, and eleven applications with five client libraries run in a network namespace. One group
 lags; nothing else is wrong. OUT gets two captures and their truth.
 
+With --tls, applications and replicas use TLS, and OUT only gets tls.pcap, a busy broker from its start, and keys.log.
+
 With a command, that runs in the namespace instead of the recording, and lab.py acts on these brokers there. OUT only
 gets topics.txt, and the exit code is the command's.
 
@@ -24,7 +26,7 @@ from pathlib import Path
 from kafkalab.brokers import folder_of
 from kafkalab.production.deployment import Deployment, deployed, say
 from kafkalab.production.plan import plan, words
-from kafkalab.production.recording import Recording, record
+from kafkalab.production.recording import Recording, record, record_tls
 from kafkalab.production.truth import disturbances, truth
 from kafkalab.system import LabError, require, run_in_foreground, run_main, split_command, work_area
 
@@ -42,6 +44,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str] | None]:
     parser.add_argument("--seed", type=int, default=1, help="varies names, roles, rates and settings; default: 1")
     parser.add_argument("--seconds", type=int, default=30, help="length of the recording, at least 10; default: 30")
     parser.add_argument("--busy", action="store_true", help="produce as fast as possible, and record 200 MB")
+    parser.add_argument("--tls", action="store_true", help="like --busy, with TLS and from the handshakes on")
     parser.add_argument("--tries", type=int, default=4, help="recordings to try if they are disturbed; default: 4")
     arguments, command = split_command(sys.argv[1:])
     options = parser.parse_args(arguments)
@@ -49,6 +52,8 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str] | None]:
         parser.error("--seconds must be at least 10")
     if command == []:
         parser.error("expected a command after --")
+    if command and options.tls:
+        parser.error("--tls doesn't take a command")
     return options, command
 
 
@@ -66,7 +71,16 @@ def main() -> int:
         except BlockingIOError:
             say(f"waiting for another run in {area}")
             fcntl.flock(lock, fcntl.LOCK_EX)
-        with deployed(area, plan(options.seed, options.busy), words(options.seed)) as deployment:
+        key_log = options.out / "keys.log" if options.tls else None
+        if key_log:
+            key_log.unlink(missing_ok=True)
+        chosen = plan(options.seed, options.busy or options.tls)
+        with deployed(area, chosen, words(options.seed), key_log) as deployment:
+            if options.tls:
+                record_tls(deployment, options.out / "tls.pcap")
+                say(f"wrote {options.out}")
+                return 0
+            deployment.start_applications()
             settled = time.monotonic() + SETTLING_SECONDS
             (options.out / "topics.txt").write_text(deployment.lab("tool", "topics", "--describe"))
             time.sleep(max(0, settled - time.monotonic()))

@@ -18,7 +18,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** App PLAN: like app.py, with Kafka's own clients. A transactional producer aborts every fifth transaction. */
 public class App {
-    static final String SERVERS = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
+    static final String SERVERS = System.getenv("LAB_SERVERS");
+    static final String CA = System.getenv("LAB_CA");
     static final int PARTITIONS = 10;
     static final int MAX_VALUE = 200_000;
     static final int MAX_IN_FLIGHT = 100;
@@ -111,6 +112,11 @@ public class App {
         settings.put("bootstrap.servers", SERVERS);
         settings.put("client.id", role.get("client").asText());
         settings.put("metadata.max.age.ms", "600000");
+        if (CA != null) {
+            settings.put("security.protocol", "SSL");
+            settings.put("ssl.truststore.type", "PEM");
+            settings.put("ssl.truststore.location", CA);
+        }
         return settings;
     }
 

@@ -9,7 +9,8 @@ const { Kafka, CompressionTypes, Partitioners, logLevel } = require("kafkajs");
  * @typedef {{client: string, group: string, topics: string[], wait: number, max_bytes: number, pause: number}} Consumer
  */
 
-const BROKERS = ["127.0.0.1:9092", "127.0.0.1:9093", "127.0.0.1:9094"];
+const BROKERS = String(process.env.LAB_SERVERS).split(",");
+const CA = process.env.LAB_CA;
 const METADATA_AGE_MS = 600_000;
 const PARTITIONS = 10;
 const MAX_VALUE = 200_000;
@@ -75,6 +76,7 @@ function kafka(clientId) {
   return new Kafka({
     clientId,
     brokers: BROKERS,
+    ssl: CA ? { ca: fs.readFileSync(CA) } : false,
     connectionTimeout: 10_000,
     retry: { retries: 20 },
     logLevel: logLevel.WARN,

@@ -5,6 +5,8 @@ app.py PLAN      an `Application` of kafkalab/production/plan.py, as JSON
 It consumes at once, produces after a line on stdin, and ends with stdin. A producer first writes to each of its
 partitions, so that it has all its connections, and prints `ready`. For each record after that, it prints
 `acked SENT_MS ACKED_MS TOPIC PARTITION`. Values are pieces of words.txt in the working directory.
+
+$LAB_SERVERS has the bootstrap servers. With $LAB_CA, the path of a certificate to trust, it uses TLS.
 """
 
 import asyncio
@@ -12,6 +14,7 @@ import functools
 import json
 import os
 import random
+import ssl
 import sys
 import threading
 import time
@@ -21,7 +24,7 @@ from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
-SERVERS = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094"
+SERVERS, CA = os.environ["LAB_SERVERS"], os.environ.get("LAB_CA")
 METADATA_AGE_MS = 600_000
 PARTITIONS = 10
 MAX_VALUE = 200_000
@@ -88,6 +91,7 @@ def confluent_settings(role: Role) -> dict[str, Any]:
         "client.id": role["client"],
         "topic.metadata.refresh.interval.ms": METADATA_AGE_MS,
         "enable.metrics.push": False,
+        **({"security.protocol": "SSL", "ssl.ca.location": CA} if CA else {}),
     }
 
 
@@ -136,6 +140,7 @@ def python_settings(role: Role) -> dict[str, Any]:
         "bootstrap_servers": SERVERS.split(","),
         "client_id": role["client"],
         "metadata_max_age_ms": METADATA_AGE_MS,
+        **({"security_protocol": "SSL", "ssl_context": ssl.create_default_context(cafile=CA)} if CA else {}),
     }
 
 

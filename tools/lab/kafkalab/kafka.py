@@ -12,6 +12,7 @@ from .listeners import servers
 from .system import LabError, require, run
 
 VERSION = "4.4.0"
+KEY_LOGGER_VERSION = "4.0.0"
 TOOLS = {
     "topics": "TopicCommand",
     "configs": "ConfigCommand",
@@ -54,6 +55,16 @@ def install(area: Path, version: str) -> Path:
     copy = ["dependency:copy-dependencies", f"-DoutputDirectory={partial}", "-DincludeScope=runtime"]
     run(["mvn", "-q", "-B", *copy], cwd=folder)
     return partial.rename(libs)
+
+
+def key_logger(area: Path) -> Path:
+    """Returns the jar of a Java agent that writes a key log, and gets it with Maven unless it is there."""
+    jar = area / f"extract-tls-secrets-{KEY_LOGGER_VERSION}.jar"
+    if not jar.exists():
+        require("mvn")
+        artifact = f"-Dartifact=name.neykov:extract-tls-secrets:{KEY_LOGGER_VERSION}"
+        run(["mvn", "-q", "-B", "dependency:copy", artifact, f"-DoutputDirectory={area}"], cwd=area)
+    return jar
 
 
 def java(libs: Path, *arguments: str, jvm: Sequence[str] = ()) -> list[str]:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from .. import brokers, kafka
+from ..listeners import servers
 from ..system import Command, LabError, run
 from . import clients
 from .plan import Plan
@@ -27,6 +28,7 @@ SETTINGS = (
     "offsets.topic.num.partitions=6",
     "add.partitions.to.txn.retry.backoff.max.ms=10000",
 )
+TLS_SETTINGS = ("inter.broker.listener.name=SSL", "listener.name.ssl.ssl.client.auth=none")
 LAB_SCRIPT = Path(__file__).resolve().parents[2] / "lab.py"
 # An application's user id is this plus the last number of its address.
 BASE_USER = 61000
@@ -37,10 +39,14 @@ def say(text: str) -> None:
 
 
 @contextlib.contextmanager
-def deployed(area: Path, plan: Plan, words: str) -> Iterator["Deployment"]:
-    """Enters the block when all applications are in their steady state. Afterwards, only logs are left."""
+def deployed(area: Path, plan: Plan, words: str, key_log: Path | None) -> Iterator["Deployment"]:
+    """Enters the block when the brokers are running. Afterwards, only logs are left.
+
+    With `key_log`, applications and replicas use TLS, and the brokers write their secrets to that file.
+    """
     # The namespace can't reach a registry, so everything is installed first.
     libs, work = kafka.install(area, kafka.VERSION), area / "production"
+    agent = f"-javaagent:{kafka.key_logger(area)}={key_log.resolve()}" if key_log else None
     # A run that was killed leaves its brokers.
     brokers.down(work)
     shutil.rmtree(work, ignore_errors=True)
@@ -48,28 +54,28 @@ def deployed(area: Path, plan: Plan, words: str) -> Iterator["Deployment"]:
     (work / kafka.VERSION).symlink_to(libs.parent)
     (work / "words.txt").write_text(words)
     with contextlib.ExitStack() as cleanup:
-        deployment = Deployment(work, plan, clients.install(area, libs, work), cleanup)
+        deployment = Deployment(work, plan, clients.install(area, libs, work), cleanup, agent)
         deployment.create_namespace()
         say("starting brokers")
         deployment.start_brokers()
-        say("creating topics")
-        deployment.admin("create", *plan.topics)
-        say("starting applications")
-        deployment.start_applications()
         yield deployment
 
 
 class Deployment:
-    def __init__(self, work: Path, plan: Plan, libraries: clients.Clients, cleanup: contextlib.ExitStack) -> None:
+    def __init__(
+        self, work: Path, plan: Plan, libraries: clients.Clients, cleanup: contextlib.ExitStack, agent: str | None
+    ) -> None:
         self.work, self.plan, self.libraries, self.cleanup = work, plan, libraries, cleanup
+        # The brokers' option for the key log, if they use TLS.
+        self.agent = agent
         self.namespace = f"production{os.getpid()}"
         # With this prefix and environment, a command runs in the namespace, and lab.py acts on these brokers.
         self.inside = ["ip", "netns", "exec", self.namespace]
         self.env = {**os.environ, "LAB": str(work)}
         self.processes: dict[str, subprocess.Popen[str]] = {}
 
-    def lab(self, *arguments: str) -> str:
-        return run([*self.inside, sys.executable, "-B", LAB_SCRIPT, *arguments], env=self.env)
+    def lab(self, *arguments: str, **variables: str) -> str:
+        return run([*self.inside, sys.executable, "-B", LAB_SCRIPT, *arguments], env=self.env | variables)
 
     def admin(self, *arguments: str) -> Any:
         return json.loads(run([*self.inside, *self.libraries.admin(), *arguments]))
@@ -94,9 +100,17 @@ class Deployment:
         for broker in BROKERS:
             self.cleanup.callback(shutil.rmtree, brokers.folder_of(self.work, broker) / "data", ignore_errors=True)
         self.cleanup.callback(brokers.down, self.work)
-        self.lab("up", "--brokers", str(len(BROKERS)), *(f"--set={setting}" for setting in SETTINGS))
+        up = ["up", "--brokers", str(len(BROKERS)), *(f"--set={setting}" for setting in SETTINGS)]
+        if self.agent:
+            self.lab(*up, "--secure", *(f"--set={setting}" for setting in TLS_SETTINGS), JAVA_TOOL_OPTIONS=self.agent)
+        else:
+            self.lab(*up)
 
     def start_applications(self) -> None:
+        """Returns when all of them are in their steady state."""
+        say("creating topics")
+        self.admin("create", *self.plan.topics)
+        say("starting applications")
         applications = self.plan.applications
         for host, application in applications.items():
             self.spawn(host, [*self.libraries.application(application["library"]), json.dumps(application)])
@@ -118,11 +132,15 @@ class Deployment:
         as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
         # The repository and the work area may be in private folders.
         as_user += ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
+        connection = {"LAB_SERVERS": servers("SSL" if self.agent else "PLAINTEXT", len(BROKERS))}
+        if self.agent:
+            connection["LAB_CA"] = str(self.work / "secure/ca.pem")
         with (self.work / f"{host}.log").open("w") as log, (self.work / f"{host}.err").open("w") as errors:
             # In its own session, it survives a ctrl-c that is meant for the user's command.
             process = subprocess.Popen(
                 [*self.inside, *as_user, *command],
                 cwd=self.work,
+                env=os.environ | connection,
                 stdin=subprocess.PIPE,
                 stdout=log,
                 stderr=errors,

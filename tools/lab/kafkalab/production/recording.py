@@ -75,9 +75,9 @@ def record(deployment: Deployment, seconds: int | None) -> Recording:
     with contextlib.ExitStack() as stack:
         captures = [stack.enter_context(capturing(v.path, v.expression(), deployment.inside)) for v in views.values()]
         # No request waits longer than two seconds.
-        first, limit = log_sizes(after=3), time.monotonic() + BUSY_SECONDS
-        while seconds is None and views["broker"].path.stat().st_size < BUSY_BYTES and time.monotonic() < limit:
-            time.sleep(0.2)
+        first = log_sizes(after=3)
+        if seconds is None:
+            wait_until_full(views["broker"].path)
         last = log_sizes(after=0 if seconds is None else seconds - 5)
         time.sleep(2)
     if not all(capture.is_complete() for capture in captures):
@@ -89,6 +89,21 @@ def record(deployment: Deployment, seconds: int | None) -> Recording:
         for position, line in client_requests(log, start[broker], end[broker])
     ]
     return Recording(views, requests, before, deployment.admin("describe"))
+
+
+def record_tls(deployment: Deployment, path: Path) -> None:
+    """Starts the applications, and records about 200 MB at one broker. Wireshark needs the handshakes to decrypt."""
+    with capturing(path, f"tcp port {port('SSL', BROKERS[0])}", deployment.inside) as capture:
+        deployment.start_applications()
+        wait_until_full(path)
+    if not capture.is_complete():
+        raise LabError("tcpdump dropped packets")
+
+
+def wait_until_full(capture: Path) -> None:
+    limit = time.monotonic() + BUSY_SECONDS
+    while capture.stat().st_size < BUSY_BYTES and time.monotonic() < limit:
+        time.sleep(0.2)
 
 
 def client_requests(log: Path, start: int, end: int) -> Iterator[tuple[int, bytes]]:
