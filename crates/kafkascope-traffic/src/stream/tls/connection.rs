@@ -353,7 +353,8 @@ impl TlsConnection {
                 None
             }
             Some(readers) if readers.iter().any(RecordReader::has_decrypted) => None,
-            Some(readers) => readers.iter().any(RecordReader::has_missed).then_some(Failure::WrongSecrets),
+            // If the handshake was abandoned, a secret can be missing although nothing is encrypted with it.
+            Some(readers) => readers.iter().any(|reader| reader.has_missed).then_some(Failure::WrongSecrets),
             None => Some(self.failure.unwrap_or(self.missing())),
         };
         self.count_as(context, failure);

@@ -36,6 +36,8 @@ pub(super) struct RecordReader {
     /// Records that haven't authenticated since the last one that did.
     failures: u8,
     has_authenticated: bool,
+    /// A record was tried, and hasn't authenticated.
+    pub(super) has_missed: bool,
     /// Number of the next record, from 1.
     record: u32,
     /// Length of the plaintext so far, including gaps.
@@ -67,6 +69,7 @@ impl RecordReader {
             is_adrift: false,
             failures: 0,
             has_authenticated: false,
+            has_missed: false,
             record: 1,
             offset: 0,
             alert: None,
@@ -86,11 +89,6 @@ impl RecordReader {
     /// Whether a record was decrypted, and the stream still can be.
     pub(super) fn has_decrypted(&self) -> bool {
         self.has_authenticated && !self.has_failed()
-    }
-
-    /// Whether the key is missing, or a record has failed to authenticate.
-    pub(super) fn has_missed(&self) -> bool {
-        self.failures > 0 || self.decryptor.as_ref().is_none_or(|decryptor| decryptor.skips_handshake)
     }
 
     pub(super) fn push(&mut self, bytes: &[u8], origin: Origin) {
@@ -142,6 +140,7 @@ impl RecordReader {
             }
             let lost_bytes = if self.is_adrift { u64::MAX } else { self.loss.map_or(0, |(from, _)| self.start - from) };
             let Some((decrypted, lost)) = decryptor.decrypt(header, body, lost_bytes, budget) else {
+                self.has_missed = true;
                 if is_lost && !budget.is_spent() && self.failures < MAX_FAILURES {
                     self.failures += 1;
                     self.skip(1);
@@ -188,7 +187,7 @@ impl RecordReader {
     /// Ends the stream with a gap.
     fn give_up(&mut self) -> Plaintext<'_> {
         let origin = self.finish_record(0);
-        self.decryptor = None;
+        (self.decryptor, self.has_missed) = (None, true);
         (self.buffer, self.position) = (Vec::new(), 0);
         self.segments.clear();
         Plaintext { gap: self.gap(GapCause::Undecrypted, None, &origin), bytes: &[], origin, encrypted: 0 }

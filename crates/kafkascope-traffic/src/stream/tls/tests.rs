@@ -303,6 +303,20 @@ fn reports_wrong_and_missing_secrets() {
 }
 
 #[test]
+fn an_abandoned_handshake_has_no_wrong_secrets() {
+    let mut recordings = recording::suites().into_iter().map(|suite| Scenario::new(suite).record());
+    let recording = recordings.find(|it| it.key_log.contains("CLIENT_TRAFFIC_SECRET_0")).unwrap();
+    // A Java broker logs the client's last secret when the client's Finished arrives.
+    let key_log: String =
+        recording.key_log.split_inclusive('\n').filter(|line| !line.contains("CLIENT_TRAFFIC_SECRET_0")).collect();
+    let mut hellos = segments(&recording, 65_536);
+    hellos.truncate(2);
+    let flight = hellos[1].1.as_mut().unwrap();
+    flight.truncate(5 + usize::from(u16::from_be_bytes([flight[3], flight[4]])));
+    assert_eq!(decrypt(&hellos, &key_log), (Collector::default(), Counters::default()));
+}
+
+#[test]
 fn decrypts_without_handshake_secrets() {
     for suite in recording::suites() {
         let recording = Scenario::new(suite).record();
