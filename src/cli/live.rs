@@ -26,7 +26,9 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         packets: arguments.session.packets,
         bytes: arguments.session.size,
     };
-    let session = Session::prepare(&arguments.session, common)?;
+    let mut session = Session::prepare(&arguments.session, common)?;
+    // Packets from another host may be late because of the network.
+    session.system_buffer = arguments.ssh.is_none().then(|| u64::from(arguments.buffer) << 20);
     let recording = session.recording();
     let (place, name) = Place::reach(arguments, &options, common)?;
     let start = || {

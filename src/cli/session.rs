@@ -34,6 +34,8 @@ pub(super) struct Session<'a> {
     recording: Option<Recording>,
     /// None for the terminal UI.
     printing: Option<Printing>,
+    /// Size of the buffer in which packets wait on this host, if it drops them when it is full.
+    pub(super) system_buffer: Option<u64>,
 }
 
 struct Printing {
@@ -76,7 +78,7 @@ impl<'a> Session<'a> {
             filter::filter(common)?;
             // A source may start threads before the UI does.
             tui::prepare();
-            return Ok(Self { arguments, common, recording, printing: None });
+            return Ok(Self { arguments, common, recording, printing: None, system_buffer: None });
         }
         common::check_output(common)?;
         // A start that fails later has already pushed a file out of the ring. Opening a pipe would be noticed by its reader.
@@ -95,7 +97,7 @@ impl<'a> Session<'a> {
         let printing = Printing { watching, columns, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
-        Ok(Self { arguments, common, recording, printing: Some(printing) })
+        Ok(Self { arguments, common, recording, printing: Some(printing), system_buffer: None })
     }
 
     /// Whether it runs in the terminal UI.
@@ -114,13 +116,16 @@ impl<'a> Session<'a> {
         subject: Subject,
         start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
     ) -> anyhow::Result<End> {
-        let Self { arguments, common, recording, printing } = self;
+        let Self { arguments, common, recording, printing, system_buffer } = self;
         let name = subject.name.clone();
         let hellos = recording.as_ref().map(|recording| recording.hellos.clone());
         let open = |again, is_interrupted| {
             let (feed, control) = start()?;
             let mut captures = Captures::new();
             captures.add_live(&name, feed, again)?;
+            if let Some(bytes) = system_buffer {
+                captures.use_system_buffer(bytes);
+            }
             if let Some(hellos) = hellos {
                 captures.keep_hellos(hellos);
             }

@@ -30,7 +30,7 @@ pub(super) fn json(summary: &Summary) -> String {
         ("truncated", json!(summary.messages.truncated)),
         ("unsupported_link_types", json!(summary.packets.unknown_link)),
     ]);
-    let counts = faults(summary).into_iter().chain(anomalies(summary));
+    let counts = faults(summary).into_iter().chain(anomalies(summary)).chain(overload(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
     json!(object).to_string()
 }
@@ -57,6 +57,7 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
     notes.extend(tls_notes(&summary.tls, has_keys));
     notes.extend(counted(&[("", summary.messages.truncated, "truncated message(s)")]));
     notes.extend(faults);
+    notes.extend(counted(overload(summary).as_slice()));
     notes.extend(counted(&anomalies(summary)));
     if let Some(link) = summary.packets.first_unknown_link {
         let text = format!("packet(s) with unsupported link type {} ({})", link.0, link.advice());
@@ -91,6 +92,11 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
         ("faulty", summary.faulty, "message(s) with faults"),
         ("too_large", summary.limited, "message(s) too large to decode completely"),
     ]
+}
+
+/// The connections that were given up, which only happens in live captures.
+fn overload(summary: &Summary) -> Option<Count<'static>> {
+    summary.overload().map(|loss| (loss.key, loss.count, loss.text))
 }
 
 fn anomalies(summary: &Summary) -> [Count<'static>; 22] {

@@ -9,6 +9,7 @@
 
 mod arrival;
 mod background;
+mod backlog;
 mod banner;
 mod bytes;
 mod captures;
@@ -40,6 +41,7 @@ mod window;
 
 #[cfg(target_os = "linux")]
 pub use arrival::enlarge_pipe;
+pub(crate) use backlog::{Backlog, Load};
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, Reread};
 pub use clocks::Overlap;

@@ -1,6 +1,10 @@
 //! The loop over packets: passes those of captures to a [`MessageReader`], one step at a time.
 
-use crate::capture::{Captures, Damage, Packet};
+use std::time::UNIX_EPOCH;
+
+use kafkascope_base::time::Time;
+
+use crate::capture::{Backlog, Captures, Damage, Packet};
 use crate::conversation::{MessageReader, MessageSink};
 
 /// Captures that are being read.
@@ -10,6 +14,7 @@ pub struct Reading<'p, S> {
     /// Where they go.
     pub messages: MessageReader<'p, S>,
     state: State,
+    backlog: Option<Backlog>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,7 +62,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
     /// Nothing is read before the first step.
     pub fn new(captures: Captures, mut messages: MessageReader<'p, S>) -> Self {
         messages.use_names(captures.names().clone());
-        Self { captures, messages, state: State::New }
+        Self { backlog: captures.backlog(), captures, messages, state: State::New }
     }
 
     /// Processes the next packet, or the buffered data after the last one.
@@ -70,6 +75,11 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         }
         match self.captures.next() {
             Ok(Some(ref packet)) => {
+                if let Some(load) =
+                    self.backlog.as_mut().and_then(|it| it.packet(packet.place.offset, packet.time, now))
+                {
+                    self.messages.adapt(load);
+                }
                 self.messages.sink().packet(packet);
                 self.messages.packet(packet);
                 Step::Packet
@@ -114,4 +124,8 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
             self.messages.finish();
         }
     }
+}
+
+fn now() -> Time {
+    Time::saturating_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos().cast_signed())
 }

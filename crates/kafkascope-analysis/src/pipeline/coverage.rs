@@ -11,11 +11,11 @@ pub struct Loss {
     pub key: &'static str,
     pub count: u64,
     /// With `(s)` for the plural.
-    text: &'static str,
+    pub text: &'static str,
 }
 
 impl Summary {
-    /// All kinds of losses, also those that didn't occur.
+    /// All kinds of losses that a file can have, also those that didn't occur, and the [overload](Summary::overload).
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let Self { packets, streams, messages, tls, .. } = self;
         let unreadable = packets.lost_fragments
@@ -37,7 +37,13 @@ impl Summary {
             ("unreadable_packets", unreadable, "unreadable packet(s)"),
             ("input_errors", self.input_errors, "error(s) in the input"),
         ];
-        losses.into_iter().map(|(key, count, text)| Loss { key, count, text })
+        losses.into_iter().map(|(key, count, text)| Loss { key, count, text }).chain(self.overload())
+    }
+
+    /// The connections that a live capture has given up, if there are any.
+    pub fn overload(&self) -> Option<Loss> {
+        let text = "busy connection(s) given up to keep up with the traffic";
+        Some(Loss { key: "given_up_connections", count: self.streams.given_up, text }).filter(|loss| loss.count > 0)
     }
 
     /// Describes the losses that occurred: `2 gaps`.

@@ -10,6 +10,7 @@ use kafkascope_base::time::Time;
 
 use super::arrival::Arrival;
 use super::background::ReadAhead;
+use super::backlog::Backlog;
 use super::clocks::{self, Alignment, Overlap};
 use super::container::{Filling, Input as BoxedReader, unpacked};
 use super::preview::Previewable;
@@ -38,6 +39,7 @@ pub struct Captures {
     order: Order,
     meter: Arc<AtomicU64>,
     open_hellos: Option<OpenHellos>,
+    system_buffer: Option<u64>,
 }
 
 /// How the next packet is chosen.
@@ -134,6 +136,7 @@ impl Captures {
             names: Names::default(),
             order: Order::Unknown,
             open_hellos: None,
+            system_buffer: None,
         }
     }
 
@@ -427,6 +430,16 @@ impl Captures {
     /// Whether packets are dropped while nothing reads them.
     pub(crate) fn is_live(&self) -> bool {
         self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live))
+    }
+
+    /// Says that packets wait in a buffer of this size on this host, which drops them when it is full. Before that
+    /// happens, the reader gives up the busiest connections.
+    pub fn use_system_buffer(&mut self, bytes: u64) {
+        self.system_buffer = Some(bytes);
+    }
+
+    pub(crate) fn backlog(&self) -> Option<Backlog> {
+        self.system_buffer.map(Backlog::new)
     }
 
     /// Sets where the reader stores the hello messages of open TLS 1.2 connections.

@@ -450,6 +450,7 @@ impl KafkaConnection {
         if side == Side::Request {
             self.context.requests_lost();
         }
+        self.in_flight.has_left_out |= side == Side::Response && gap.is_from_overload();
         self.search_rest(shared, side);
         let mut bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
         bytes.shrink_to_fit();
@@ -530,7 +531,7 @@ impl KafkaConnection {
         self.release_early(shared, None);
         shared.fetch_sessions.close(self.connection.id);
         let reason = match end.how {
-            _ if end.is_one_way => Unanswered::NotCaptured,
+            _ if end.is_one_way || self.in_flight.has_left_out => Unanswered::NotCaptured,
             _ if self.responses.resynced || self.responses.position == Position::Unknown => Unanswered::NotCaptured,
             Close::Finished | Close::Reset => Unanswered::Closed,
             Close::EndOfCapture => Unanswered::EndOfCapture,

@@ -39,6 +39,8 @@ pub(super) struct InFlightRequests {
     answered: u64,
     /// There may have been responses that weren't captured since the last request was answered.
     may_have_missed: bool,
+    /// Responses were left out since then, because live traffic was too fast.
+    pub(super) has_left_out: bool,
 }
 
 /// A request that had no response yet when a later one was answered.
@@ -139,7 +141,7 @@ impl InFlightRequests {
         }
         let request = self.remove_first();
         self.answered += 1;
-        self.may_have_missed = false;
+        (self.may_have_missed, self.has_left_out) = (false, false);
         if self.requests.is_empty() {
             spare.give(std::mem::take(&mut self.requests));
             if self.by_correlation.capacity() > 0 {

@@ -8,7 +8,7 @@ use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{
-    Captures, LinkType, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
+    Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
 };
 use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
@@ -77,6 +77,14 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
             reader.release();
         }
         is_stalled
+    }
+
+    /// Gives up connections while the load of live traffic is too high.
+    pub(crate) fn adapt(&mut self, load: Load) {
+        match load {
+            Load::TooHigh => self.reassembler.give_up_busiest(),
+            Load::Normal => self.reassembler.resume_all(),
+        }
     }
 
     /// Measures how connections fare, see [`MessageReader::transports`]. Call this before the first packet.

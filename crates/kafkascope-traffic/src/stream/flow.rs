@@ -204,6 +204,24 @@ impl Flow {
         self.notifier.connection.id
     }
 
+    /// The load of an open connection since the last call, if it has caused any.
+    pub(super) fn take_load(&mut self) -> Option<u64> {
+        Some(std::mem::take(&mut self.notifier.load)).filter(|load| *load > 0 && !self.is_closed)
+    }
+
+    /// Stops passing its bytes on. Returns whether that is the first time.
+    pub(super) fn give_up(&mut self) -> bool {
+        let is_first = self.notifier.skipped.is_none();
+        self.notifier.skipped.get_or_insert_default().is_skipping = true;
+        is_first
+    }
+
+    /// Passes its bytes on again, and forgets its load.
+    pub(super) fn resume(&mut self) {
+        self.notifier.load = 0;
+        self.notifier.skipped.iter_mut().for_each(|skipped| skipped.is_skipping = false);
+    }
+
     /// Its number in Wireshark.
     pub(super) fn stream(&self) -> u32 {
         self.notifier.stream
@@ -356,7 +374,12 @@ impl Flow {
     fn report<S: ?Sized>(&mut self, closed: Option<FirstClose>, is_final: bool, out: &mut Output<'_, S>) {
         let is_initiator_low = self.initiator == Endpoint::Low;
         if let Some(watch) = &mut self.notifier.watch {
-            let transport = watch.report(&self.notifier.connection, is_initiator_low, closed, out.time);
+            let mut transport = watch.report(&self.notifier.connection, is_initiator_low, closed, out.time);
+            // Nothing may be concluded from the absence of these messages.
+            if let Some(skipped) = &self.notifier.skipped {
+                transport.client.sent.not_captured += skipped.bytes[0];
+                transport.server.sent.not_captured += skipped.bytes[1];
+            }
             out.watcher.reports.push(Transport { is_final, ..transport });
         }
     }

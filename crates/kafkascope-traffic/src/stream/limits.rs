@@ -43,6 +43,8 @@ pub struct Counters {
     pub dropped_bytes: u64,
     /// Connections closed because there were too many.
     pub evicted: u64,
+    /// Connections that were given up, at least for a while, because live traffic was too fast.
+    pub given_up: u64,
     /// Connections that were captured before and after NAT.
     pub translated: u64,
     /// Those of them that were only recognized after both copies had delivered data.

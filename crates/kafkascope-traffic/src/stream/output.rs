@@ -55,11 +55,28 @@ pub(super) struct ConnectionNotifier {
     /// The sink ignores the rest of the connection.
     is_refused: bool,
     pub(super) watch: Option<Box<Watch>>,
+    /// The recent work of the sink for this connection, in bytes.
+    pub(super) load: u64,
+    /// Set once the connection was given up.
+    pub(super) skipped: Option<Box<Skipped>>,
+}
+
+/// A segment causes as much work as this many bytes.
+const SEGMENT_LOAD: u64 = 4096;
+
+/// What the sink didn't get of a connection that was given up, by [`Direction`].
+#[derive(Debug, Default)]
+pub(super) struct Skipped {
+    pub(super) is_skipping: bool,
+    pub(super) bytes: [u64; 2],
+    /// The offset up to which the sink has been told of a gap that still grows.
+    told: [Option<u64>; 2],
 }
 
 impl ConnectionNotifier {
     pub(super) fn new(connection: Connection, stream: u32, numbers: Arc<StreamNumbers>) -> Self {
-        Self { connection, stream, numbers, is_numbered: false, is_open: false, is_refused: false, watch: None }
+        let (is_numbered, is_open, is_refused) = (false, false, false);
+        Self { connection, stream, numbers, is_numbered, is_open, is_refused, watch: None, load: 0, skipped: None }
     }
 
     /// Whether the sink knows the connection.
@@ -123,7 +140,11 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
         if let Some(watch) = &mut self.notifier.watch {
             watch.data(self.direction, bytes, origin);
         }
+        if self.notifier.skipped.is_some() && self.skip(origin.offset, bytes.len() as u64) {
+            return;
+        }
         if !self.notifier.is_refused {
+            self.notifier.load += bytes.len() as u64 + SEGMENT_LOAD;
             self.sink.data(&self.notifier.connection, self.direction, bytes, origin);
             self.notifier.is_refused = self.sink.refuses();
         }
@@ -142,7 +163,32 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
             GapCause::Truncated => self.counters.truncated_bytes += missing,
             _ => self.counters.missing_bytes += missing,
         }
-        let gap = Gap { offset, missing, extent: Extent::Exact, cause, packet: self.packet, time: self.time };
+        if !self.skip(offset, missing) {
+            self.pass_gap(offset, missing, Extent::Exact, cause);
+        }
+    }
+
+    /// Returns whether the next bytes are left out. The sink gets a gap where that begins, so that it doesn't wait for
+    /// the rest of a message, and another one where it ends.
+    #[cold]
+    fn skip(&mut self, offset: u64, length: u64) -> bool {
+        let Some(Skipped { is_skipping, bytes, told }) = self.notifier.skipped.as_deref_mut() else { return false };
+        let is_skipping = *is_skipping;
+        let Some((bytes, told)) = bytes.iter_mut().zip(told).nth(self.direction as usize) else { return false };
+        let gap = if is_skipping {
+            *bytes += length;
+            told.is_none().then(|| offset..*told.insert(offset + length))
+        } else {
+            told.take().map(|start| start..offset)
+        };
+        if let Some(gap) = gap.filter(|gap| !gap.is_empty()) {
+            self.pass_gap(gap.start, gap.end - gap.start, Extent::Unknown, GapCause::BufferLimit);
+        }
+        is_skipping
+    }
+
+    fn pass_gap(&mut self, offset: u64, missing: u64, extent: Extent, cause: GapCause) {
+        let gap = Gap { offset, missing, extent, cause, packet: self.packet, time: self.time };
         if !self.notifier.is_refused {
             self.sink.gap(&self.notifier.connection, self.direction, gap);
             self.notifier.is_refused = self.sink.refuses();

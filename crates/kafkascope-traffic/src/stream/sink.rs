@@ -112,6 +112,13 @@ pub enum Extent {
     Unknown,
 }
 
+impl Gap {
+    /// Whether its connection was given up. No more bytes may follow then, although they are still sent.
+    pub(crate) fn is_from_overload(&self) -> bool {
+        (self.cause, self.extent) == (GapCause::BufferLimit, Extent::Unknown)
+    }
+}
+
 /// Why bytes are missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum GapCause {

@@ -17,6 +17,7 @@ use crate::holds::{Hold, Holds};
 
 mod nat;
 mod numbering;
+mod overload;
 mod tracing;
 
 /// Number of closed and unused connections to remember.

@@ -8,6 +8,7 @@ use super::*;
 use crate::capture::{Location, Segment};
 
 mod ends;
+mod overload;
 mod properties;
 
 const CLIENT: &str = "10.0.0.1:50000";

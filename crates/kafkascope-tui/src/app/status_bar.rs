@@ -215,6 +215,7 @@ impl App<'_, '_> {
         }
         for (priority, count, one, many) in [
             (25, status.drops, "dropped", "dropped"),
+            (25, status.streams.given_up, "connection given up", "connections given up"),
             (24, status.faulty, "fault", "faults"),
             (18, status.conversation.truncated, "truncated", "truncated"),
             (17, status.streams.gaps, "gap", "gaps"),

@@ -36,6 +36,23 @@ fn pending_requests_are_reported_at_the_end() {
 }
 
 #[test]
+fn a_response_that_was_left_out_is_not_missing() {
+    let catalog = Catalog::builtin();
+    let mut connection = TestConnection::new(&catalog);
+    requests(&mut connection, 1..=2);
+    responses(&mut connection, [1]);
+    for direction in [Forward, Backward] {
+        let (offset, extent, cause) = (connection.sent[direction as usize], Extent::Unknown, GapCause::BufferLimit);
+        let gap = Gap { offset, missing: 500, extent, cause, packet: 4, time: connection.time() };
+        connection.sent[direction as usize] += 500;
+        connection.conversations.gap(&connection.connection, direction, gap);
+    }
+    // Their requests were left out too.
+    responses(&mut connection, 7..=9);
+    assert!(matches!(connection.close(Close::Finished).1.unanswered[..], [(2, Unanswered::NotCaptured, _)]));
+}
+
+#[test]
 fn skipped_requests_are_reported_after_some_more_responses() {
     let catalog = Catalog::builtin();
     let mut connection = TestConnection::new(&catalog);

@@ -119,7 +119,9 @@ impl TlsConnection {
 
     pub(super) fn gap<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>, direction: Direction, gap: Gap) {
         if let Some(readers) = &mut self.readers {
-            of(readers, direction).lose(&gap);
+            if let Some(gap) = of(readers, direction).lose(&gap).filter(|_| self.is_open) {
+                context.sink.gap(&self.connection, direction, gap);
+            }
             return;
         }
         of(&mut self.hellos, direction).lose();

@@ -99,13 +99,15 @@ impl RecordReader {
         self.segments.push_back((origin.offset + bytes.len() as u64, origin));
     }
 
-    /// Notes that bytes are missing.
-    pub(super) fn lose(&mut self, gap: &Gap) {
+    /// Notes that bytes are missing. Returns a gap in the plaintext if that can't wait for the next record.
+    pub(super) fn lose(&mut self, gap: &Gap) -> Option<Gap> {
         self.loss.get_or_insert((self.start, gap.cause));
         self.start = gap.offset + gap.missing;
         self.segments.clear();
         self.position = self.buffer.len();
         self.compact();
+        let origin = Origin { packet: gap.packet, time: gap.time, ..Origin::default() };
+        gap.is_from_overload().then(|| self.gap(gap.cause, None, &origin)).flatten()
     }
 
     /// Removes processed data from the buffer.

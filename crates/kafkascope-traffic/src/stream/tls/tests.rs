@@ -303,6 +303,19 @@ fn reports_wrong_and_missing_secrets() {
 }
 
 #[test]
+fn the_gap_of_a_connection_that_is_given_up_is_passed_on_at_once() {
+    let recording = Scenario::new(recording::suites()[0]).record();
+    let (mut decrypting, connection, mut offsets) = (TlsDecryptor::new(Collector::default()), connection(1), [0, 0]);
+    decrypting.learn(recording.key_log.as_bytes());
+    decrypting.open(&connection);
+    send(&mut decrypting, &connection, &segments(&recording, 1460), &mut offsets);
+    let (extent, cause) = (Extent::Unknown, GapCause::BufferLimit);
+    let gap = Gap { offset: offsets[1], missing: 100, extent, cause, packet: 1, time: Time::default() };
+    decrypting.gap(&connection, Direction::Backward, gap);
+    assert_eq!(decrypting.sink_mut().streams[1].last(), Some(&Event::Gap(1, Extent::Unknown)));
+}
+
+#[test]
 fn an_abandoned_handshake_has_no_wrong_secrets() {
     let mut recordings = recording::suites().into_iter().map(|suite| Scenario::new(suite).record());
     let recording = recordings.find(|it| it.key_log.contains("CLIENT_TRAFFIC_SECRET_0")).unwrap();
