@@ -69,8 +69,8 @@ pub fn bytes(out: &mut String, bytes: u64) {
         out.push_str(" B");
         return;
     }
-    let (number, unit) = scaled(bytes);
-    let _ = write!(out, "{number} {unit}iB");
+    let unit = scaled(out, bytes);
+    out.extend([" ", unit, "iB"]);
 }
 
 /// Writes a size in at most 7 characters, like `ls -h`: `99999`, `97.7K`, `1.0M`.
@@ -80,15 +80,15 @@ pub fn short_bytes(out: &mut String, bytes: u64) {
         out.push_str(Buffer::new().format(bytes));
         return;
     }
-    let (number, unit) = scaled(bytes);
-    out.push_str(&number);
-    out.push(unit);
+    let unit = scaled(out, bytes);
+    out.push_str(unit);
 }
 
-fn scaled(bytes: u64) -> (String, char) {
+/// Writes the number of a size, and returns the prefix of its unit.
+fn scaled(out: &mut String, bytes: u64) -> &'static str {
     let mut tenths = u128::from(bytes) * 10;
-    let mut unit = ' ';
-    for next in ['K', 'M', 'G', 'T', 'P', 'E'] {
+    let mut unit = "";
+    for next in ["K", "M", "G", "T", "P", "E"] {
         // What would round to 1024 is 1.0 of the next unit.
         if tenths < 10_235 {
             break;
@@ -96,7 +96,10 @@ fn scaled(bytes: u64) -> (String, char) {
         tenths = (tenths + 512) / 1024;
         unit = next;
     }
-    (format!("{}.{}", tenths / 10, tenths % 10), unit)
+    integer(out, tenths as u32 / 10);
+    out.push('.');
+    integer(out, tenths as u32 % 10);
+    unit
 }
 
 /// Writes a duration in at most two units: `500 ms`, `1.5 s`, `5 min`, `23 h 59 min`.

@@ -5,16 +5,19 @@ use std::borrow::Cow;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 /// Columns that a text takes on a terminal.
+#[inline]
 pub fn width(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { text.width() }
 }
 
 /// The beginning of a text that fits, with `…` if it is truncated.
+#[inline]
 pub fn start(text: &str, columns: usize) -> Cow<'_, str> {
-    if text.len() <= columns || width(text) <= columns {
-        return text.into();
-    }
-    let Some(room) = columns.checked_sub(1) else { return "".into() };
+    if text.len() <= columns || width(text) <= columns { text.into() } else { shortened(text, columns).into() }
+}
+
+fn shortened(text: &str, columns: usize) -> String {
+    let Some(room) = columns.checked_sub(1) else { return String::new() };
     let (mut end, mut used) = (0, 0);
     for (at, letter) in text.char_indices() {
         used += letter.width().unwrap_or(0);
@@ -23,7 +26,7 @@ pub fn start(text: &str, columns: usize) -> Cow<'_, str> {
         }
         end = at + letter.len_utf8();
     }
-    format!("{}…", text.get(..end).unwrap_or_default()).into()
+    format!("{}…", text.get(..end).unwrap_or_default())
 }
 
 /// The end of a text that fits: addresses mostly differ at the end.

@@ -120,11 +120,19 @@ impl Row {
         }
     }
 
+    #[inline]
     pub fn get(&self, cell: Cell) -> &str {
         self.text.get(self.range(cell)).unwrap_or_default()
     }
 
+    /// Whether each byte of the cells before the summary takes one column.
+    #[inline]
+    pub fn has_ascii_columns(&self) -> bool {
+        self.text.as_bytes().get(..self.range(Cell::Latency).end).is_some_and(<[u8]>::is_ascii)
+    }
+
     /// Id and address of the client, as shown.
+    #[inline]
     pub fn client(&self) -> (&str, &str) {
         (self.get(Cell::ClientId), self.text.get(self.address_range()).unwrap_or_default())
     }

@@ -44,7 +44,7 @@ pub(crate) struct Aligner {
     held: Option<(String, usize, Instant)>,
     /// The next line is bold.
     pub(crate) is_bold: bool,
-    text: String,
+    text: Vec<u8>,
 }
 
 impl Aligner {
@@ -60,12 +60,13 @@ impl Aligner {
             }
         }
         let held = (!options.is_live).then(|| (String::new(), 0, Instant::now()));
-        Self { columns, window, limit: usize::MAX, held, is_bold: false, text: String::new() }
+        Self { columns, window, limit: usize::MAX, held, is_bold: false, text: Vec::new() }
     }
 
     /// Writes whole lines, or holds them back.
     pub(crate) fn write(&mut self, lines: &str, out: &mut dyn Write) -> io::Result<()> {
-        for line in lines.split_terminator('\n') {
+        let mut cells = Vec::new();
+        for line in split(lines) {
             if let Some((text, count, _)) = &mut self.held {
                 text.extend([line, "\n"]);
                 *count += 1;
@@ -73,14 +74,15 @@ impl Aligner {
                     self.release();
                 }
             } else {
-                self.fit(line);
-                self.draw(line);
+                let last = self.cells(line, &mut cells);
+                self.fit(&cells, last);
+                self.draw(&cells, last);
             }
         }
         if self.window.is_some() && self.held.as_ref().is_some_and(|(.., since)| since.elapsed() > PATIENCE) {
             self.release();
         }
-        let result = out.write_all(self.text.as_bytes());
+        let result = out.write_all(&self.text);
         self.text.clear();
         result
     }
@@ -93,22 +95,32 @@ impl Aligner {
 
     fn release(&mut self) {
         let Some((text, ..)) = self.held.take_if(|(text, ..)| !text.is_empty()) else { return };
-        text.split_terminator('\n').for_each(|line| self.fit(line));
-        text.split_terminator('\n').for_each(|line| self.draw(line));
+        let mut cells = Vec::new();
+        for step in [Self::fit, Self::draw] {
+            for line in split(&text) {
+                let last = self.cells(line, &mut cells);
+                step(self, &cells, last);
+            }
+        }
+    }
+
+    /// Finds the cells that end with a tab, and returns the rest of the line.
+    fn cells<'l>(&self, mut line: &'l str, cells: &mut Vec<&'l str>) -> &'l str {
+        cells.clear();
+        while cells.len() < self.columns.len()
+            && let Some((cell, rest)) = split_at_byte(line, b'\t')
+        {
+            cells.push(cell);
+            line = rest;
+        }
+        line
     }
 
     /// Makes room for a line.
-    fn fit(&mut self, mut line: &str) {
+    fn fit(&mut self, cells: &[&str], last: &str) {
         let (count, mut has_grown) = (self.columns.len(), false);
-        for (at, (column, needed)) in self.columns.iter_mut().enumerate() {
-            let cell = match split_cell(line) {
-                Some((cell, rest)) => {
-                    line = rest;
-                    cell
-                }
-                None if at + 1 == count && self.window.is_some() => line,
-                None => break,
-            };
+        let last = Some(&last).filter(|_| cells.len() + 1 == count && self.window.is_some());
+        for ((column, needed), cell) in self.columns.iter_mut().zip(cells.iter().chain(last)) {
             // A text has at least as many bytes as columns.
             if cell.len() > *needed {
                 let own = width(cell);
@@ -125,37 +137,66 @@ impl Aligner {
         }
     }
 
-    fn draw(&mut self, mut line: &str) {
+    fn draw(&mut self, cells: &[&str], rest: &str) {
         let (is_bold, text, mut used) = (std::mem::take(&mut self.is_bold), &mut self.text, 0);
-        let blanks = |text: &mut String, count| text.extend(std::iter::repeat_n(' ', count));
-        text.push_str(if is_bold { "\x1b[1m" } else { "" });
+        if is_bold {
+            text.extend_from_slice(b"\x1b[1m");
+        }
         let first = text.len();
-        for &(column, needed) in &self.columns {
-            let Some((cell, rest)) = split_cell(line) else { break };
+        for (&(column, needed), cell) in self.columns.iter().zip(cells) {
             let limit = if column == Column::Text { self.limit } else { usize::MAX };
             let cell = start(cell, limit);
             let own = width(&cell);
             let padding = needed.min(limit).saturating_sub(own);
             let before = if column == Column::Number { padding } else { 0 };
-            blanks(text, before);
-            text.push_str(&cell);
-            blanks(text, padding - before + GAP);
-            (line, used) = (rest, used + own + padding + GAP);
+            pad(text, before);
+            text.extend_from_slice(cell.as_bytes());
+            pad(text, padding - before + GAP);
+            used += own + padding + GAP;
         }
-        let (last, notes) = line.rsplit_once(NOTES).unwrap_or((line, ""));
+        let at = memchr::memrchr(NOTES as u8, rest.as_bytes());
+        let (last, notes) = at.and_then(|at| rest.get(..at).zip(rest.get(at + 1..))).unwrap_or((rest, ""));
         let min = if notes.is_empty() { MIN_CUT } else { MIN_BEFORE_NOTES };
         let room = self.window.map_or(usize::MAX, |window| window.saturating_sub(used + width(notes)).max(min));
-        if line.is_empty() {
-            text.truncate(text.trim_end_matches(' ').len().max(first));
+        while rest.is_empty() && text.len() > first && text.last() == Some(&b' ') {
+            text.pop();
         }
-        text.extend([&*start(last, room), notes, if is_bold { "\x1b[0m\n" } else { "\n" }]);
+        text.extend_from_slice(start(last, room).as_bytes());
+        text.extend_from_slice(notes.as_bytes());
+        if is_bold {
+            text.extend_from_slice(b"\x1b[0m");
+        }
+        text.push(b'\n');
     }
 }
 
-/// The first cell and the rest, unless it is the last one.
-fn split_cell(line: &str) -> Option<(&str, &str)> {
-    let tab = memchr::memchr(b'\t', line.as_bytes())?;
-    line.get(..tab).zip(line.get(tab + 1..))
+/// Appends spaces. A few are written without a call.
+#[inline]
+pub(crate) fn pad(out: &mut Vec<u8>, count: usize) {
+    const FEW: usize = 32;
+    let end = out.len() + count;
+    if count <= FEW {
+        out.extend_from_slice(&[b' '; FEW]);
+        out.truncate(end);
+    } else {
+        out.resize(end, b' ');
+    }
+}
+
+/// The lines of a text.
+fn split(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let (line, rest) = split_at_byte(text, b'\n').or(Some((text, "")).filter(|_| !text.is_empty()))?;
+        text = rest;
+        Some(line)
+    })
+}
+
+/// The text before and after the first such byte.
+#[inline]
+fn split_at_byte(text: &str, byte: u8) -> Option<(&str, &str)> {
+    let at = memchr::memchr(byte, text.as_bytes())?;
+    text.get(..at).zip(text.get(at + 1..))
 }
 
 /// The width to which the widest columns have to be cut, so that all fit into `room`.

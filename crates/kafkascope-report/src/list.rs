@@ -17,6 +17,7 @@ use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use self::layout::{Canvas, Column, Ink, Layout, Widths};
+use super::aligned::pad;
 use super::format::{Format, FormatOptions};
 pub use super::time_format::TimeFormat;
 
@@ -322,7 +323,7 @@ impl<'o> Line<'o> {
     #[inline]
     fn write(&mut self, text: &str) {
         if self.blanks > 0 {
-            self.out.resize(self.out.len() + std::mem::take(&mut self.blanks), b' ');
+            pad(self.out, std::mem::take(&mut self.blanks));
         }
         self.out.extend_from_slice(text.as_bytes());
     }

@@ -273,7 +273,7 @@ impl Layout {
     pub fn draw_titles(&self, canvas: &mut impl Canvas, mark_width: usize, renamed: &[(Column, &str)]) {
         for (column, _, header) in Column::ALL {
             let header = renamed.iter().find(|(other, _)| *other == column).map_or(header, |(_, header)| header);
-            self.cell(canvas, column, header, Ink::Header, &mut 0);
+            self.cell(canvas, column, (header, width(header)), Ink::Header, &mut 0);
             match column {
                 Column::Number => canvas.blanks(mark_width + 1),
                 Column::Client => canvas.blanks(2),
@@ -314,25 +314,32 @@ impl Layout {
         (arrow, ink): (&str, Ink),
         (latency, pace): (&str, Pace),
     ) {
-        let excess = &mut 0;
-        self.cell(canvas, Column::Number, itoa::Buffer::new().format(row.index), Ink::Faint, excess);
+        let (excess, is_ascii) = (&mut 0, row.has_ascii_columns());
+        // Measuring a short text takes as long as writing it.
+        let of_row = |cell| {
+            let text = row.get(cell);
+            (text, if is_ascii { text.len() } else { width(text) })
+        };
+        let mut digits = itoa::Buffer::new();
+        let number = digits.format(row.index);
+        self.cell(canvas, Column::Number, (number, number.len()), Ink::Faint, excess);
         canvas.put(marks, Ink::Warning);
         canvas.blanks(1);
-        self.cell(canvas, Column::Time, time, Ink::Faint, excess);
+        self.cell(canvas, Column::Time, (time, width(time)), Ink::Faint, excess);
         self.client(canvas, row);
         canvas.put(arrow, ink);
-        self.cell(canvas, Column::Broker, row.get(Cell::Broker), Ink::Plain, excess);
-        self.cell(canvas, Column::Api, row.get(Cell::Api), ink, excess);
-        self.cell(canvas, Column::Version, row.get(Cell::Version), Ink::Plain, excess);
-        self.cell(canvas, Column::Correlation, row.get(Cell::Correlation), Ink::Plain, excess);
-        self.cell(canvas, Column::Size, row.get(Cell::Size), Ink::Plain, excess);
+        self.cell(canvas, Column::Broker, of_row(Cell::Broker), Ink::Plain, excess);
+        self.cell(canvas, Column::Api, of_row(Cell::Api), ink, excess);
+        self.cell(canvas, Column::Version, of_row(Cell::Version), Ink::Plain, excess);
+        self.cell(canvas, Column::Correlation, of_row(Cell::Correlation), Ink::Plain, excess);
+        self.cell(canvas, Column::Size, of_row(Cell::Size), Ink::Plain, excess);
         // `5.0 s` has to look slower than `203.0 ms`.
         let latency_ink = match pace {
             Pace::Normal => Ink::Plain,
             Pace::Explained => Ink::Faint,
             Pace::Slow => Ink::Header,
         };
-        self.cell(canvas, Column::Latency, latency, latency_ink, excess);
+        self.cell(canvas, Column::Latency, (latency, width(latency)), latency_ink, excess);
         canvas.blanks(1);
     }
 
@@ -369,15 +376,16 @@ impl Layout {
         canvas.blanks(1);
     }
 
-    /// Draws a text in its column. `excess` is the number of columns that earlier texts took from later ones.
+    /// Draws a text, given with its width, in its column. `excess` is the number of columns that earlier texts took
+    /// from later ones.
     #[inline(always)]
-    fn cell(&self, canvas: &mut impl Canvas, column: Column, text: &str, ink: Ink, excess: &mut usize) {
+    fn cell(&self, canvas: &mut impl Canvas, column: Column, text: (&str, usize), ink: Ink, excess: &mut usize) {
         let columns = self.widths.get(column);
         if columns == 0 {
             return;
         }
         let cut;
-        let (mut text, mut used) = (text, width(text));
+        let (mut text, mut used) = text;
         if used > columns && self.truncates {
             cut = match column {
                 Column::Broker => end(text, columns),
@@ -428,7 +436,8 @@ pub fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     let (errors, summary) = (row.get(Cell::Errors), row.get(Cell::Summary));
     let (notes, comment) = (row.get(Cell::Notes), row.get(Cell::Comment));
     let room = canvas.room();
-    let both = width(errors) + width(summary);
+    // Widths are only needed to make room for notes, and measuring takes as long as writing.
+    let both = if notes.is_empty() && comment.is_empty() { 0 } else { width(errors) + width(summary) };
     let mut left = room;
     if !notes.is_empty() {
         left = room.saturating_sub(width(notes).saturating_add(2 * GAP));
