@@ -13,7 +13,7 @@ use kafkascope::output::tree_json::write_subtree;
 use kafkascope::output::tree_text::{TreeOptions, write_tree};
 use kafkascope::protocol::{Catalog, Plan, Side};
 
-use super::{check_json, check_text};
+use super::{check_json, check_text, route};
 
 /// How to decode the input.
 pub(super) enum Way<'p> {
@@ -53,6 +53,14 @@ pub fn run(data: &[u8]) {
     };
     if flags & 16 != 0 {
         fit.layout.context = known(choice);
+    }
+    if let Some(plan) = fit.layout.body {
+        let mut bits = choice;
+        let selection = route::selection(plan, || {
+            bits = bits.rotate_left(1);
+            bits & 1 == 0
+        });
+        route::check(&selection, (flags & 32 == 0).then_some(catalog), &fit.layout, bytes);
     }
     check(catalog, &Way::Message(fit.layout), bytes);
 }

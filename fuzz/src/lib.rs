@@ -7,6 +7,7 @@ pub mod packet;
 pub mod paste;
 pub mod proxy;
 pub mod repair;
+pub mod route;
 pub mod schema;
 pub mod stream;
 pub mod topics;

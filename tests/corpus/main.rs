@@ -10,6 +10,7 @@ mod common;
 mod counts;
 mod fuzz;
 mod golden;
+mod history;
 mod invariants;
 mod locations;
 mod midstream;
@@ -65,6 +66,7 @@ fn main() -> ExitCode {
     let mut tests: Vec<Trial> = captures.into_iter().flat_map(test).collect();
     if is_own {
         tests.extend(fuzz::tests());
+        tests.push(history::test());
     }
     let conclusion = libtest_mimic::run(&Arguments::from_args(), tests);
     let [captures, messages, exchanges] =
@@ -161,6 +163,7 @@ fn run(capture: &Path, arguments: &[&str]) -> Output {
 fn check(path: &Path, is_own: bool, totals: &Totals) {
     invariants::check(path);
     shortcuts::check(path);
+    history::check(path);
     slices::check(path);
     let capture = Capture::new(path.to_owned());
     let mut problems = golden::check(&capture, is_own);

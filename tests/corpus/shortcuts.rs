@@ -1,4 +1,4 @@
-//! Skipping, reused buffers and output in pieces give the same results as decoding everything.
+//! Skipping, routes, reused buffers and output in pieces give the same results as decoding everything.
 
 use std::path::Path;
 
@@ -9,11 +9,15 @@ use kafkascope::output::json::JsonWriter;
 use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::output::summary::Summarizer;
 use kafkascope::protocol::Catalog;
+use kafkascope_protocol::select::{PlanMap, Selection};
+
+use crate::targets::route;
 
 pub(crate) fn check(path: &Path) {
     let catalog = &Catalog::builtin();
     let (json, summaries) = (NdjsonWriter::new(DecodeOptions::new(catalog)), Summarizer::new(catalog));
-    let comparison = Comparison { catalog, json, summaries, random: fastrand::Rng::with_seed(1) };
+    let comparison =
+        Comparison { catalog, json, summaries, selections: PlanMap::default(), random: fastrand::Rng::with_seed(1) };
     let mut reader = MessageReader::new(catalog, Options::default(), comparison);
     let mut captures = Captures::open([path], Reread::No).unwrap();
     while let Some(packet) = captures.next().transpose() {
@@ -28,6 +32,7 @@ struct Comparison<'p> {
     catalog: &'p Catalog,
     json: NdjsonWriter<'p>,
     summaries: Summarizer<'p>,
+    selections: PlanMap<'p, [Selection<'p, usize>; 2]>,
     random: fastrand::Rng,
 }
 
@@ -54,12 +59,25 @@ impl<'p> MessageSink<'p> for Comparison<'p> {
             assert_eq!((&all.errors, &all.faults), (&errors.errors, &errors.faults), "message {}", message.index);
             assert_eq!(all.faults, none.faults, "message {}", message.index);
 
+            self.compare_routes(message, frame);
+
             let (options, mut whole, mut taken, mut rest) = (DecodeOptions::new(self.catalog), vec![], vec![], vec![]);
             dissect(&message.layout, frame, &mut JsonWriter::new(options, &mut whole));
             let mut take = |piece: &mut Vec<u8>| taken.append(piece);
             dissect(&message.layout, frame, &mut JsonWriter::new(options, &mut rest).in_pieces(&mut take));
             assert!([taken, rest].concat() == whole, "JSON of message {} in pieces", message.index);
         }
+    }
+}
+
+impl<'p> Comparison<'p> {
+    fn compare_routes(&mut self, message: &Message<'_, 'p>, frame: &[u8]) {
+        let Some(plan) = message.layout.body else { return };
+        let random = &mut self.random;
+        // Half of the fields, or a few.
+        let new = || [2, 20].map(|one_in| route::selection(plan, || random.u8(..one_in) == 0));
+        let selection = &self.selections.get_or_insert_with(plan, new)[self.random.usize(..2)];
+        route::check(selection, self.random.bool().then_some(self.catalog), &message.layout, frame);
     }
 }
 

@@ -26,6 +26,7 @@ mod timeline;
 mod values;
 mod violations;
 
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use foldhash::HashSet;
@@ -63,7 +64,7 @@ use crate::exchange::{Exchange, Exchanges, Half, Link};
 use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
 
 /// Messages of a part that are kept for their memory.
-const MAX_SPARE: usize = 2048;
+const MAX_SPARE: usize = 1024;
 
 /// What is known so far.
 #[derive(Debug, Default)]
@@ -346,7 +347,7 @@ impl<'p> Follower<'p> {
                 Item::Message(mut half) => {
                     half.data.rename(|name| symbols.get(name.0 as usize).copied().unwrap_or(name));
                     self.has_too_many_values |= half.data.is_limited();
-                    let frame = std::mem::take(&mut half.data.frame);
+                    let frame = half.data.take_frame();
                     half.size -= frame.len();
                     self.models.coverage.selected.forwarded += u64::from(half.link.is_forwarded && half.data.is_match);
                     if !half.link.is_forwarded {
@@ -433,31 +434,45 @@ impl<'p> Observer<'p> {
     }
 
     /// Reads a message. Its names are those of `part`.
-    pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observation<'p> {
+    pub fn read(&mut self, message: &Message<'_, 'p>, part: &mut Observations<'p>) -> Observed<'p> {
         if part.topics.as_ref().map(TopicNames::version) != Some(message.topics.version()) {
             part.topics = Some(message.topics.clone());
         }
-        let mut discarded = part.discarded.take();
-        let spare = discarded.as_mut().or_else(|| part.spare.last_mut().map(|half| &mut half.data));
-        self.reader.read(message, &mut part.names, spare)
+        let mut half = if let Some(mut half) = part.spare.pop() {
+            half.data = self.reader.start(message, &mut part.names, Some(&mut half.data));
+            half
+        } else {
+            let data = self.reader.start(message, &mut part.names, None);
+            Box::new(Half { link: Link::new(message, true), data, size: 0 })
+        };
+        self.reader.complete(message, &mut part.names, &mut half.data);
+        Observed(half)
     }
 
     /// Adds what was read from a message.
-    pub fn add(message: &Message<'_, 'p>, observation: Observation<'p>, part: &mut Observations<'p>) {
-        let mut spare = part.spare.pop();
-        let half = Half {
-            link: Link::observed(message, &observation, &part.names, spare.as_mut().map(|half| &mut half.link)),
-            size: observation.size(),
-            data: observation,
-        };
+    pub fn add(message: &Message<'_, 'p>, Observed(mut half): Observed<'p>, part: &mut Observations<'p>) {
+        half.link.observe(message, &half.data, &part.names);
+        half.size = half.data.size();
         part.size += half.size;
-        part.items.push(Item::Message(match spare {
-            Some(mut spare) => {
-                *spare = half;
-                spare
-            }
-            None => Box::new(half),
-        }));
+        part.items.push(Item::Message(half));
+    }
+}
+
+/// A boxed observation for the models. It is filled in place, because moving it is expensive.
+#[derive(Debug)]
+pub struct Observed<'p>(Box<Half<Observation<'p>>>);
+
+impl<'p> Deref for Observed<'p> {
+    type Target = Observation<'p>;
+
+    fn deref(&self) -> &Observation<'p> {
+        &self.0.data
+    }
+}
+
+impl DerefMut for Observed<'_> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0.data
     }
 }
 
@@ -470,16 +485,14 @@ pub struct Observations<'p> {
     /// Examined messages, to be overwritten. Freeing them on another thread would take longer than examining them.
     #[allow(clippy::vec_box, reason = "the boxes are used again")]
     spare: Vec<Box<Half<Observation<'p>>>>,
-    /// The last one that was read but not added, also for its memory.
-    discarded: Option<Observation<'p>>,
     items: Vec<Item<Box<Half<Observation<'p>>>>>,
     size: usize,
 }
 
 impl<'p> Observations<'p> {
     /// Takes back what was read from a message that no model needs.
-    pub fn discard(&mut self, observation: Observation<'p>) {
-        self.discarded = Some(observation).filter(Observation::is_reusable);
+    pub fn discard(&mut self, Observed(half): Observed<'p>) {
+        self.spare.extend(Some(half).filter(|half| half.data.is_reusable()));
     }
 
     /// A name in an observation that wasn't merged yet.

@@ -115,7 +115,7 @@ pub struct Observation<'p> {
     /// In wire order; only if keys and values are verified.
     values: Vec<BatchValues>,
     /// With [`Needs::findings`], the bytes of a Produce request until the ledger takes them.
-    pub(crate) frame: Box<[u8]>,
+    pub(crate) frame: Vec<u8>,
     /// These need [`Needs::leaders`].
     pub(crate) is_of_metadata_log: bool,
     pub(crate) statements: Vec<Logged>,
@@ -230,10 +230,21 @@ struct RowData {
     parent: u32,
     /// Index in its array, or [`NONE`].
     element: u32,
-    /// Its last fact.
+    /// The indexes of the row's last fact, and of its last topic and partition.
     last: u32,
+    topic: u32,
+    partition: u32,
+    /// The [bits](RowData::bit) of the fields of its facts.
+    fields: u64,
     /// The filter selects it.
     is_selected: bool,
+}
+
+impl RowData {
+    /// The bit of a field in the mask. Some fields share one.
+    fn bit(field: Field) -> u64 {
+        1 << (field as u8 % 64)
+    }
 }
 
 pub const METADATA_LOG: &[u8] = b"__cluster_metadata";
@@ -486,15 +497,24 @@ impl<'p> Fact<'p> {
 
 impl<'o, 'p> Row<'o, 'p> {
     /// The value of a field in this struct or, if it has none, in those around it.
+    #[inline]
     pub fn get(mut self, field: Field) -> Option<&'o Fact<'p>> {
         if !self.observation.has(field) {
             return None;
         }
         loop {
-            if let Some(fact) = self.all(field).next() {
-                return Some(fact);
+            let Observation { rows, facts, .. } = self.observation;
+            let row = rows.get(self.row as usize)?;
+            let own = match field {
+                Field::Topic => facts.get(row.topic as usize),
+                Field::Partition => facts.get(row.partition as usize),
+                _ if row.fields & RowData::bit(field) == 0 => None,
+                _ => self.all(field).next(),
+            };
+            if own.is_some() {
+                return own;
             }
-            self.row = self.observation.rows.get(self.row as usize)?.parent;
+            self.row = row.parent;
         }
     }
 
@@ -526,6 +546,7 @@ impl<'o, 'p> Row<'o, 'p> {
         batches.get(start..end).unwrap_or_default()
     }
 
+    #[inline]
     pub fn int(self, field: Field) -> Option<i64> {
         match self.get(field)?.value {
             FactValue::Int(value) => Some(value),
@@ -533,6 +554,7 @@ impl<'o, 'p> Row<'o, 'p> {
         }
     }
 
+    #[inline]
     pub fn name(self, field: Field) -> Option<Symbol> {
         self.get(field)?.name()
     }

@@ -16,9 +16,9 @@ use foldhash::quality::FixedState;
 use self::recipe::{Kind, Recipe, Target};
 pub use self::subjects::{Difference, Digest, differences};
 pub use self::successes::{Breach, Requirement, Success};
-use crate::dissect::{Interest, Member, MessageLayout, Span, Value, dissect};
+use crate::dissect::{Interest, Member, MessageLayout, Span, Value};
 use crate::protocol::{Catalog, Field, json_name};
-use crate::select::{FieldConsumer, FieldValue, PlanMap, ScopeId, Selector};
+use crate::select::{FieldConsumer, FieldValue, PlanMap, ScopeId};
 
 /// Messages with more subjects or values aren't compared.
 const MAX_ITEMS: usize = 1 << 17;
@@ -122,11 +122,9 @@ impl<'p> Outliner<'p> {
         outline.text.clear();
         (outline.is_page, outline.is_unbounded) = (false, false);
         let skipped = recipe.partitions.filter(|_| depth != Depth::Partitions);
-        let reader = Reader { outline, current: 0, skipped, is_full: false };
-        let mut selector = Selector::new(&recipe.selection, frame, reader);
-        selector.size = frame.len() as u64;
-        let is_complete = dissect(layout, frame, &mut selector).is_exact() && !selector.consumer.is_full;
-        drop(selector);
+        let mut reader = Reader { outline, current: 0, skipped, is_full: false };
+        let is_complete =
+            recipe.selection.read((layout, frame), frame.len() as u64, &mut reader).is_exact() && !reader.is_full;
         is_complete.then_some(&self.outline)
     }
 }

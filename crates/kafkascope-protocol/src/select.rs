@@ -1,7 +1,7 @@
 //! Reads selected fields of messages.
 //!
 //! A [`FieldPath`] names a field, such as `topics[].name`. A [`Selection`] resolves any number of paths for one version
-//! of a message. A [`Selector`] then decodes messages of that version and passes on the selected fields only.
+//! of a message. [`Selection::read`] then passes on the selected fields of such messages, as the visitor [`Selector`] does.
 
 mod path;
 mod plan_map;

@@ -10,13 +10,15 @@
 pub mod batch;
 mod bytes;
 pub mod frame;
+mod number;
 
 pub use bytes::Bytes;
 
 use nom::bytes::take_while_m_n;
 use nom::error::{ErrorKind, ParseError};
-use nom::number::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u32, le_u64};
 use nom::{Err, IResult, Needed, Parser};
+
+use self::number::{be_f64, be_i8, be_i16, be_i32, be_i64, be_u8, be_u16, be_u32, be_u128, le_u32, le_u64};
 
 /// The result of a parser.
 pub type Parsed<'a, T> = IResult<Bytes<'a>, T, WireError>;
@@ -171,8 +173,9 @@ pub fn uvarlong(input: Bytes<'_>) -> Parsed<'_, u64> {
 /// Up to `LIMIT` groups of seven bits, the least significant first. The high bit of a byte says that another follows.
 #[inline]
 fn base_128<const LIMIT: u8>(input: Bytes<'_>) -> Parsed<'_, u64> {
-    match uint8(input) {
-        Ok((rest, byte @ ..0x80)) => Ok((rest, byte.into())),
+    match *input.as_slice() {
+        [byte @ ..0x80, ..] => Ok((input.split(1).1, byte.into())),
+        [low, high @ ..0x80, ..] => Ok((input.split(2).1, u64::from(high) << 7 | u64::from(low & 0x7f))),
         _ => long_base_128::<LIMIT>(input),
     }
 }

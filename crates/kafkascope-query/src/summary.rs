@@ -19,7 +19,7 @@ use kafkascope_base::units::{self, byte_count};
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
-use kafkascope_protocol::select::{PlanMap, Selector};
+use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::{Envelope, Message};
 
@@ -146,14 +146,14 @@ impl<'p> Summarizer<'p> {
         // Tokens are described below.
         let payloads = if has_token { PayloadStyle::Hidden } else { PayloadStyle::Summary(payloads) };
         let Message { frame, topics, .. } = *message;
-        let collector = Collector { program, catalog, frame, topics, payloads, collected };
-        let mut selector = Selector::new(&program.selection, frame, collector);
-        selector.size = message.size();
-        dissect(&message.layout, message.frame, &mut selector);
-        selector.consumer.write(&mut self.text);
+        let mut collector = Collector { program, catalog, frame, topics, payloads, collected };
+        program.selection.read((&message.layout, frame), message.size(), &mut collector);
+        collector.write(&mut self.text);
         if let Some(topics) = message.session_topics() {
             let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
-            self.text.extend([", topics: ", &shown.join(", ")]);
+            for (position, topic) in shown.iter().enumerate() {
+                self.text.extend([if position == 0 { ", topics: " } else { ", " }, topic]);
+            }
             if topics.len() > shown.len() {
                 let _ = write!(self.text, ", +{}", topics.len() - shown.len());
             }

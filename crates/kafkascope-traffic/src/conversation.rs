@@ -40,6 +40,7 @@ mod fetch_sessions;
 mod in_flight;
 mod legs;
 mod message;
+mod picker;
 mod pool;
 mod proxy;
 mod search;

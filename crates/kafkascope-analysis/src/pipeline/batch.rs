@@ -13,7 +13,7 @@ const FULL: usize = 384 << 10;
 /// Bytes for which a batch counts as one more.
 const HEAVY: usize = 2 << 20;
 /// Messages and other items after which a batch is full.
-const MAX_ITEMS: usize = 1024;
+const MAX_ITEMS: usize = 512;
 
 /// Consecutive messages, unanswered requests, connection events and packet comments of a capture.
 #[derive(Debug, Default)]

@@ -5,9 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClusterKey, Member, Span, Value, Visitor, dissect, leading_ints};
+use kafkascope_protocol::dissect::{ClusterKey, Member, Span, Value, leading_ints};
 use kafkascope_protocol::protocol::{ApiKey, Meaning, Plan, Side};
-use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_query::filter::{Conditions, Elements};
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
@@ -40,7 +40,7 @@ pub struct Link {
 }
 
 impl Link {
-    fn new(message: &Message<'_, '_>, expects_response: bool) -> Self {
+    pub(crate) fn new(message: &Message<'_, '_>, expects_response: bool) -> Self {
         Self {
             number: message.index,
             time: message.time,
@@ -57,27 +57,18 @@ impl Link {
         }
     }
 
-    /// Saves reading a message again that was observed with the same names. Takes the buffer of a `spare` link.
-    pub fn observed(
-        message: &Message<'_, '_>,
-        observation: &Observation<'_>,
-        names: &Names,
-        spare: Option<&mut Self>,
-    ) -> Self {
-        let batches = spare.map(|spare| std::mem::take(&mut spare.batches)).unwrap_or_default();
-        let mut link = Self { batches, ..Self::new(message, observation.expects_response()) };
-        link.batches.clear();
-        link.has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
-        if link.expects_response && observation.carried.iter().any(|carried| carried.identity.is_some()) {
-            link.batches.extend(observation.partitions().filter_map(|(row, (topic, partition))| {
-                let (topic, identity) = (
-                    FixedState::default().hash_one((observation.cluster, names.get(topic.0).0)),
-                    row.carried()?.identity?,
-                );
-                Some(BatchId { client: message.client.ip(), topic, partition: partition as i32, identity })
+    /// Fills the link from an observation made with the same topic names, so that the message isn't read again.
+    pub(crate) fn observe(&mut self, message: &Message<'_, '_>, observation: &Observation<'_>, names: &Names) {
+        let batches = std::mem::take(&mut self.batches);
+        *self = Self { batches, ..Self::new(message, observation.expects_response()) };
+        self.batches.clear();
+        self.has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
+        if self.expects_response && observation.carried.iter().any(|carried| carried.identity.is_some()) {
+            self.batches.extend(observation.partitions().filter_map(|(row, (topic, partition))| {
+                let topic = FixedState::default().hash_one((observation.cluster, names.get(topic.0).0));
+                Some(BatchId::new(message.client.ip(), (topic, partition as i32), row.carried()?.identity?))
             }));
         }
-        link
     }
 
     pub(super) fn size(&self) -> usize {
@@ -85,19 +76,23 @@ impl Link {
     }
 }
 
-/// Identifies a batch. Clusters use the same producer ids, so the client's address is part of it.
+/// Identifies a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct BatchId {
-    pub(super) client: IpAddr,
-    /// A hash of the name or id.
-    pub(super) topic: u64,
-    pub(super) partition: i32,
-    pub(super) identity: BatchIdentity,
+    /// The lowest bit says whether the producer numbers its batches.
+    hash: u64,
 }
 
 impl BatchId {
-    pub(super) fn is_numbered(&self) -> bool {
-        self.identity.producer >= 0
+    /// The topic is a hash of its name or id. Clusters use the same producer ids, so the client's address counts too.
+    pub(super) fn new(client: IpAddr, place: (u64, i32), identity: BatchIdentity) -> Self {
+        Self {
+            hash: FixedState::default().hash_one((client, place, identity)) << 1 | u64::from(identity.producer >= 0),
+        }
+    }
+
+    pub(super) fn is_numbered(self) -> bool {
+        self.hash & 1 == 1
     }
 }
 
@@ -129,10 +124,9 @@ impl<'p> LinkReader<'p> {
         let Some(plan) = plan.filter(|_| self.finds_resends && !has_acks_0) else { return link };
         let selection = self.selections.get_or_insert_with(plan, || select(plan));
         let cluster = message.topics.known_cluster(message.broker, message.connection.0);
-        let collector = Collector { link, client: message.client.ip(), cluster, topic: 0, partition: 0 };
-        let mut selector = Selector::new(selection, message.frame, collector);
-        dissect::<dyn Visitor>(&message.layout, message.frame, &mut selector);
-        selector.consumer.link
+        let mut collector = Collector { link, client: message.client.ip(), cluster, topic: 0, partition: 0 };
+        selection.read((&message.layout, message.frame), u64::MAX, &mut collector);
+        collector.link
     }
 }
 
@@ -178,12 +172,9 @@ impl<'p> FieldConsumer<'p, Target> for Collector {
             (Target::Partition, Value::Int(partition)) => self.partition = partition as i32,
             (Target::Records, Value::Records(Some(batch))) => {
                 let Self { client, topic, partition, .. } = *self;
-                self.link.batches.extend(BatchIdentity::of(batch).map(|identity| BatchId {
-                    client,
-                    topic,
-                    partition,
-                    identity,
-                }));
+                self.link
+                    .batches
+                    .extend(BatchIdentity::of(batch).map(|it| BatchId::new(client, (topic, partition), it)));
             }
             _ => {}
         }

@@ -36,12 +36,8 @@ fn request(number: u64) -> Item<Half<()>> {
 }
 
 fn send(number: u64, connection: u64, producer: i64, first: u32) -> Item<Half<()>> {
-    let batch = BatchId {
-        client: Ipv4Addr::LOCALHOST.into(),
-        topic: 0,
-        partition: 0,
-        identity: crate::observation::BatchIdentity { producer, epoch: 0, first },
-    };
+    let identity = crate::observation::BatchIdentity { producer, epoch: 0, first };
+    let batch = BatchId::new(Ipv4Addr::LOCALHOST.into(), (0, 0), identity);
     item(Link { connection: ConnectionId(connection), batches: vec![batch], ..link(number, Side::Request, None) })
 }
 

@@ -8,7 +8,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::repair::{Repairer, is_suspect};
-use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
@@ -29,23 +29,40 @@ use crate::bounded::Names;
 const SAMPLE: usize = 1024;
 const MAX_CACHED_CONNECTIONS: usize = 1 << 14;
 
+type Buffers<'p> = (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>, Vec<u8>);
+
 impl<'p> Observation<'p> {
     /// Whether its buffers are small enough to be kept for another message.
     pub(crate) fn is_reusable(&self) -> bool {
-        const MAX_CAPACITY: usize = 32;
-        let capacity = self.rows.capacity().max(self.facts.capacity()).max(self.batches.capacity());
-        capacity.max(self.values.len()) <= MAX_CAPACITY
+        const MAX_SIZE: usize = 16 << 10;
+        fn size<T>(buffer: &Vec<T>) -> usize {
+            buffer.capacity() * size_of::<T>()
+        }
+        size(&self.rows) + size(&self.facts) + size(&self.carried) + size(&self.batches) + size(&self.values)
+            <= MAX_SIZE
             && self.step.is_none()
             && self.leaders.is_none()
             && self.statements.is_empty()
     }
 
-    fn take_buffers(&mut self) -> (Vec<RowData>, Vec<Fact<'p>>, Vec<Carried>, Vec<Batch>) {
+    /// The bytes of a Produce request. Small ones are copied, because memory is slow to free on another thread.
+    pub(crate) fn take_frame(&mut self) -> Box<[u8]> {
+        const MAX_COPIED: usize = 1 << 10;
+        if self.frame.capacity() > MAX_COPIED {
+            return std::mem::take(&mut self.frame).into();
+        }
+        let copy = self.frame.as_slice().into();
+        self.frame.clear();
+        copy
+    }
+
+    fn take_buffers(&mut self) -> Buffers<'p> {
         fn emptied<T>(buffer: &mut Vec<T>) -> Vec<T> {
             buffer.clear();
             std::mem::take(buffer)
         }
-        (emptied(&mut self.rows), emptied(&mut self.facts), emptied(&mut self.carried), emptied(&mut self.batches))
+        let Self { rows, facts, carried, batches, frame, .. } = self;
+        (emptied(rows), emptied(facts), emptied(carried), emptied(batches), emptied(frame))
     }
 }
 
@@ -108,11 +125,17 @@ impl<'p> ObservationReader<'p> {
         names: &mut Names,
         spare: Option<&mut Observation<'p>>,
     ) -> Observation<'p> {
-        let mut observation = self.read_as_captured(message, names, spare);
-        if observation.is_suspect {
-            self.diagnose(message, names, &mut observation);
-        }
+        let mut observation = self.start(message, names, spare);
+        self.complete(message, names, &mut observation);
         observation
+    }
+
+    /// The second half of [`ObservationReader::read`], which fills an observation in place.
+    pub(crate) fn complete(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
+        self.read_as_captured(message, names, observation);
+        if observation.is_suspect {
+            self.diagnose(message, names, observation);
+        }
     }
 
     /// Looks for the mistake in a message, and forgets the values after it.
@@ -126,8 +149,9 @@ impl<'p> ObservationReader<'p> {
         if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {
             let trusted = Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message };
             let fault = observation.fault.take();
-            let trusted = self.read_as_captured(&trusted, names, Some(observation));
-            *observation = Observation { fault, is_incomplete: true, ..trusted };
+            *observation = self.start(&trusted, names, Some(observation));
+            self.read_as_captured(&trusted, names, observation);
+            (observation.fault, observation.is_incomplete) = (fault, true);
         } else if diagnosis.is_unexplained() {
             // The mistake may be anywhere, so what is missing or odd in it proves nothing else.
             (observation.is_incomplete, observation.has_corrupt_batch) = (true, false);
@@ -138,7 +162,9 @@ impl<'p> ObservationReader<'p> {
         }
     }
 
-    fn read_as_captured(
+    /// An observation with what is known without decoding the message.
+    #[inline]
+    pub(crate) fn start(
         &mut self,
         message: &Message<'_, 'p>,
         names: &mut Names,
@@ -148,8 +174,8 @@ impl<'p> ObservationReader<'p> {
             .client_id()
             .map(|id| id.get(self.show_secrets).unwrap_or(b"(withheld)"))
             .filter(|id| !id.is_empty());
-        let (rows, facts, carried, batches) = spare.map(Observation::take_buffers).unwrap_or_default();
-        let observation = Observation {
+        let (rows, facts, carried, batches, frame) = spare.map(Observation::take_buffers).unwrap_or_default();
+        Observation {
             index: message.index,
             time: message.time,
             connection: message.connection.0,
@@ -188,11 +214,14 @@ impl<'p> ObservationReader<'p> {
             survivors: Vec::new(),
             validated: Vec::new(),
             values: Vec::new(),
-            frame: Box::default(),
+            frame,
             is_of_metadata_log: false,
             statements: Vec::new(),
             command: None,
-        };
+        }
+    }
+
+    fn read_as_captured(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
         let mut collector =
             Collector { catalog: self.catalog, needs: self.needs, message, names, observation, current: NONE };
         match message.layout.body {
@@ -204,9 +233,7 @@ impl<'p> ObservationReader<'p> {
                         has_statements: statements::are_in(plan),
                         command: command(&plan.name).filter(|_| self.needs.findings),
                     });
-                let mut selector = Selector::new(selection, message.frame, collector);
-                let outcome = dissect(&message.layout, message.frame, &mut selector);
-                collector = selector.consumer;
+                let outcome = selection.read((&message.layout, message.frame), u64::MAX, &mut collector);
                 collector.observation.is_suspect |= outcome.trailing > 0;
                 if plan.has_records() && collector.observation.fault.is_some() {
                     collector.forget_invalid_topics();
@@ -218,7 +245,7 @@ impl<'p> ObservationReader<'p> {
                     collector.read_statements(*has_statements);
                 }
                 if self.needs.findings {
-                    collector.observation.outline = outline::read(&mut self.outliner, message, &collector.observation);
+                    collector.observation.outline = outline::read(&mut self.outliner, message, collector.observation);
                 }
                 if let Some(kind) = *command {
                     let summarizer = self.summarizer.get_or_insert_with(|| Box::new(Summarizer::new(self.catalog)));
@@ -231,12 +258,12 @@ impl<'p> ObservationReader<'p> {
             collector.read_enclosed();
         }
         if self.needs.findings && collector.observation.is_request() && !collector.observation.batches.is_empty() {
-            collector.observation.frame = message.frame.into();
+            collector.observation.frame.reserve_exact(message.frame.len());
+            collector.observation.frame.extend_from_slice(message.frame);
         }
         if let Some(options) = &self.verifying {
             collector.verify_values(*options);
         }
-        collector.observation
     }
 }
 
@@ -331,7 +358,7 @@ struct Collector<'a, 'm, 'p> {
     needs: Needs,
     message: &'a Message<'m, 'p>,
     names: &'a mut Names,
-    observation: Observation<'p>,
+    observation: &'a mut Observation<'p>,
     current: u32,
 }
 
@@ -350,12 +377,18 @@ impl<'p> Collector<'_, '_, 'p> {
     }
 
     fn add(&mut self, field: Field, member: Member<'p>, value: FactValue, span: Span) {
-        let Observation { rows, facts, fields, .. } = &mut self.observation;
+        let Observation { rows, facts, fields, .. } = self.observation;
         if let Some(row) = rows.get_mut(self.current as usize)
             && facts.len() < MAX_FACTS
         {
             facts.push(Fact { field, value, schema: member.field(), span, row: self.current, previous: row.last });
             row.last = facts.len() as u32 - 1;
+            row.fields |= RowData::bit(field);
+            match field {
+                Field::Topic => row.topic = row.last,
+                Field::Partition => row.partition = row.last,
+                _ => {}
+            }
             *fields |= 1 << field as u8;
         }
     }
@@ -505,7 +538,8 @@ impl<'p> Collector<'_, '_, 'p> {
         let contents = contents.filter(|_| !is_compressed).map(Bytes::as_slice);
         if let Some(sample) = contents {
             let sample = sample.get(..SAMPLE).unwrap_or(sample);
-            let printable = sample.iter().filter(|byte| (b' '..=b'~').contains(byte)).count();
+            // Narrow sums are vectorized better.
+            let printable = usize::from(sample.iter().map(|byte| u16::from((b' '..=b'~').contains(byte))).sum::<u16>());
             let share = (printable * 100).checked_div(sample.len()).unwrap_or(0) as u64;
             self.add(Field::Text, member, FactValue::Int(share.cast_signed()), span);
         }
@@ -563,7 +597,8 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
 
     fn enter(&mut self, _: ScopeId, element: Option<u32>) {
         let rows = &mut self.observation.rows;
-        rows.push(RowData { parent: self.current, element: element.unwrap_or(NONE), last: NONE, is_selected: true });
+        let (parent, element) = (self.current, element.unwrap_or(NONE));
+        rows.push(RowData { parent, element, last: NONE, topic: NONE, partition: NONE, fields: 0, is_selected: true });
         self.current = rows.len() as u32 - 1;
     }
 

@@ -3,6 +3,7 @@
 mod inferred;
 
 use std::fmt::Write;
+use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
 
 use foldhash::HashMap;
@@ -27,10 +28,22 @@ pub enum Client {
 }
 
 /// A client on one host. The replicas of a service often have the same client id.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Instance {
     pub id: Option<Symbol>,
     pub host: IpAddr,
+}
+
+/// Instances are in the keys of most tables, and the derived hash would take six steps.
+impl Hash for Instance {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self.host {
+            IpAddr::V4(host) => state.write_u32(host.to_bits()),
+            IpAddr::V6(host) => state.write_u128(host.to_bits()),
+        }
+        state.write_u32(self.id.map_or(0, |id| id.0));
+    }
 }
 
 impl Instance {

@@ -9,7 +9,7 @@ use crate::wire::{self, Bytes};
 /// Returns `None` for values that must be decoded: invalid ones, so that their faults are reported, and those that the
 /// visitor is interested in after all. With `OUTLINE`, it passes over records, payloads and tagged fields too.
 #[derive(Clone, Copy)]
-pub(super) struct Skipper<'p, const OUTLINE: bool = false> {
+pub(crate) struct Skipper<'p, const OUTLINE: bool = false> {
     pub(super) plan: &'p Plan,
     pub(super) interest: Interest,
 }
@@ -17,6 +17,13 @@ pub(super) struct Skipper<'p, const OUTLINE: bool = false> {
 /// Returns what follows a header or body, going by its lengths alone.
 pub(super) fn after_outline<'b>(plan: &Plan, input: &'b [u8]) -> Option<&'b [u8]> {
     Skipper::<true> { plan, interest: Interest::None }.structure(input, plan.top())
+}
+
+impl<'p> Skipper<'p> {
+    #[inline]
+    pub(crate) fn new(plan: &'p Plan, interest: Interest) -> Self {
+        Self { plan, interest }
+    }
 }
 
 // Plain slices are passed in registers, which `Bytes` and the results of parsers are too large for.
@@ -30,11 +37,11 @@ impl<const OUTLINE: bool> Skipper<'_, OUTLINE> {
         input.strip_prefix(&[0]).or_else(|| if OUTLINE { after_tagged_fields(input) } else { None })
     }
 
-    pub(super) fn structure<'b>(self, input: &'b [u8], structure: &Struct) -> Option<&'b [u8]> {
+    pub(crate) fn structure<'b>(self, input: &'b [u8], structure: &Struct) -> Option<&'b [u8]> {
         self.repeat(input, Self::steps(structure), 1)
     }
 
-    pub(super) fn elements<'b>(self, input: &'b [u8], element: &Element, count: u32) -> Option<&'b [u8]> {
+    pub(crate) fn elements<'b>(self, input: &'b [u8], element: &Element, count: u32) -> Option<&'b [u8]> {
         let rest = forward(input, count, element.min_size)?;
         match &element.skip {
             Skip::Bytes(_) => Some(rest),

@@ -31,6 +31,7 @@ pub(super) struct DecodeState {
 
 impl DecodeState {
     /// Initial state of a message.
+    #[inline]
     pub(super) fn new(context: &DecodeContext) -> Self {
         Self { protocol_type: context.protocol_type, assignor: context.protocol_name, ..Self::default() }
     }

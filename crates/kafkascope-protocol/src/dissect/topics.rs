@@ -1,6 +1,7 @@
 //! The identity of topics, which messages give by name, by id (KIP-516) or both.
 
 mod clusters;
+mod history;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use foldhash::HashSet;
 use kafkascope_base::time::Time;
 
 pub use self::clusters::ClusterKey;
+pub use self::history::NameHistory;
 use self::table::Table;
 
 /// Topic names by topic id, as learned from messages.
@@ -65,6 +67,11 @@ pub enum Evidence {
 pub trait LookAhead: std::fmt::Debug + Send {
     /// Reads on until `is_found` accepts the names so far, or nothing is left. Returns these names.
     fn read_until(&mut self, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames;
+
+    /// The names and when they were learned, once the whole capture has been read.
+    fn history(&self) -> Option<NameHistory> {
+        None
+    }
 }
 
 /// A given name and id that the capture doesn't agree with.

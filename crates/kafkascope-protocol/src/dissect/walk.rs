@@ -315,7 +315,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
 
     /// Like [`value`](Self::value), but faster for integers, which most values are.
     #[inline(always)]
-    fn member(
+    pub(super) fn member(
         &mut self,
         input: &mut Bytes<'_>,
         plan: &'p Plan,

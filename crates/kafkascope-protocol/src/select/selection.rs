@@ -1,12 +1,19 @@
 //! Selected fields of one message version, and the visitor that reads them.
 #![allow(clippy::inline_always, reason = "the kind of scope or value is known where the decoder calls these")]
 
+mod route;
+
 use std::ptr;
+use std::sync::OnceLock;
 
 use arrayvec::ArrayVec;
 
+use self::route::Routes;
 use super::FieldPath;
-use crate::dissect::{DecodeOptions, Fault, Interest, Member, Part, Scope, Span, Value, Visitor, value_of};
+use crate::dissect::{
+    DecodeOptions, DecodeOutcome, Fault, Interest, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+    value_of,
+};
 use crate::protocol::{Field, Plan, Struct};
 
 /// The selected fields of a message version. `T` is the purpose of each.
@@ -14,6 +21,8 @@ use crate::protocol::{Field, Plan, Struct};
 pub struct Selection<'p, T> {
     plan: &'p Plan,
     scopes: Vec<SelectedStruct<'p, T>>,
+    /// Compiled when the first message is read.
+    routes: OnceLock<Routes<'p, T>>,
 }
 
 /// Identifies a struct in a [`Selection`].
@@ -62,7 +71,7 @@ impl<'p, T> Selection<'p, T> {
             interest: Interest::None,
             fields: Vec::new(),
         };
-        Self { plan, scopes: vec![top] }
+        Self { plan, scopes: vec![top], routes: OnceLock::new() }
     }
 
     /// The fields of a struct, in wire order.
@@ -150,6 +159,7 @@ impl<'p, T> Selection<'p, T> {
     }
 
     fn field(&mut self, scope: ScopeId, field: &'p Field) -> Option<&mut SelectedField<'p, T>> {
+        self.routes.take();
         let fields = &mut self.scopes.get_mut(scope.index())?.fields;
         // The fields of a struct are stored in wire order.
         let address = |field: &Field| ptr::from_ref(field).addr();
@@ -177,6 +187,22 @@ impl<'p, T> Selection<'p, T> {
 
     fn scope(&self, scope: ScopeId) -> Option<&SelectedStruct<'p, T>> {
         self.scopes.get(scope.index())
+    }
+}
+
+impl<'p, T: Clone> Selection<'p, T> {
+    /// Passes the selected fields of a frame to a consumer. Arrays with more elements than fit in `size` bytes are left out.
+    #[inline]
+    pub fn read(
+        &self,
+        (layout, frame): (&MessageLayout<'p>, &[u8]),
+        size: u64,
+        consumer: &mut impl FieldConsumer<'p, T>,
+    ) -> DecodeOutcome {
+        if self.routes.get_or_init(|| Routes::new(self)).follow(layout, frame, consumer) {
+            return DecodeOutcome::default();
+        }
+        dissect::<dyn Visitor>(layout, frame, &mut Selector { size, ..Selector::new(self, frame, consumer) })
     }
 }
 
@@ -218,7 +244,12 @@ pub trait FieldConsumer<'p, T> {
         selected
     }
 
-    /// See [`Visitor::part`].
+    /// See [`Visitor::checks_only`].
+    fn checks_only(&self) -> bool {
+        false
+    }
+
+    /// See [`Visitor::part`]. It may be left out for messages without faults and unknown bytes.
     fn part(&mut self, part: Part<'_>, span: Span) {
         let _ = (part, span);
     }
@@ -244,7 +275,7 @@ pub struct Selector<'s, 'p, T, C> {
     /// Size of the message. Arrays with more elements than fit in it are not passed on.
     pub size: u64,
     /// Receives the fields.
-    pub consumer: C,
+    consumer: &'s mut C,
     open: ArrayVec<Open<'s, 'p, T>, MAX_DEPTH>,
     /// Number of innermost open scopes without selected fields.
     skipping: u32,
@@ -264,7 +295,7 @@ enum Open<'s, 'p, T> {
 
 impl<'s, 'p, T, C: FieldConsumer<'p, T>> Selector<'s, 'p, T, C> {
     /// Creates a visitor for one frame.
-    pub fn new(selection: &'s Selection<'p, T>, frame: &'s [u8], consumer: C) -> Self {
+    pub fn new(selection: &'s Selection<'p, T>, frame: &'s [u8], consumer: &'s mut C) -> Self {
         Self { selection, frame, size: u64::MAX, consumer, open: ArrayVec::new(), skipping: 0, payload: None }
     }
 
@@ -379,6 +410,11 @@ impl<'p, T, C: FieldConsumer<'p, T>> Visitor<'p> for Selector<'_, 'p, T, C> {
             }
             Some(Open::Array(_) | Open::Message) | None => Interest::All,
         }
+    }
+
+    #[inline]
+    fn checks_only(&self) -> bool {
+        self.consumer.checks_only()
     }
 
     #[inline]

@@ -6,9 +6,9 @@ use std::ops::RangeInclusive;
 use nom::Parser;
 use nom::bytes::take;
 use nom::combinator::{cond, eof, verify};
-use nom::number::{be_i16, be_i32, be_i64, be_u8, be_u32};
 use nom::sequence::preceded;
 
+use super::number::{be_i16, be_i32, be_i64, be_u8, be_u32};
 use super::{Bytes, Parsed, WireError, WireErrorKind, complete, failed, int8, int16, int32, sized, varint, varlong};
 
 /// Size of the offset and length that all formats start with.

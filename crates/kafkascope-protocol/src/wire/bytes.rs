@@ -20,6 +20,7 @@ impl<'a> Bytes<'a> {
     }
 
     /// Creates the input for a part of a buffer that starts at `offset`.
+    #[inline]
     pub fn at(bytes: &'a [u8], offset: u32) -> Self {
         Self { bytes, offset }
     }

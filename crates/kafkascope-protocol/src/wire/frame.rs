@@ -7,9 +7,9 @@
 //! ```
 
 use nom::Parser;
-use nom::number::{be_i16, be_i32, be_u32};
 use nom::sequence::preceded;
 
+use super::number::{be_i16, be_i32, be_u32};
 use super::{Bytes, Parsed, complete, int32, length16, read, sized, uint32};
 use crate::protocol::ApiKey;
 

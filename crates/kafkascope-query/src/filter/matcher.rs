@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use kafkascope_protocol::dissect::{DecodeOptions, Visitor, dissect};
-use kafkascope_protocol::select::{PlanMap, Selector};
+use kafkascope_protocol::select::PlanMap;
 use kafkascope_traffic::conversation::Message;
 
 use super::contents::Contents;
@@ -239,9 +239,7 @@ impl<'p> Matcher<'p> {
                 contents |= wanted & stages.places;
             }
             if program.selected & wanted != 0 {
-                let mut selector = Selector::new(&program.selection, message.frame, evaluation);
-                dissect(&message.layout, message.frame, &mut selector);
-                evaluation = selector.consumer;
+                program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
                 evaluation.finish();
             }
         }

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use kafkascope_models::records::topic_name;
-use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value, dissect};
+use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Meaning};
-use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection, Selector};
+use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_traffic::conversation::Message;
 
 /// What a message refers to.
@@ -48,7 +48,7 @@ impl<'p> ReferenceReader<'p> {
 
     fn find(&mut self, message: &Message<'_, 'p>) {
         let Some(plan) = message.layout.body else { return };
-        let consumer = Consumer { catalog: self.catalog, topics: message.topics, found: &mut self.found };
+        let mut consumer = Consumer { catalog: self.catalog, topics: message.topics, found: &mut self.found };
         let selection = self.selections.get_or_insert_with(plan, || {
             let mut selection = Selection::new(plan);
             FieldPath::for_each(plan, |path, field, _| {
@@ -58,8 +58,7 @@ impl<'p> ReferenceReader<'p> {
             });
             selection
         });
-        let mut selector = Selector::new(selection, message.frame, consumer);
-        dissect::<dyn kafkascope_protocol::dissect::Visitor>(&message.layout, message.frame, &mut selector);
+        selection.read((&message.layout, message.frame), u64::MAX, &mut consumer);
     }
 }
 

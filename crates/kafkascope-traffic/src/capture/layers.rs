@@ -75,23 +75,22 @@ impl<'a> LayerParser<'a> {
         packet: &Packet<'a>,
         otherwise: impl FnOnce() -> Result<Segment<'a>, SkipReason>,
     ) -> Result<Segment<'a>, SkipReason> {
-        let parser = Self::new(packet, false);
-        let is_tcp = |ip: &Ip<'_>| ip.protocol == ip_number::TCP && ip.fragment.is_none();
-        match ether_header(packet.link, packet.data) {
-            Some((ETHER_IPV4, bytes))
-                if let Ok(ip) = Ip::version_4(bytes, parser.truncated, false)
-                    && is_tcp(&ip) =>
-            {
-                parser.tcp(&ip)
-            }
-            Some((ETHER_IPV6, bytes))
-                if let Ok(ip) = Ip::version_6(bytes, parser.truncated)
-                    && is_tcp(&ip) =>
-            {
-                parser.tcp(&ip)
-            }
-            _ => otherwise(),
+        match Self::common_ip(packet) {
+            Some(ip) => Self::new(packet, false).tcp(&ip),
+            None => otherwise(),
         }
+    }
+
+    /// The IP header of such a packet.
+    #[inline(always)]
+    pub(super) fn common_ip(packet: &Packet<'a>) -> Option<Ip<'a>> {
+        let truncated = packet.original_length.saturating_sub(packet.data.len() as u32);
+        let ip = match ether_header(packet.link, packet.data)? {
+            (ETHER_IPV4, bytes) => Ip::version_4(bytes, truncated, false),
+            (ETHER_IPV6, bytes) => Ip::version_6(bytes, truncated),
+            _ => return None,
+        };
+        ip.ok().filter(|ip| ip.protocol == ip_number::TCP && ip.fragment.is_none())
     }
 
     fn new(packet: &Packet<'a>, verify_checksums: bool) -> Self {

@@ -3,7 +3,7 @@
 use etherparse::{TcpOptionElement, TcpOptionsIterator};
 
 use super::layers::{Content, LayerParser};
-use super::{GENERATED_OPTION, Packet};
+use super::{GENERATED_OPTION, Packet, Segment};
 
 /// Window, options and identification of a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,16 +28,20 @@ pub(crate) struct Signals {
 }
 
 impl Signals {
-    /// Fragments have none.
-    pub(crate) fn of(packet: &Packet<'_>) -> Self {
-        let Ok(Content::Segment(segment, ip)) = LayerParser::parse(packet, false) else { return Self::default() };
+    /// The signals of the segment in a packet. Fragments have none.
+    pub(crate) fn of(packet: &Packet<'_>, segment: &Segment<'_>) -> Self {
+        let ip = LayerParser::common_ip(packet).or_else(|| match LayerParser::parse(packet, false) {
+            Ok(Content::Segment(_, ip)) => Some(ip),
+            _ => None,
+        });
+        let Some(ip) = ip else { return Self::default() };
         let mut signals = Self {
             is_window_closed: ip.payload.get(14..16) == Some(&[0, 0]),
             window: ip.payload.get(14..).and_then(<[u8]>::first_chunk).map_or(0, |it| u16::from_be_bytes(*it)),
             identification: ip.source.is_ipv4().then_some(ip.label as u16),
             ..Self::default()
         };
-        let options = ip.payload.get(20..ip.payload.len() - segment.payload.len()).unwrap_or_default();
+        let options = ip.payload.get(20..ip.payload.len().saturating_sub(segment.payload.len())).unwrap_or_default();
         if let [1, 1, 8, 10, a, b, c, d, _, _, _, _] = *options {
             // Nearly all segments have just these.
             return Self { timestamp: Some(u32::from_be_bytes([a, b, c, d])), ..signals };

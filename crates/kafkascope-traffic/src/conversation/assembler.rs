@@ -75,6 +75,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
                 connection.trim(&mut allowance);
             }
         }
+        self.shared.spare.buffers.reserved = 0;
         let memory = |(id, state): (&ConnectionId, &State)| state.memory().map(|(bytes, side)| (bytes, *id, side));
         let mut buffers: Vec<(usize, ConnectionId, Side)> = self.connections.iter().flat_map(memory).collect();
         let mut total: usize = buffers.iter().map(|(bytes, ..)| bytes).sum();

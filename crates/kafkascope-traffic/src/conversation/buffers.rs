@@ -1,4 +1,4 @@
-//! Buffers for frames that span packets. Sinks can keep large ones instead of copying the frame.
+//! Buffers for frames that span packets. Sinks can keep all but small ones instead of copying the frame.
 
 use std::collections::VecDeque;
 use std::ops::{Deref, Range};
@@ -7,7 +7,14 @@ use std::sync::Arc;
 use super::pool::Pool;
 
 /// Smaller frames are cheaper to copy than to share.
-pub(super) const MIN_SHARED: usize = 64 << 10;
+pub(super) const MIN_SHARED: usize = 4 << 10;
+/// Smaller buffers are allocated at once, in one of a few sizes. Larger ones grow as their bytes arrive.
+const MIN_LARGE: usize = 64 << 10;
+const CLASSES: usize = (MIN_LARGE / MIN_SHARED).ilog2() as usize + 1;
+/// Memory for the spare buffers of one of these sizes.
+const MAX_CLASS_SIZE: usize = 2 << 20;
+/// Limit for what is allocated at once between two checks of the memory. A few bytes can announce a large frame.
+const MAX_RESERVED: usize = 16 << 20;
 /// Limits for large buffers that no connection uses.
 const MAX_SPARE: usize = 32;
 const MAX_SPARE_SIZE: usize = 32 << 20;
@@ -32,6 +39,16 @@ impl SharedBuffer {
     pub fn memory(&self) -> usize {
         self.0.capacity()
     }
+
+    fn is_unused(&self) -> bool {
+        Arc::strong_count(&self.0) == 1
+    }
+
+    fn into_empty(self) -> Option<Vec<u8>> {
+        let mut bytes = Arc::into_inner(self.0)?;
+        bytes.clear();
+        Some(bytes)
+    }
 }
 
 impl Deref for SharedBuffer {
@@ -46,8 +63,11 @@ impl Deref for SharedBuffer {
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
     pub(super) small: Pool<Vec<u8>>,
-    /// The latest comes last. Sinks may still use them.
+    /// Spare buffers, the latest last. Sinks may still be using these and the large ones.
+    medium: [VecDeque<SharedBuffer>; CLASSES],
     large: VecDeque<SharedBuffer>,
+    /// See [`MAX_RESERVED`].
+    pub(super) reserved: usize,
 }
 
 impl Buffers {
@@ -56,16 +76,39 @@ impl Buffers {
         if size < MIN_SHARED {
             return self.small.take();
         }
+        if size < MIN_LARGE {
+            let capacity = size.next_power_of_two();
+            let spare = self.class(capacity).and_then(|class| {
+                // Without a sink that keeps them, the latest one is still in the cache.
+                let latest = class.pop_back_if(|buffer| buffer.is_unused());
+                latest.or_else(|| class.pop_front_if(|buffer| buffer.is_unused()))?.into_empty()
+            });
+            return spare.unwrap_or_else(|| {
+                self.reserved = self.reserved.saturating_add(capacity);
+                Vec::with_capacity(if self.reserved <= MAX_RESERVED { capacity } else { 0 })
+            });
+        }
         // Much larger buffers are left for larger frames.
-        let is_usable = |buffer: &SharedBuffer| Arc::strong_count(&buffer.0) == 1 && buffer.memory() / 4 <= size;
+        let is_usable = |buffer: &SharedBuffer| buffer.is_unused() && buffer.memory() / 4 <= size;
         let usable = self.large.iter().enumerate().filter(|(_, buffer)| is_usable(buffer));
         let best = usable.max_by_key(|(_, buffer)| buffer.memory().min(size)).map(|(position, _)| position);
-        let mut buffer = best.and_then(|best| Arc::into_inner(self.large.remove(best)?.0)).unwrap_or_default();
-        buffer.clear();
-        buffer
+        best.and_then(|best| self.large.remove(best)?.into_empty()).unwrap_or_default()
+    }
+
+    /// The spare buffers with about this capacity, unless it is large.
+    fn class(&mut self, capacity: usize) -> Option<&mut VecDeque<SharedBuffer>> {
+        let class = (capacity / MIN_SHARED).checked_ilog2().unwrap_or(0);
+        self.medium.get_mut(class as usize).filter(|_| capacity <= MIN_LARGE)
     }
 
     pub(super) fn give(&mut self, buffer: SharedBuffer) {
+        let capacity = buffer.memory();
+        if let Some(class) = self.class(capacity) {
+            if class.len() * capacity >= MAX_CLASS_SIZE {
+                class.pop_front();
+            }
+            return class.push_back(buffer);
+        }
         self.large.push_back(buffer);
         let mut size: usize = self.large.iter().map(SharedBuffer::memory).sum();
         while (size > MAX_SPARE_SIZE || self.large.len() > MAX_SPARE)
@@ -88,15 +131,37 @@ mod tests {
         assert_eq!(kept.range_of(&kept[5..5 + MIN_SHARED]), Some(5..5 + MIN_SHARED));
         assert_eq!((kept.range_of(&kept[..100]), kept.range_of(&vec![7; MIN_SHARED])), (None, None));
         drop(kept);
-        assert_eq!(buffers.take(MIN_SHARED).capacity(), 0);
+        assert_eq!(buffers.take(MIN_LARGE).capacity(), 0);
         let reused = buffers.take(1 << 20);
         assert_eq!((reused.len(), reused.capacity()), (0, 1 << 20));
     }
 
     #[test]
+    fn medium_buffers_are_reused_in_the_order_in_which_sinks_release_them() {
+        let mut buffers = Buffers::default();
+        let [first, second] = [(); 2].map(|()| SharedBuffer::new(buffers.take(5000)));
+        let address = first.as_ptr();
+        buffers.give(first.clone());
+        buffers.give(second.clone());
+        let third = buffers.take(8000);
+        assert!(third.capacity() == 8192 && ![address, second.as_ptr()].contains(&third.as_ptr()));
+        drop(first);
+        let fourth = buffers.take(8000);
+        assert_eq!(fourth.as_ptr(), address);
+        (0..1000).for_each(|_| buffers.give(second.clone()));
+        assert_eq!(buffers.class(8192).unwrap().len() * 8192, MAX_CLASS_SIZE);
+    }
+
+    #[test]
+    fn announced_sizes_reserve_limited_memory() {
+        let mut buffers = Buffers::default();
+        assert_eq!((0..1000).map(|_| buffers.take(60_000).capacity()).sum::<usize>(), MAX_RESERVED);
+    }
+
+    #[test]
     fn spare_memory_is_limited() {
         let mut buffers = Buffers::default();
-        for size in [MIN_SHARED; 100].into_iter().chain([10 << 20; 10]) {
+        for size in [2 * MIN_LARGE; 100].into_iter().chain([10 << 20; 10]) {
             buffers.give(SharedBuffer::new(Vec::with_capacity(size)));
             assert!(buffers.large.len() <= MAX_SPARE);
         }

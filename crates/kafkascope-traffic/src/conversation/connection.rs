@@ -281,9 +281,9 @@ impl KafkaConnection {
         let start = stream.buffered.start;
         if needed >= MIN_SHARED && stream.position == Position::FrameStart && !stream.unproven {
             let buffer = SharedBuffer::new(buffer);
-            shared.sink.buffer(Some(&buffer));
+            shared.use_buffer(Some(&buffer));
             let used = self.frames(shared, side, (&buffer, start), is_end);
-            shared.sink.buffer(None);
+            shared.use_buffer(None);
             self.stream(side).keep_rest(&buffer, start, used, shared);
             shared.spare.buffers.give(buffer);
             return;
@@ -698,8 +698,8 @@ impl KafkaConnection {
         shared.make_room();
         shared.counters.messages += 1;
         self.learn(shared, &frame, identity, request);
-        let exchange =
-            (fit.layout.side == Side::Response).then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();
+        let is_timed = fit.layout.side == Side::Response && !shared.only_learns_names;
+        let exchange = is_timed.then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();
         let is_unmatched = request.is_none() && fit.layout.side == Side::Response;
         shared.counters.negative_latencies += u64::from(exchange.is_some_and(|exchange| exchange.latency < 0));
         if request.is_some_and(|request| request.capture != shared.origins.capture()) {

@@ -1,14 +1,13 @@
 //! Tracks the topics of incremental fetch sessions (KIP-227), whose requests only name partitions that have changed.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use foldhash::HashMap;
-use kafkascope_protocol::dissect::{
-    Member, MessageLayout, Span, TopicId, TopicNames, Value, Visitor, dissect, topic_name,
-};
+use foldhash::{HashMap, HashSet};
+use kafkascope_base::sort::ColdSort;
+use kafkascope_protocol::dissect::{MessageLayout, TopicId, TopicNames, Value, topic_name};
 use kafkascope_protocol::protocol::Catalog;
 
+use super::picker::{Pick, Picker};
 use super::topics::{is_metadata_log, names_metadata_log};
 use crate::stream::ConnectionId;
 
@@ -32,8 +31,10 @@ enum Key {
 #[derive(Debug, Default)]
 struct Session {
     epoch: i64,
-    topics: BTreeMap<Key, BTreeSet<i64>>,
+    topics: HashMap<Key, HashSet<i64>>,
     partitions: usize,
+    /// The number of the list of these topics, once it was needed.
+    list: Option<u16>,
 }
 
 /// Limits for all sessions together. Beyond them, requests only have the topics that they name.
@@ -41,6 +42,18 @@ const MAX_PARTITIONS: usize = 1 << 17;
 const MAX_LISTS: usize = 1 << 12;
 /// Sessions with more topics aren't listed.
 const MAX_TOPICS: usize = 128;
+
+/// A Fetch request.
+#[derive(Clone, Copy)]
+pub(super) struct Fetch<'a, 'p> {
+    pub(super) catalog: &'p Catalog,
+    pub(super) layout: &'a MessageLayout<'p>,
+    pub(super) frame: &'a [u8],
+    /// `None` if sessions aren't followed.
+    pub(super) connection: Option<ConnectionId>,
+    /// Whether the names still have to [learn](TopicNames::note_use) which ids are used.
+    pub(super) notes_use: bool,
+}
 
 /// The topics of a Fetch request.
 pub(super) struct FetchedTopics {
@@ -54,43 +67,57 @@ pub(super) struct FetchedTopics {
 
 impl FetchSessions {
     /// Applies a Fetch request.
-    pub(super) fn request(
+    pub(super) fn request<'p>(
         &mut self,
-        catalog: &Catalog,
-        connection: ConnectionId,
+        fetch: Fetch<'_, 'p>,
         names: &TopicNames,
-        layout: &MessageLayout<'_>,
-        frame: &[u8],
+        picker: &mut Picker<'p>,
     ) -> FetchedTopics {
-        let session = self.remove(connection);
-        let mut changes = Changes {
-            session,
-            names,
-            max_partitions: MAX_PARTITIONS - self.partitions,
-            topic: None,
-            is_in_session: false,
-            named: 0,
-            catalog,
-            has_metadata_log: false,
-            replica: None,
-        };
-        let is_exact = dissect::<dyn Visitor>(layout, frame, &mut changes).is_exact();
-        let Changes { session, is_in_session, named, has_metadata_log, replica, .. } = changes;
+        let Fetch { catalog, layout, frame, connection, notes_use } = fetch;
+        let session = connection.map(|connection| self.remove(connection)).unwrap_or_default();
+        let max_partitions = MAX_PARTITIONS - self.partitions;
+        let mut changes = Changes { session, max_partitions, topic: None, is_in_session: false, named: 0 };
+        let (mut has_metadata_log, mut replica) = (false, None);
+        let outcome = picker.read(layout, frame, &mut |pick, value, _| {
+            match (pick, value) {
+                (Pick::ReplicaId, Value::Int(id)) => replica = Some(id),
+                (Pick::Topic, Value::Uuid(id)) if notes_use => names.note_use(id),
+                _ => {}
+            }
+            has_metadata_log |= matches!(pick, Pick::Topic | Pick::ForgottenTopic) && is_metadata_log(catalog, value);
+            if connection.is_some() {
+                changes.apply(pick, value);
+            }
+        });
+        let connection = connection.filter(|_| outcome.is_exact() && changes.is_in_session);
         FetchedTopics {
             replica,
-            list: if is_exact && is_in_session { self.insert(connection, session, names, named) } else { None },
+            list: connection.and_then(|connection| self.insert(connection, changes.session, names, changes.named)),
             // Decoding has stopped at the first fault.
-            has_metadata_log: has_metadata_log || (!is_exact && names_metadata_log(catalog, layout, frame)),
+            has_metadata_log: has_metadata_log || (!outcome.is_exact() && names_metadata_log(catalog, layout, frame)),
         }
     }
 
     /// Stores a session. Returns the number of its list of topics, if it has more than were `given` in the request.
-    fn insert(&mut self, connection: ConnectionId, session: Session, names: &TopicNames, given: usize) -> Option<u16> {
+    fn insert(
+        &mut self,
+        connection: ConnectionId,
+        mut session: Session,
+        names: &TopicNames,
+        given: usize,
+    ) -> Option<u16> {
         let is_listed = (given + 1..=MAX_TOPICS).contains(&session.topics.len());
-        let list: Option<Box<[Key]>> = is_listed.then(|| session.topics.keys().cloned().collect());
+        if is_listed && session.list.is_none() {
+            session.list = self.list(session.topics.keys().cloned().collect(), names);
+        }
+        let list = session.list.filter(|_| is_listed);
         self.partitions += session.partitions;
         self.sessions.insert(connection, session);
-        let list = list?;
+        list
+    }
+
+    fn list(&mut self, mut list: Box<[Key]>, names: &TopicNames) -> Option<u16> {
+        list.cold_sort_by_key(Key::clone);
         if !self.lists.contains_key(&list) && self.lists.len() < MAX_LISTS {
             let id = |key: &Key| if let Key::Id(id) = key { Some(*id) } else { None };
             let name = |key: &Key| if let Key::Name(name) = key { Some(name.clone()) } else { None };
@@ -115,59 +142,50 @@ impl FetchSessions {
 }
 
 /// Applies the fields of a request to its session.
-struct Changes<'n> {
+struct Changes {
     session: Session,
-    names: &'n TopicNames,
     max_partitions: usize,
     is_in_session: bool,
     /// The topic of the next partitions.
     topic: Option<Key>,
     /// Number of topics with added or changed partitions.
     named: usize,
-    catalog: &'n Catalog,
-    has_metadata_log: bool,
-    replica: Option<i64>,
 }
 
-impl<'p> Visitor<'p> for Changes<'_> {
-    fn checks_only(&self) -> bool {
-        true
-    }
-
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        self.has_metadata_log |= is_metadata_log(self.catalog, member, value);
-        if let (Value::Uuid(id), Some("FetchRequest.Topics.TopicId")) =
-            (value, member.field().map(|field| &*field.path))
-        {
-            self.names.note_use(id);
-        }
+impl Changes {
+    #[inline]
+    fn apply(&mut self, pick: Pick, value: Value<'_>) {
         let session = &mut self.session;
-        match (member.field().map(|field| &*field.name), value, &self.topic) {
-            (Some("ReplicaId"), Value::Int(replica), _) => self.replica = Some(replica),
-            (Some("SessionEpoch"), Value::Int(epoch), _) => {
+        match (pick, value, &self.topic) {
+            (Pick::SessionEpoch, Value::Int(epoch), _) => {
                 // A full fetch, or requests are missing.
                 if epoch != session.epoch + 1 {
                     *session = Session::default();
                 }
                 (session.epoch, self.is_in_session) = (epoch, epoch >= 0);
             }
-            (Some("Topic" | "TopicId"), ..) if self.is_in_session => {
+            (Pick::Topic | Pick::ForgottenTopic, ..) if self.is_in_session => {
                 self.topic = match value {
                     Value::String(Some(name)) => topic_name(name).map(|name| Key::Name(name.into())),
                     Value::Uuid(id) => Some(Key::Id(id)),
                     _ => None,
                 };
-                let is_fetched = member.field().is_some_and(|field| field.path.starts_with("FetchRequest.Topics."));
-                self.named += usize::from(is_fetched && self.topic.is_some());
+                self.named += usize::from(pick == Pick::Topic && self.topic.is_some());
             }
-            (Some("Partition"), Value::Int(partition), Some(topic)) if session.partitions < self.max_partitions => {
-                session.partitions += usize::from(session.topics.entry(topic.clone()).or_default().insert(partition));
+            (Pick::Partition, Value::Int(partition), Some(topic)) if session.partitions < self.max_partitions => {
+                let partitions = session.topics.entry(topic.clone()).or_insert_with(|| {
+                    session.list = None;
+                    HashSet::default()
+                });
+                session.partitions += usize::from(partitions.insert(partition));
             }
-            // The only array of numbers has the partitions to forget.
-            (None, Value::Int(partition), Some(topic)) if let Some(partitions) = session.topics.get_mut(topic) => {
+            (Pick::ForgottenPartition, Value::Int(partition), Some(topic))
+                if let Some(partitions) = session.topics.get_mut(topic) =>
+            {
                 session.partitions -= usize::from(partitions.remove(&partition));
                 if partitions.is_empty() {
                     session.topics.remove(topic);
+                    session.list = None;
                 }
             }
             _ => {}
@@ -199,7 +217,9 @@ mod tests {
             });
             let body = from_json(catalog.schema_for("FetchRequest", 12).unwrap(), layout.body.unwrap(), &body).unwrap();
             let frame = encode::frame(&catalog, ApiKey::FETCH, Side::Request, 12, &Header::default(), &body).unwrap();
-            let list = sessions.request(&catalog, ConnectionId(1), &names, &layout, &frame).list;
+            let connection = Some(ConnectionId(1));
+            let fetch = Fetch { catalog: &catalog, layout: &layout, frame: &frame, connection, notes_use: true };
+            let list = sessions.request(fetch, &names, &mut Picker::default()).list;
             list.map(|list| names.list(list).unwrap().join(" ")).unwrap_or_default()
         };
         assert_eq!(fetch(0, &[("b", 0), ("a", 0)], &[]), "");

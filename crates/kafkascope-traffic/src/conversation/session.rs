@@ -79,6 +79,13 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         is_stalled
     }
 
+    /// Leaves out what names and clusters don't depend on. Messages then come in the order in which they are found, and
+    /// responses without their requests.
+    pub(crate) fn only_learn_names(&mut self) {
+        let shared = self.shared();
+        (shared.only_learns_names, shared.order.is_enabled) = (true, false);
+    }
+
     /// Gives up connections while the load of live traffic is too high.
     pub(crate) fn adapt(&mut self, load: Load) {
         match load {
@@ -334,8 +341,12 @@ impl DynamicReader<'_, '_> {
         self.tls_stage().finish();
         self.pass_traces_on();
         self.shared().release_all(Urgency::Now);
-        let Shared { cluster_learner, topics, .. } = self.shared();
-        cluster_learner.finish(topics, translated);
+        let Shared { cluster_learner, topics, history, counters, .. } = self.shared();
+        match history {
+            Some(history) if counters.messages == history.messages => topics.advance_to(history.names.version()),
+            Some(_) => {}
+            None => cluster_learner.finish(topics, translated),
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use foldhash::{HashSet, HashSetExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::Outliner;
-use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::dissect::{NameHistory, TopicNames};
 use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
@@ -21,6 +21,7 @@ use super::endpoint::Endpoint;
 use super::fetch_sessions::FetchSessions;
 use super::in_flight::InFlightRequest;
 use super::message::{Message, Unanswered};
+use super::picker::Picker;
 use super::pool::Pool;
 use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
@@ -139,6 +140,11 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) names: Names,
     pub(super) topic_learner: TopicLearner,
     pub(super) cluster_learner: ClusterLearner,
+    /// Replaces both learners once the whole capture has been read ahead.
+    pub(super) history: Option<NameHistory>,
+    /// See [`MessageReader::only_learn_names`](super::MessageReader::only_learn_names).
+    pub(super) only_learns_names: bool,
+    pub(super) picker: Picker<'p>,
     pub(super) fetch_sessions: FetchSessions,
     pub(super) outliner: Outliner<'p>,
     /// Time of the current packet.
@@ -177,6 +183,9 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             names: Names::default(),
             topic_learner: TopicLearner::default(),
             cluster_learner: ClusterLearner::default(),
+            history: None,
+            only_learns_names: false,
+            picker: Picker::default(),
             fetch_sessions: FetchSessions::default(),
             outliner: Outliner::new(catalog),
             now: Time::default(),

@@ -5,9 +5,11 @@ use std::num::{NonZeroI64, NonZeroU64};
 
 use foldhash::fast::FixedState;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{BatchInfo, Member, MessageLayout, Span, Value, Visitor, dissect};
-use kafkascope_protocol::protocol::{ApiKey, Meaning};
+use kafkascope_protocol::dissect::{BatchInfo, MessageLayout, Value};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::{self, batch::batch_header};
+
+use super::picker::{Pick, Picker};
 
 /// How long a broker may wait, by design, before it answers: for data, or for other members of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,7 +113,14 @@ pub(super) struct Handling {
 
 impl Backlogs {
     /// Returns how long the broker waited for data or other group members before a response.
-    pub(super) fn waited(&mut self, wait: Wait, times: Handling, layout: &MessageLayout<'_>, frame: &[u8]) -> i64 {
+    pub(super) fn waited<'p>(
+        &mut self,
+        wait: Wait,
+        times: Handling,
+        picker: &mut Picker<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> i64 {
         let mut time = times.total;
         if wait.min_bytes > 0 {
             let is_first = !std::mem::replace(&mut self.has_fetched, true);
@@ -120,7 +129,7 @@ impl Backlogs {
                 return 0;
             }
             let mut read = Fetched::new(&mut self.ends, self.is_read_committed);
-            dissect::<dyn Visitor>(layout, frame, &mut read);
+            picker.read(layout, frame, &mut |pick, value, _| read.value(pick, value));
             self.is_caught_up = read.bytes == 0;
             // A consumer that starts with more than a response can hold didn't wait, unless for a large transaction.
             let starts_behind = is_first && read.leaves_backlog && !self.is_read_committed;
@@ -139,7 +148,7 @@ impl Backlogs {
 struct Fetched<'b> {
     ends: &'b mut Vec<(u64, i64)>,
     /// The field with the offset up to which the client may fetch.
-    end_field: &'static str,
+    end_field: Pick,
     /// Of the current partition. Share consumers are told no end.
     topic: u64,
     partition: u64,
@@ -152,7 +161,7 @@ struct Fetched<'b> {
 
 impl<'b> Fetched<'b> {
     fn new(ends: &'b mut Vec<(u64, i64)>, is_read_committed: bool) -> Self {
-        let end_field = if is_read_committed { "LastStableOffset" } else { "HighWatermark" };
+        let end_field = if is_read_committed { Pick::LastStableOffset } else { Pick::HighWatermark };
         Self { ends, end_field, topic: 0, partition: 0, end: -1, bytes: 0, known_bytes: 0, leaves_backlog: false }
     }
 
@@ -175,22 +184,15 @@ impl<'b> Fetched<'b> {
             self.ends.push((self.partition, self.end));
         }
     }
-}
 
-impl<'p> Visitor<'p> for Fetched<'_> {
-    fn checks_only(&self) -> bool {
-        true
-    }
-
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        let Some(field) = member.field() else { return };
-        match (field.meaning, value) {
-            (Some(Meaning::Topic), Value::String(name)) => self.topic = FixedState::default().hash_one(name),
-            (Some(Meaning::TopicId), Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
-            (Some(Meaning::Partition), Value::Int(number)) => {
+    fn value(&mut self, pick: Pick, value: Value<'_>) {
+        match (pick, value) {
+            (Pick::Topic, Value::String(name)) => self.topic = FixedState::default().hash_one(name),
+            (Pick::Topic, Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
+            (Pick::Partition, Value::Int(number)) => {
                 (self.partition, self.end) = (self.topic.wrapping_add_signed(number), -1);
             }
-            (None, Value::Int(end)) if &*field.name == self.end_field => self.end = end,
+            (_, Value::Int(end)) if pick == self.end_field => self.end = end,
             (_, Value::Records(Some(records @ [_, ..]))) => self.records(records),
             _ => {}
         }

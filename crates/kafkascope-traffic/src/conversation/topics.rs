@@ -20,11 +20,12 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value, Visitor, dissect,
 };
-use kafkascope_protocol::protocol::{ApiKey, Catalog, FieldRole, Meaning, Plan, Side, TopicFormat};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, FieldRole, Plan, Side, TopicFormat};
 
 use self::batches::Batches;
 use self::coordinators::Coordinators;
 use self::pairs::Pairs;
+use super::picker::{Pick, Picker};
 use crate::stream::ConnectionId;
 
 /// Learns from the messages of a capture, in order.
@@ -86,17 +87,23 @@ impl Default for TopicLearner {
 }
 
 impl TopicLearner {
-    pub(super) fn learn<'p>(&mut self, names: &mut TopicNames, catalog: &'p Catalog, lesson: &Lesson<'_, 'p>) {
+    pub(super) fn learn<'p>(
+        &mut self,
+        names: &mut TopicNames,
+        catalog: &'p Catalog,
+        picker: &mut Picker<'p>,
+        lesson: &Lesson<'_, 'p>,
+    ) {
         let Lesson { layout, frame, time, .. } = *lesson;
         let Some((plan, key)) = layout.body.and_then(|plan| Some((plan, ApiKey(plan.api_key?)))) else { return };
         if plan.has_records() {
-            self.records(names, catalog, lesson);
+            self.records(names, catalog, picker, lesson);
             return;
         }
         self.coordinators.message(names, key, lesson);
         let is_response = layout.side == Side::Response;
         if key == ApiKey::PRODUCE && self.batches.awaits_offsets() {
-            self.batches.acknowledge(names, lesson, &partitions(lesson));
+            self.batches.acknowledge(names, lesson, &partitions(picker, lesson));
         }
         if key == CREATE_TOPICS && is_response {
             pairs::successes(layout, frame, |name| names.created(name, time));
@@ -115,7 +122,13 @@ impl TopicLearner {
         }
     }
 
-    fn records<'p>(&mut self, names: &mut TopicNames, catalog: &'p Catalog, lesson: &Lesson<'_, 'p>) {
+    fn records<'p>(
+        &mut self,
+        names: &mut TopicNames,
+        catalog: &'p Catalog,
+        picker: &mut Picker<'p>,
+        lesson: &Lesson<'_, 'p>,
+    ) {
         let Lesson { layout, frame, .. } = *lesson;
         if lesson.may_be_log && names_metadata_log(catalog, layout, frame) {
             if layout.body.is_some_and(|plan| self.is_new(plan, frame)) {
@@ -130,7 +143,7 @@ impl TopicLearner {
         if !is_wanted && !self.with_records.is_multiple_of(SAMPLE) {
             return;
         }
-        let partitions = partitions(lesson);
+        let partitions = partitions(picker, lesson);
         for carried in partitions.chunk_by(|one, next| one.topic == next.topic).filter_map(<[_]>::first) {
             if let TopicRef::Id(id) = carried.topic {
                 names.note_use(id);
@@ -156,48 +169,31 @@ impl TopicLearner {
 }
 
 /// The partitions that have records or an offset for them. None of a damaged message.
-fn partitions<'a>(lesson: &Lesson<'a, '_>) -> Vec<Carried<'a>> {
-    let mut partitions = Partitions { frame: lesson.frame, topic: None, partition: -1, found: Vec::new() };
-    if dissect(lesson.layout, lesson.frame, &mut partitions).is_exact() { partitions.found } else { Vec::new() }
-}
-
-struct Partitions<'a> {
-    frame: &'a [u8],
-    topic: Option<TopicRef<'a>>,
-    partition: i64,
-    found: Vec<Carried<'a>>,
+fn partitions<'a, 'p>(picker: &mut Picker<'p>, lesson: &Lesson<'a, 'p>) -> Vec<Carried<'a>> {
+    const USUAL: usize = 16;
+    let (mut topic, mut partition, mut found) = (None, -1, Vec::with_capacity(USUAL));
+    let outcome = picker.read(lesson.layout, lesson.frame, &mut |pick, value, span| match (pick, value) {
+        (Pick::Topic, Value::String(name)) => {
+            topic = name.map(|name| TopicRef::Name(contents(lesson.frame, span, name.len())));
+        }
+        (Pick::Topic, Value::Uuid(id)) => topic = Some(TopicRef::Id(id)),
+        (Pick::Partition, Value::Int(number)) => partition = number,
+        (_, Value::Records(Some(records @ [_, ..]))) => {
+            let records = contents(lesson.frame, span, records.len());
+            found.extend(topic.map(|topic| Carried { topic, partition, records, base_offset: -1 }));
+        }
+        (Pick::BaseOffset, Value::Int(base_offset)) => {
+            found.extend(topic.map(|topic| Carried { topic, partition, records: &[], base_offset }));
+        }
+        _ => {}
+    });
+    if outcome.is_exact() { found } else { Vec::new() }
 }
 
 /// The contents of a string or byte array that is at `span`, after their length.
 fn contents(frame: &[u8], span: Span, length: usize) -> &[u8] {
     let end = span.end() as usize;
     frame.get(end.saturating_sub(length)..end).unwrap_or_default()
-}
-
-impl<'p> Visitor<'p> for Partitions<'_> {
-    fn checks_only(&self) -> bool {
-        true
-    }
-
-    #[inline]
-    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
-        match (member.field().and_then(|field| field.meaning), value) {
-            (Some(Meaning::Topic), Value::String(name)) => {
-                self.topic = name.map(|name| TopicRef::Name(contents(self.frame, span, name.len())));
-            }
-            (Some(Meaning::TopicId), Value::Uuid(id)) => self.topic = Some(TopicRef::Id(id)),
-            (Some(Meaning::Partition), Value::Int(partition)) => self.partition = partition,
-            (_, Value::Records(Some(records @ [_, ..]))) => {
-                let (partition, records) = (self.partition, contents(self.frame, span, records.len()));
-                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records, base_offset: -1 }));
-            }
-            (None, Value::Int(base_offset)) if member.field().is_some_and(|field| &*field.name == "BaseOffset") => {
-                let partition = self.partition;
-                self.found.extend(self.topic.map(|topic| Carried { topic, partition, records: &[], base_offset }));
-            }
-            _ => {}
-        }
-    }
 }
 
 /// Whether the topic of the metadata log is named in a message. Requests for its records always name it, because Kafka
@@ -238,15 +234,16 @@ impl<'p> Visitor<'p> for MetadataLog<'p> {
     }
 
     fn value(&mut self, place: Member<'p>, value: Value<'_>, _: Span) {
-        self.is_found |= is_metadata_log(self.catalog, place, value);
+        let is_topic = place.field().is_some_and(|field| matches!(field.role, FieldRole::Topic | FieldRole::TopicId));
+        self.is_found |= is_topic && is_metadata_log(self.catalog, value);
     }
 }
 
-/// Whether a value is the name or id of the metadata log's topic.
-pub(super) fn is_metadata_log(catalog: &Catalog, member: Member<'_>, value: Value<'_>) -> bool {
-    let format = match (member.field().map(|field| field.role), value) {
-        (Some(FieldRole::Topic), Value::String(Some(name))) => catalog.topic_format(name),
-        (Some(FieldRole::TopicId), Value::Uuid(id)) => catalog.topic_id_format(id),
+/// Whether the name or id of a topic is that of the metadata log.
+pub(super) fn is_metadata_log(catalog: &Catalog, value: Value<'_>) -> bool {
+    let format = match value {
+        Value::String(Some(name)) => catalog.topic_format(name),
+        Value::Uuid(id) => catalog.topic_id_format(id),
         _ => None,
     };
     format == Some(TopicFormat::Metadata("metadata"))

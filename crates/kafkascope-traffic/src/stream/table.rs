@@ -126,7 +126,7 @@ impl Reassembler {
     ) {
         self.now = (segment.packet, segment.time);
         if let Some(packet) = packet.filter(|_| self.watcher.is_enabled) {
-            self.watcher.signals = Signals::of(packet);
+            self.watcher.signals = Signals::of(packet, segment);
         }
         let (key, side) = Key::of(segment);
         let known = self.find(key);

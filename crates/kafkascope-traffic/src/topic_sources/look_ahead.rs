@@ -1,12 +1,13 @@
 //! Reads files a second time, only for the names of topics.
 //!
 //! That reader learns the same names in the same order as the main one will, so what it finds doesn't depend on when it
-//! is asked, or by which thread. It doesn't start before an id without a name is to be shown or compared.
+//! is asked, or by which thread. It doesn't start before an id without a name is to be shown or compared. Once it
+//! has reached the end, the main reader takes its results, so that no batch is compared twice.
 
 use std::fmt;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Evidence, LookAhead, TopicNames};
+use kafkascope_protocol::dissect::{Evidence, LookAhead, NameHistory, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 use crate::capture::Captures;
@@ -40,13 +41,14 @@ pub fn looking_ahead(
     }
     let names = known.fork();
     let start = Box::new(move || Some(NameReader::new(open()?, settings, &names)));
-    known.looking_ahead(Ahead { start: Some(start), reader: None, names: known.fork() })
+    known.looking_ahead(Ahead { start: Some(start), reader: None, names: known.fork(), history: None })
 }
 
 struct Ahead {
     start: Option<Box<dyn FnOnce() -> Option<NameReader> + Send>>,
     reader: Option<NameReader>,
     names: TopicNames,
+    history: Option<NameHistory>,
 }
 
 impl fmt::Debug for Ahead {
@@ -63,10 +65,15 @@ impl LookAhead for Ahead {
         if let Some(reader) = &mut self.reader {
             self.names = reader.read(MAX_AHEAD, is_found);
             if reader.is_finished {
+                self.history = reader.history();
                 self.reader = None;
             }
         }
         self.names.clone()
+    }
+
+    fn history(&self) -> Option<NameHistory> {
+        self.history.clone()
     }
 }
 
@@ -80,24 +87,33 @@ pub(super) struct Settings {
 
 /// Reads captures for the names of their topics.
 pub(super) struct NameReader {
-    reading: Reading<'static, LastTime>,
+    reading: Reading<'static, Progress>,
     is_finished: bool,
 }
 
-/// A sink that discards messages and keeps the latest timestamp.
-struct LastTime(Time);
+/// A sink that discards messages.
+#[derive(Default)]
+struct Progress {
+    latest: Time,
+    /// See [`NameHistory::versions`].
+    versions: Vec<(u64, u64)>,
+}
 
-impl MessageSink<'_> for LastTime {
+impl MessageSink<'_> for Progress {
     fn message(&mut self, message: &Message<'_, '_>) {
-        self.0 = self.0.max(message.time);
+        self.latest = self.latest.max(message.time);
+        if self.versions.last().is_none_or(|(_, version)| *version != message.topics.version()) {
+            self.versions.push((message.index, message.topics.version()));
+        }
     }
 }
 
-impl PacketSink<'_> for LastTime {}
+impl PacketSink<'_> for Progress {}
 
 impl NameReader {
     pub(super) fn new(captures: Captures, settings: Settings, known: &TopicNames) -> Self {
-        let mut messages = MessageReader::new(settings.catalog, settings.options, LastTime(Time::default()));
+        let mut messages = MessageReader::new(settings.catalog, settings.options, Progress::default());
+        messages.only_learn_names();
         messages.use_topics(known);
         messages.use_keys(settings.keys);
         Self { reading: Reading::new(captures, messages), is_finished: false }
@@ -117,8 +133,18 @@ impl NameReader {
         self.reading.messages.topics().clone()
     }
 
+    /// `None` if it has stopped at [`MAX_AHEAD`].
+    fn history(&mut self) -> Option<NameHistory> {
+        let Reading { captures, messages, .. } = &mut self.reading;
+        (captures.offset() <= MAX_AHEAD).then(|| NameHistory {
+            names: messages.topics().clone(),
+            versions: messages.sink().versions.as_slice().into(),
+            messages: messages.counters().messages,
+        })
+    }
+
     /// The time of the last message so far.
     pub(super) fn time(&mut self) -> Time {
-        self.reading.messages.sink().0
+        self.reading.messages.sink().latest
     }
 }

@@ -16,6 +16,7 @@ use kafkascope_query::codes::{
     OUT_OF_ORDER_SEQUENCE_NUMBER, REQUEST_TIMED_OUT,
 };
 use kafkascope_traffic::conversation::Unanswered;
+use smallvec::SmallVec;
 
 use self::frames::Frames;
 use self::retries::Retries;
@@ -235,7 +236,7 @@ impl Writes {
 
     pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
         let Some(request) = exchange.request() else { return };
-        let mut answers: Vec<_> = exchange.response().into_iter().flat_map(Observation::partitions).collect();
+        let mut answers: SmallVec<[_; 4]> = exchange.response().into_iter().flat_map(Observation::partitions).collect();
         let is_overdue = match exchange.outcome {
             Outcome::Unanswered(Unanswered::EndOfCapture, end) => end.since(request.time) >= OVERDUE,
             _ => false,

@@ -102,14 +102,17 @@ fn block(
     out: &mut Vec<u8>,
 ) -> Result<(), InflateError> {
     let filled = out.len();
-    // LZ4 compresses by a factor of 255 at most, so a small block can't reserve much memory.
-    let room = block_size.min(block.len().saturating_mul(255)).min(limit - filled);
-    grow(out, room);
-    let (before, target) = out.split_at_mut(filled);
-    let before = before.get(dictionary..).unwrap_or_default();
-    if let Ok(length) = lz4_flex::block::decompress_into_with_dict(block, target, before) {
-        out.truncate(filled + length);
-        return Ok(());
+    // The output buffer has to be zeroed first, so a typical ratio is tried before LZ4's highest one.
+    for ratio in [8, 255] {
+        let room = block_size.min(block.len().saturating_mul(ratio)).min(limit - filled);
+        let more @ 1.. = filled + room - out.len() else { continue };
+        grow(out, more);
+        let (before, target) = out.split_at_mut(filled);
+        let before = before.get(dictionary..).unwrap_or_default();
+        if let Ok(length) = lz4_flex::block::decompress_into_with_dict(block, target, before) {
+            out.truncate(filled + length);
+            return Ok(());
+        }
     }
     out.truncate(filled);
     sequences(block, filled + block_size, dictionary, limit, out)

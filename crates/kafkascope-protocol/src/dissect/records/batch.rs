@@ -64,8 +64,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             wire::read(batch, batch_header).ok_or(Halt)?;
         for field in header {
             let start = input.offset();
-            self.value(input, layout.plan, Member::Field(field), false)?;
-            if &*field.name == "Crc" && !info.crc_valid {
+            self.member(input, layout.plan, Member::Field(field), false)?;
+            if !info.crc_valid && &*field.name == "Crc" {
                 let computed = checksum(batch, info.magic);
                 self.member_fault(Member::Field(field), self.span(start, *input), FaultKind::Crc { computed });
             }

@@ -28,6 +28,7 @@ pub(in crate::dissect) enum NextBatch {
 }
 
 /// Reads the header of the first batch.
+#[inline]
 pub(in crate::dissect) fn next_batch(bytes: &[u8]) -> NextBatch {
     let Some((length, magic)) = read(bytes, length_and_magic) else { return NextBatch::Partial };
     let Some(&min) = [MIN_MESSAGE_V0, MIN_MESSAGE_V1, RECORD_BATCH_OVERHEAD].get(usize::from(magic)) else {

@@ -26,6 +26,8 @@ pub(super) struct Table {
     /// Ids that were used and have no name.
     unnamed: HashSet<TopicId>,
     pub(super) has_generations: bool,
+    /// An id has taken the place of another one. [`Table::id`] can't find that for earlier versions.
+    pub(super) has_replaced_ids: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -223,7 +225,7 @@ impl Table {
             (Some(_), Evidence::Given | Evidence::Stored) => topics.add(None),
         };
         if let Some(slot) = topics.ids.get_mut(generation as usize) {
-            *slot = Some(id);
+            self.has_replaced_ids |= slot.replace(id).is_some_and(|other| other != id);
         }
         self.names.entry(scoped.0).or_default().insert(name.clone(), topics);
         (name, generation)

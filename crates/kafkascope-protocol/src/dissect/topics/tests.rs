@@ -174,3 +174,30 @@ fn a_name_follows_its_server_to_another_cluster() {
         [first, second].map(|it| (names.generation_in(it, b"orders", at(3)), names.known_id_in(it, "orders", 0)));
     assert_eq!(found, [(0, Some(id(1))), (0, Some(id(2)))]);
 }
+
+#[derive(Debug)]
+struct Finished(NameHistory);
+
+impl LookAhead for Finished {
+    fn read_until(&mut self, _: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
+        self.0.names.clone()
+    }
+
+    fn history(&self) -> Option<NameHistory> {
+        Some(self.0.clone())
+    }
+}
+
+#[test]
+fn a_history_is_only_adopted_if_it_has_the_earlier_ids() {
+    for (later_name, is_adopted) in [("parcels", true), ("orders", false)] {
+        let mut given = TopicNames::default();
+        given.learn(id(1), b"orders", Evidence::Given);
+        let mut ahead = given.fork();
+        ahead.learn(id(2), later_name.as_bytes(), Evidence::Current(at(9)));
+        let versions = [(1, given.version()), (100, ahead.version())].into();
+        let mut names = given.looking_ahead(Finished(NameHistory { names: ahead, versions, messages: 100 }));
+        assert_eq!(names.adopt_history(50).is_some(), is_adopted);
+        assert_eq!((meant(&names, "orders", at(1)), names.known(id(2))), (Some(id(1)), None));
+    }
+}

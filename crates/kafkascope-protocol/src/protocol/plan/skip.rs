@@ -104,7 +104,7 @@ impl Plan {
         steps.into()
     }
 
-    fn skip(&self, ty: Type, nullable: bool) -> Skip {
+    pub(crate) fn skip(&self, ty: Type, nullable: bool) -> Skip {
         let null = Nullable(nullable);
         let array = |id, length| match self.skip(self.element(id).ty, false) {
             Skip::Bytes(size) => Skip::Sized(size, length, null),

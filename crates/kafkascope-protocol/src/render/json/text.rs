@@ -45,7 +45,14 @@ pub fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
 pub(super) fn try_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
     let start = out.len();
     out.push(b'"');
-    let is_valid = escape_into(out, text);
+    // Most names are too short for a block.
+    let is_plain = |byte: &u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\');
+    let is_valid = if text.len() <= BLOCK / 2 && text.iter().all(is_plain) {
+        out.extend_from_slice(text);
+        true
+    } else {
+        escape_into(out, text)
+    };
     if is_valid {
         out.push(b'"');
     } else {

@@ -1,6 +1,6 @@
 //! Summaries of payloads: partition assignments, requests in envelopes.
 
-use kafkascope_protocol::dissect::{DecodeContext, MessageLayout, TopicNames, dissect, dissect_payload};
+use kafkascope_protocol::dissect::{DecodeContext, MessageLayout, TopicNames, Visitor, dissect, dissect_payload};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
@@ -31,22 +31,23 @@ impl<'p> PayloadSummarizer<'p> {
         let collected = &mut self.collected;
         // Payloads in payloads aren't summarized, so the work is linear.
         let payloads = PayloadStyle::Size;
-        let collector = Collector { program, catalog, frame: payload, topics, payloads, collected };
-        let mut selector = Selector::new(&program.selection, payload, collector);
+        let mut collector = Collector { program, catalog, frame: payload, topics, payloads, collected };
+        let mut selector = Selector::new(&program.selection, payload, &mut collector);
         selector.size = payload.len() as u64;
         let side = side_of(plan);
         match side {
             Some(side) => {
                 let context = DecodeContext { may_hold_secrets: true, ..DecodeContext::default() };
                 let layout = MessageLayout { has_size: false, context, ..MessageLayout::new(catalog, plan, side) };
-                dissect(&layout, payload, &mut selector);
+                dissect::<dyn Visitor>(&layout, payload, &mut selector);
             }
             None => {
-                dissect_payload(plan, payload, &mut selector);
+                dissect_payload::<dyn Visitor>(plan, payload, &mut selector);
             }
         }
         let (mut errors, mut text) = (String::new(), String::new());
-        selector.consumer.write(&mut text);
+        drop(selector);
+        collector.write(&mut text);
         write_outcome(program, collected, catalog, side, &mut errors, &mut text);
         // An enclosed message starts with its API and version.
         let api = plan.api_key.filter(|_| side.is_some()).and_then(|key| catalog.api(ApiKey(key)));

@@ -9,6 +9,27 @@ use crate::conversation::in_flight::InFlightRequest;
 use crate::conversation::shared::Shared;
 use crate::conversation::topics::Lesson;
 
+/// Messages between two attempts to adopt the [history](kafkascope_protocol::dissect::NameHistory) of the names.
+const HISTORY_INTERVAL: u64 = 64;
+
+impl<S: ?Sized> Shared<'_, S> {
+    /// Advances the names to their version after the current message. Returns false if there is no history for it.
+    #[inline]
+    fn follows_history(&mut self) -> bool {
+        let message = self.counters.messages;
+        if self.history.is_none() && message.is_multiple_of(HISTORY_INTERVAL) {
+            self.history = self.topics.adopt_history(message - 1);
+        }
+        let Some(history) = &self.history else { return false };
+        let version = history.version_after(message);
+        self.topics.advance_to(version.unwrap_or(history.names.version()));
+        if version.is_none() {
+            self.history = None;
+        }
+        version.is_some()
+    }
+}
+
 impl KafkaConnection {
     /// Only messages whose API is certain count, and for names only complete ones.
     #[inline]
@@ -19,6 +40,9 @@ impl KafkaConnection {
         identity: &Identity<'_, 'p>,
         request: Option<&InFlightRequest>,
     ) {
+        if shared.follows_history() {
+            return;
+        }
         let layout = &identity.fit.layout;
         let is_certain = layout.side == Side::Request || request.is_some() || layout.marks.has(Marks::EARLIER_REQUEST);
         let Some(key) = layout.body.and_then(|plan| plan.api_key).filter(|_| is_certain) else { return };
@@ -31,7 +55,7 @@ impl KafkaConnection {
             host: self.connection.sender(self.client).ip(),
             client_id: if let IdSource::Header(id) = identity.client_id { id } else { None },
         };
-        let Shared { cluster_learner, topic_learner, topics, catalog, .. } = shared;
+        let Shared { cluster_learner, topic_learner, topics, catalog, picker, .. } = shared;
         let cluster = cluster_learner.learn(topics, &mut self.attachment, (layout.side, ApiKey(key)), sighting);
         if frame.gap == 0 {
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
@@ -39,7 +63,7 @@ impl KafkaConnection {
                 Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };
             let version = topics.version();
             topics.select_cluster(cluster);
-            topic_learner.learn(topics, catalog, &lesson);
+            topic_learner.learn(topics, catalog, picker, &lesson);
             // Messages of all connections share these names.
             topics.select_cluster(ClusterKey::FIRST);
             if topics.version() != version {

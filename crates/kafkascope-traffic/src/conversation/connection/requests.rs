@@ -9,7 +9,7 @@ use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, header_onl
 use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
-use crate::conversation::fetch_sessions::FetchedTopics;
+use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
 use crate::conversation::in_flight::{Call, InFlightRequest};
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
@@ -41,9 +41,16 @@ impl KafkaConnection {
         };
         let RequestHead { key, version, correlation, client_id } = head;
         let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
-        let Shared { fetch_sessions, topics, .. } = shared;
-        let fetched = (key == ApiKey::FETCH)
-            .then(|| fetch_sessions.request(catalog, self.connection.id, topics, &fit.layout, frame.bytes));
+        let fetched = (key == ApiKey::FETCH).then(|| {
+            let fetch = Fetch {
+                catalog,
+                layout: &fit.layout,
+                frame: frame.bytes,
+                connection: Some(self.connection.id).filter(|_| !shared.only_learns_names),
+                notes_use: shared.history.is_none(),
+            };
+            shared.fetch_sessions.request(fetch, &shared.topics, &mut shared.picker)
+        });
         let is_replication = has_replica_id(key) && self.is_from_replica(fetched.as_ref(), &fit.layout, &frame);
         let stored_id = self.client_ids.store(client_id);
         self.last_request = Some((key, version, correlation));
@@ -83,8 +90,10 @@ impl KafkaConnection {
         }
         self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
         let tag = shared.await_response(self.connection.id, index);
-        let is_compared =
-            !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH) && !frame.resynced && fit.assumed_version.is_none();
+        let is_compared = !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH)
+            && !frame.resynced
+            && fit.assumed_version.is_none()
+            && !shared.only_learns_names;
         let outline = is_compared.then(|| shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects)).flatten();
         let subjects = outline.and_then(Outline::digest);
         let request = InFlightRequest {

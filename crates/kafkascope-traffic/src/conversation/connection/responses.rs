@@ -248,11 +248,11 @@ impl KafkaConnection {
 
     /// Measures the times of a response.
     #[inline]
-    pub(super) fn answer<S: ?Sized>(
+    pub(super) fn answer<'p, S: ?Sized>(
         &mut self,
-        shared: &Shared<'_, S>,
+        shared: &mut Shared<'p, S>,
         frame: &Frame<'_>,
-        layout: &MessageLayout<'_>,
+        layout: &MessageLayout<'p>,
         request: Option<&InFlightRequest>,
     ) -> Option<AnsweredRequest> {
         let last = self.last_response.replace(LastResponse {
@@ -272,7 +272,9 @@ impl KafkaConnection {
             queued,
             previous: last.and_then(|last| last.request),
             previous_key: last.and_then(|last| last.key),
-            waited: request.wait.map_or(0, |wait| self.backlogs.waited(wait, times, layout, frame.bytes)),
+            waited: request
+                .wait
+                .map_or(0, |wait| self.backlogs.waited(wait, times, &mut shared.picker, layout, frame.bytes)),
             transfer: request.transfer.saturating_add(transfer),
             round_trip: self.connection.round_trip.and_then(NonZeroI64::new),
         };

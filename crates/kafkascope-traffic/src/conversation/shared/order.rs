@@ -1,7 +1,7 @@
 //! Passes messages on in the order of their times.
 //!
 //! A message is found late if its connection waits: for missing bytes, for its start, for the request of a response, or
-//! for the rest of a frame that never arrives. While any connection does, later messages are copied and held back.
+//! for the rest of a frame that never arrives. While any connection does, later messages are held back.
 //! Otherwise they pass through. Messages get their final numbers here.
 //!
 //! The messages of a stream keep their order, and a response never comes before its request.
@@ -16,6 +16,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 
 use super::{MessageSink, Shared};
+use crate::conversation::buffers::SharedBuffer;
 use crate::conversation::connection_event::ConnectionEvent;
 use crate::conversation::legs::{Examined, Legs, Urgency};
 use crate::conversation::message::{Envelope, Message, OwnedMessage, Unanswered};
@@ -59,6 +60,8 @@ pub(in crate::conversation) struct Order<'p> {
     passed: u64,
     latest: Option<Time>,
     connections: HashMap<ConnectionId, Moved>,
+    /// The buffer that the next frames may be in.
+    buffer: Option<SharedBuffer>,
 }
 
 #[derive(Debug)]
@@ -176,7 +179,7 @@ impl<'p> Order<'p> {
         let position = earliest.max(*until).map_or(message.time, |earliest| earliest.max(message.time));
         *until = Some(position);
         self.last = Some(position);
-        (position, Held::Message(Box::new(message.into())))
+        (position, Held::Message(Box::new(OwnedMessage::new(message, self.buffer.as_ref()))))
     }
 
     /// Counts a message that is passed on. Returns whether it is out of order.
@@ -206,6 +209,12 @@ impl<'p> Order<'p> {
 }
 
 impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
+    /// See [`MessageSink::buffer`].
+    pub(in crate::conversation) fn use_buffer(&mut self, buffer: Option<&SharedBuffer>) {
+        self.order.buffer = buffer.cloned();
+        self.sink.buffer(buffer);
+    }
+
     /// Notes that the last message awaits a response. Returns its tag, unless it is held back.
     #[inline]
     pub(in crate::conversation) fn await_response(&mut self, connection: ConnectionId, number: u64) -> u64 {
@@ -332,7 +341,9 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
                 let (provisional, connection) =
                     (std::mem::replace(&mut envelope.index, order.passed), envelope.connection);
                 order.renumber(envelope);
+                sink.buffer(message.buffer());
                 sink.message(&message.borrow(&self.topics, &self.names));
+                sink.buffer(order.buffer.as_ref());
                 let Some(moved) = order.connections.get_mut(&connection) else { return };
                 if let Some(request) = moved.requests.get_mut(&provisional) {
                     (request.number, request.tag) = (order.passed, sink.request_tag());

@@ -54,7 +54,7 @@ impl Traffic {
         let (layout, broker) = (&MessageLayout::new(catalog, plan, side), Ipv4Addr::new(10, 0, 0, self.broker).into());
         let lesson =
             Lesson { layout, frame, time: Time::default(), connection: ConnectionId(1), broker, may_be_log: false };
-        learner.learn(names, catalog, &lesson);
+        learner.learn(names, catalog, &mut Picker::default(), &lesson);
         self
     }
 

@@ -1,8 +1,9 @@
 //! Keeps recent Produce requests, so that their records only have to be read if they may be sent again.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::hash::BuildHasher;
 
+use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate};
 use kafkascope_protocol::wire::Bytes;
@@ -24,7 +25,9 @@ const MAX_INFLATED: u32 = 16 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Frames {
     /// By the number of the message.
-    requests: BTreeMap<u64, Box<[u8]>>,
+    requests: HashMap<u64, Box<[u8]>>,
+    /// The numbers of the frames, the oldest first. Some may have been removed since.
+    order: VecDeque<u64>,
     size: usize,
     settled: VecDeque<(u64, usize)>,
     settled_size: usize,
@@ -40,10 +43,14 @@ impl Frames {
     pub(super) fn add(&mut self, request: u64, frame: Box<[u8]>) {
         self.size += frame.len() + OVERHEAD;
         self.requests.insert(request, frame);
+        self.order.push_back(request);
+        if self.order.len() > 4 * self.requests.len() {
+            self.order.retain(|request| self.requests.contains_key(request));
+        }
         while self.size > MAX_SIZE
-            && let Some((_, oldest)) = self.requests.pop_first()
+            && let Some(oldest) = self.order.pop_front()
         {
-            self.size -= oldest.len() + OVERHEAD;
+            self.size -= self.requests.remove(&oldest).map_or(0, |frame| frame.len() + OVERHEAD);
         }
     }
 

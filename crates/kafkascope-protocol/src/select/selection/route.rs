@@ -1,0 +1,348 @@
+//! A shortcut through flawless messages: from one selected field to the next.
+//!
+//! The decoder visits every field, and keeps what it needs to describe a fault in any of them. A [`Route`] is compiled for
+//! one selection, and only gives up if anything is unusual. A consumer can't take back what it got, so a route without
+//! selected fields goes over the message first. `fuzz/src/route.rs` compares the results with the decoder's.
+
+use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
+use crate::dissect::{DecodeOptions, Interest, Member, MessageLayout, Skipper, Span, Value, primitive};
+use crate::protocol::{Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
+use crate::wire::{self, Bytes};
+
+/// Messages with structs that are nested more deeply are left to the decoder.
+const MAX_DEPTH: u32 = 8;
+
+/// The routes of a selection.
+#[derive(Debug)]
+pub(super) struct Routes<'p, T> {
+    trial: Route<'p, ()>,
+    selected: Route<'p, T>,
+}
+
+/// The steps through the fields of a struct.
+#[derive(Debug)]
+struct Route<'p, T> {
+    structure: &'p Struct,
+    /// Set if the struct is selected.
+    scope: Option<(ScopeId, Interest)>,
+    /// The untagged fields that are selected or have no fixed size, and the number of bytes after the last one.
+    stops: Box<[Stop<'p, T>]>,
+    tail: usize,
+    tagged: Box<[Stop<'p, T>]>,
+}
+
+#[derive(Debug)]
+struct Stop<'p, T> {
+    /// Bytes since the last stop.
+    distance: usize,
+    field: &'p Field,
+    targets: Box<[T]>,
+    kind: Kind<'p, T>,
+}
+
+#[derive(Debug)]
+enum Kind<'p, T> {
+    Int16,
+    Int32,
+    Int64,
+    Value,
+    /// A payload that the decoder may decode, or a topic whose records it may decode.
+    Revealing,
+    Struct(Box<Route<'p, T>>),
+    Structs(&'p Element, Box<Route<'p, T>>),
+    /// An array of values, with the targets of its elements.
+    Values(&'p Element, Box<[T]>),
+    Refused,
+}
+
+/// The context of one pass over a message.
+struct Trip<'t, 'p, C> {
+    plan: &'p Plan,
+    frame: &'t [u8],
+    /// Only set in the first pass, which checks the message.
+    options: Option<DecodeOptions<'p>>,
+    consumer: &'t mut C,
+}
+
+struct Nobody;
+
+impl<'p> FieldConsumer<'p, ()> for Nobody {
+    fn field(&mut self, (): &(), _: Member<'p>, _: FieldValue<'_>, _: Span) {}
+}
+
+impl<'p, T: Clone> Routes<'p, T> {
+    pub(super) fn new(selection: &Selection<'p, T>) -> Self {
+        let plan = selection.plan;
+        let trial = Route::new(&Selection::new(plan), plan.top(), None, 0);
+        Self { trial, selected: Route::new(selection, plan.top(), Some(ScopeId::TOP), 0) }
+    }
+
+    /// Passes on the selected fields. Returns false instead if the message needs the decoder.
+    #[inline]
+    pub(super) fn follow(
+        &self,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+        consumer: &mut impl FieldConsumer<'p, T>,
+    ) -> bool {
+        let Some((plan, body)) = self.trial.flawless_body(layout, frame, consumer.options()) else { return false };
+        self.selected.visit(body, None, &mut Trip { plan, frame, options: None, consumer });
+        true
+    }
+}
+
+impl<'p> Route<'p, ()> {
+    /// The body of a message, unless the decoder would report a fault, withhold a value, or look into one.
+    #[inline(never)]
+    fn flawless_body<'b>(
+        &self,
+        layout: &MessageLayout<'p>,
+        frame: &'b [u8],
+        options: Option<DecodeOptions<'p>>,
+    ) -> Option<(&'p Plan, &'b [u8])> {
+        let (header, plan) = (layout.header?, layout.body?);
+        let (size, message) = frame.split_first_chunk().filter(|_| layout.has_size && layout.truncated == 0)?;
+        let needs_decoder = |options: DecodeOptions<'_>| {
+            layout.context.may_hold_secrets
+                || plan.has_secrets()
+                || plan.has_records() && !options.internal_only
+                || plan.top().has_topics && options.topics.is_some()
+        };
+        if usize::try_from(i32::from_be_bytes(*size)) != Ok(message.len())
+            || plan.kind == SchemaKind::Token
+            || options.is_some_and(needs_decoder)
+        {
+            return None;
+        }
+        let body = Skipper::new(header, Interest::None).structure(message, header.top())?;
+        let rest = self.fields(body, &mut Trip { plan, frame, options, consumer: &mut Nobody })?;
+        rest.is_empty().then_some((plan, body))
+    }
+}
+
+impl<'p, T: Clone> Route<'p, T> {
+    fn new(selection: &Selection<'p, T>, structure: &'p Struct, scope: Option<ScopeId>, depth: u32) -> Self {
+        let (plan, own) = (selection.plan, scope.and_then(|scope| selection.scope(scope)));
+        let stop = |field: &'p Field, distance| {
+            let selected = own.and_then(|own| own.fields.iter().find(|it| std::ptr::eq(it.field, field)));
+            let targets = selected.map(|it| it.targets.as_slice().into()).unwrap_or_default();
+            Stop { distance, field, targets, kind: Kind::new(selection, field, selected, depth) }
+        };
+        let (mut stops, mut distance) = (Vec::new(), 0);
+        for field in plan.untagged(structure) {
+            let next = stop(field, distance);
+            match plan.skip(field.ty, false) {
+                Skip::Bytes(size) if next.targets.is_empty() && !matches!(next.kind, Kind::Revealing) => {
+                    distance += size as usize;
+                }
+                _ => {
+                    stops.push(next);
+                    distance = 0;
+                }
+            }
+        }
+        Self {
+            structure,
+            scope: own.map(|own| (own.id, own.interest)),
+            stops: stops.into(),
+            tail: distance,
+            tagged: plan.tagged(structure).iter().map(|field| stop(field, 0)).collect(),
+        }
+    }
+}
+
+impl<'p, T: Clone> Kind<'p, T> {
+    fn new(
+        selection: &Selection<'p, T>,
+        field: &'p Field,
+        selected: Option<&SelectedField<'p, T>>,
+        depth: u32,
+    ) -> Self {
+        let plan = selection.plan;
+        let route = |id| {
+            let structure = plan.structure(id);
+            let is_plain = depth < MAX_DEPTH && !structure.too_deep && !structure.unordered;
+            is_plain.then(|| Box::new(Route::new(selection, structure, selected.and_then(|it| it.inner), depth + 1)))
+        };
+        let element_targets = selected.map(|it| it.element_targets.as_slice()).unwrap_or_default();
+        match (field.ty, field.role) {
+            (Type::Struct(id), _) => route(id).map_or(Self::Refused, Self::Struct),
+            (Type::Array(id) | Type::CompactArray(id), _) => match plan.element(id) {
+                Element { min_size: 0, .. } | Element { ty: Type::Array(_) | Type::CompactArray(_), .. } => {
+                    Self::Refused
+                }
+                element @ Element { ty: Type::Struct(id), .. } => {
+                    let route = route(*id).filter(|_| element_targets.is_empty());
+                    route.map_or(Self::Refused, |route| Self::Structs(element, route))
+                }
+                Element { ty: Type::Records | Type::CompactRecords, .. } => Self::Refused,
+                element => Self::Values(element, element_targets.into()),
+            },
+            (_, FieldRole::Payload) => Self::Revealing,
+            (_, FieldRole::Topic | FieldRole::TopicId) if plan.has_records() => Self::Revealing,
+            (Type::Int16, _) => Self::Int16,
+            (Type::Int32, _) => Self::Int32,
+            (Type::Int64, _) => Self::Int64,
+            _ => Self::Value,
+        }
+    }
+}
+
+// These return the rest of the input, or `None` where the decoder is needed.
+impl<'p, T> Route<'p, T> {
+    /// A skipper, if the consumer may not need what is in the struct.
+    #[inline]
+    fn skipper<C: FieldConsumer<'p, T>>(&self, trip: &Trip<'_, 'p, C>) -> Option<Skipper<'p>> {
+        let interest = self.scope.map(|(id, interest)| trip.consumer.interest(id, interest))?;
+        (interest != Interest::All).then(|| Skipper::new(trip.plan, interest))
+    }
+
+    #[inline]
+    fn visit<'b, C: FieldConsumer<'p, T>>(
+        &self,
+        input: &'b [u8],
+        element: Option<u32>,
+        trip: &mut Trip<'_, 'p, C>,
+    ) -> Option<&'b [u8]> {
+        let Some((id, _)) = self.scope else { return self.fields(input, trip) };
+        trip.consumer.enter(id, element);
+        let skipped = self.skipper(trip).and_then(|skipper| skipper.structure(input, self.structure));
+        let rest = skipped.or_else(|| self.fields(input, trip));
+        trip.consumer.leave(id);
+        rest
+    }
+
+    fn fields<'b, C: FieldConsumer<'p, T>>(&self, mut input: &'b [u8], trip: &mut Trip<'_, 'p, C>) -> Option<&'b [u8]> {
+        for stop in &self.stops {
+            input = stop.read(input.get(stop.distance..)?, trip)?;
+        }
+        match input.get(self.tail..)? {
+            rest if !self.structure.flexible => Some(rest),
+            [0, rest @ ..] => Some(rest),
+            rest => self.tagged_fields(rest, trip),
+        }
+    }
+
+    #[inline(never)]
+    fn tagged_fields<'b, C: FieldConsumer<'p, T>>(
+        &self,
+        input: &'b [u8],
+        trip: &mut Trip<'_, 'p, C>,
+    ) -> Option<&'b [u8]> {
+        let (mut input, count) = wire::uvarint(Bytes::new(input)).ok()?;
+        // Tags must ascend, as the stops do.
+        let mut stops = self.tagged.iter();
+        for _ in 0..count {
+            let (rest, tag) = wire::uvarint(input).ok()?;
+            let (rest, size) = wire::uvarint(rest).ok()?;
+            let (rest, value) = wire::take(rest, size as usize).ok()?;
+            stops.find(|stop| stop.field.tag == Some(tag))?.read(value, trip).filter(|rest| rest.is_empty())?;
+            input = rest;
+        }
+        Some(input.as_slice())
+    }
+}
+
+#[allow(clippy::inline_always, reason = "a call would take longer than reading a value")]
+impl<'p, T> Stop<'p, T> {
+    #[inline(always)]
+    fn read<'b, C: FieldConsumer<'p, T>>(&self, input: &'b [u8], trip: &mut Trip<'_, 'p, C>) -> Option<&'b [u8]> {
+        let (field, bytes) = (self.field, Bytes::new(input));
+        let (rest, value) = match &self.kind {
+            Kind::Int16 => wire::int16(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
+            Kind::Int32 => wire::int32(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
+            Kind::Int64 => wire::int64(bytes).map(|(rest, number)| (rest, Value::Int(number))).ok()?,
+            kind @ (Kind::Value | Kind::Revealing) => {
+                let (rest, value) = primitive(field.ty, bytes).ok()?;
+                let is_refused = is_null(value) && !field.nullable
+                    || matches!(kind, Kind::Revealing) && trip.options.is_some_and(|options| reveals(value, options));
+                (!is_refused).then_some((rest, value))?
+            }
+            Kind::Struct(route) if !field.nullable => return route.visit(input, None, trip),
+            Kind::Struct(route) => match presence(field, bytes)? {
+                (rest, true) => return route.visit(rest.as_slice(), None, trip),
+                (rest, false) => (rest, Value::NullStruct),
+            },
+            Kind::Structs(element, route) => {
+                let (input, count) = self.count(input, trip)?;
+                let skipped = route.skipper(trip).and_then(|skipper| skipper.elements(input, element, count));
+                return skipped.or_else(|| (0..count).try_fold(input, |input, at| route.visit(input, Some(at), trip)));
+            }
+            Kind::Values(element, targets) => return self.values(input, element, targets, trip),
+            Kind::Refused => return None,
+        };
+        trip.emit(&self.targets, Member::Field(field), FieldValue::Value(value), (input, rest.as_slice()));
+        Some(rest.as_slice())
+    }
+
+    /// Reads the number of an array's elements.
+    #[inline(always)]
+    fn count<'b, C: FieldConsumer<'p, T>>(
+        &self,
+        input: &'b [u8],
+        trip: &mut Trip<'_, 'p, C>,
+    ) -> Option<(&'b [u8], u32)> {
+        let is_compact = matches!(self.field.ty, Type::CompactArray(_));
+        let bytes = Bytes::new(input);
+        let (rest, count) = if is_compact { wire::length_compact(bytes) } else { wire::length32(bytes) }.ok()?;
+        trip.emit(&self.targets, Member::Field(self.field), FieldValue::Array(count), (input, input));
+        Some((rest.as_slice(), count.or(self.field.nullable.then_some(0))?))
+    }
+
+    #[inline(never)]
+    fn values<'b, C: FieldConsumer<'p, T>>(
+        &self,
+        input: &'b [u8],
+        element: &'p Element,
+        targets: &[T],
+        trip: &mut Trip<'_, 'p, C>,
+    ) -> Option<&'b [u8]> {
+        let (input, count) = self.count(input, trip)?;
+        if targets.is_empty() {
+            return Skipper::new(trip.plan, Interest::None).elements(input, element, count);
+        }
+        (0..count).try_fold(input, |input, at| {
+            let (rest, value) = primitive(element.ty, Bytes::new(input)).ok()?;
+            trip.emit(targets, Member::Element(element, at), FieldValue::Value(value), (input, rest.as_slice()));
+            Some(rest.as_slice())
+        })
+    }
+}
+
+impl<'p, C> Trip<'_, 'p, C> {
+    /// Passes on a value. `from` and `to` are the rest of the frame before and after it.
+    #[allow(clippy::inline_always, reason = "mostly, there are no targets")]
+    #[inline(always)]
+    fn emit<T>(&mut self, targets: &[T], member: Member<'p>, value: FieldValue<'_>, (from, to): (&[u8], &[u8]))
+    where
+        C: FieldConsumer<'p, T>,
+    {
+        for target in targets {
+            let [start, end] =
+                [from, to].map(|part| part.as_ptr().addr().wrapping_sub(self.frame.as_ptr().addr()) as u32);
+            self.consumer.field(target, member, value, Span { buffer: 0, start, len: end - start });
+        }
+    }
+}
+
+fn is_null(value: Value<'_>) -> bool {
+    matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None))
+}
+
+/// Whether it is a payload, or a topic whose records have schemas.
+fn reveals(value: Value<'_>, options: DecodeOptions<'_>) -> bool {
+    match value {
+        Value::String(Some(topic)) => options.catalog.topic_format(topic).is_some(),
+        Value::Uuid(id) => options.catalog.topic_id_format(id).is_some(),
+        Value::Bytes(Some([_, ..])) => true,
+        _ => false,
+    }
+}
+
+/// Whether a nullable struct is present, as in the decoder.
+fn presence<'b>(field: &Field, input: Bytes<'b>) -> Option<(Bytes<'b>, bool)> {
+    if field.tag.is_some() {
+        return wire::uvarint(input).map(|(rest, marker)| (rest, marker != 0)).ok();
+    }
+    wire::int8(input).map(|(rest, marker)| (rest, marker >= 0)).ok()
+}

@@ -1,0 +1,73 @@
+//! A reader that takes its names from the one that looked ahead knows the same at each message as one that learns them.
+
+use std::path::Path;
+use std::sync::LazyLock;
+
+use kafkascope::capture::{Captures, Reread};
+use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
+use kafkascope::protocol::Catalog;
+use kafkascope::stream::KeyLog;
+use kafkascope_protocol::dissect::{Topic, TopicNames};
+use kafkascope_traffic::reading::{PacketSink, Reading, Step};
+use kafkascope_traffic::topic_sources::looking_ahead;
+use libtest_mimic::Trial;
+
+use crate::support::project_path;
+
+static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+
+/// The names that each message comes with.
+#[derive(Default)]
+struct Names {
+    known: Vec<(u64, Vec<Option<Topic>>)>,
+    /// Their table has had changes that only later messages make.
+    was_ahead: bool,
+}
+
+fn known(names: &TopicNames) -> Vec<Option<Topic>> {
+    names.changed_since(0).into_iter().map(|id| names.known(id)).collect()
+}
+
+impl MessageSink<'_> for Names {
+    fn message(&mut self, message: &Message<'_, '_>) {
+        self.known.push((message.index, known(message.topics)));
+        let (mut next, version) = (message.topics.clone(), message.topics.version());
+        next.advance_to(version + 1);
+        self.was_ahead |= !next.changed_since(version).is_empty();
+    }
+}
+
+impl PacketSink<'_> for Names {}
+
+fn read(path: &Path, is_read_ahead: bool) -> Names {
+    let captures = Captures::open([path], Reread::No).unwrap();
+    let mut messages = MessageReader::new(&CATALOG, Options::default(), Names::default());
+    if is_read_ahead {
+        let names = looking_ahead(&TopicNames::default(), &captures, &CATALOG, &Options::default(), &KeyLog::default());
+        assert_eq!(names.topic([0xab; 16]), None);
+        messages.use_topics(&names);
+    }
+    let mut reading = Reading::new(captures, messages);
+    while !matches!(reading.step(), Step::End) {}
+    let last = known(reading.messages.topics());
+    let mut names = std::mem::take(reading.messages.sink());
+    names.known.push((u64::MAX, last));
+    names
+}
+
+/// Returns whether the reader had names in its table before their messages.
+pub(crate) fn check(path: &Path) -> bool {
+    let (learned, taken) = (read(path, false), read(path, true));
+    assert!(learned.known == taken.known, "the names differ after looking ahead");
+    taken.was_ahead && !learned.was_ahead
+}
+
+pub(crate) fn test() -> Trial {
+    Trial::test("names that come late are only learned once", || {
+        assert!(check(&project_path("tests/data/topics/production.pcap.gz")));
+        for name in ["topics/recreated", "clusters/two", "clusters/mirror-middle", "clusters/relay-middle"] {
+            check(&project_path(&format!("tests/data/{name}.pcap.gz")));
+        }
+        Ok(())
+    })
+}
