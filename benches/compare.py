@@ -2,11 +2,11 @@
 """Compares kafkascope with tshark, and measures its time and memory. Prints tables for docs/performance.md.
 
 Reads all *.pcap in a folder, such as those of record.sh. The commands take turns, and the fastest run of each counts,
-so that other load on the machine matters less. Memory is the highest peak of all runs. Output goes to /dev/null.
+so that other load on the machine matters less. Memory is the highest peak of all runs. Output goes to /dev/null. Both
+programs decrypt tls.pcap with keys.log.
 """
 
 import argparse
-import json
 import shlex
 import shutil
 import subprocess
@@ -39,13 +39,19 @@ def measure(command: list[str]) -> tuple[float, float]:
         return time.perf_counter() - start, int(peak.read()) / 1000
 
 
+def key_log(capture: Path) -> list[str]:
+    """The option for the secrets of tls.pcap."""
+    return [f"--keylog={capture.with_name('keys.log')}"] if capture.stem == "tls" else []
+
+
 def tshark_for(program: str, capture: Path) -> list[str]:
     """Tells tshark the brokers' ports. It only knows 9092, and would be fast by decoding nothing."""
-    greetings = run([program, "export", "-f", "api=ApiVersions", str(capture)]).splitlines()
-    ports = sorted({json.loads(line)["broker"].rsplit(":", 1)[1] for line in greetings})
-    if not ports:
-        sys.exit(f"{capture} doesn't have the start of a Kafka connection")
-    command = ["tshark", "-r", str(capture), *(f"-dtcp.port=={port},kafka" for port in ports)]
+    brokers = run([program, "list", "--fields", "broker", *key_log(capture), str(capture)]).split()
+    command = ["tshark", "-r", str(capture)]
+    for port in sorted({broker.rsplit(":", 1)[1] for broker in brokers}):
+        layers = [f"-dtcp.port=={port},tls", f"-dtls.port=={port},kafka"]
+        command += layers if key_log(capture) else [f"-dtcp.port=={port},kafka"]
+    command += [option.replace("--keylog=", "-otls.keylog_file:", 1) for option in key_log(capture)]
     if not run([*command, "-c", "1000", "-Y", "kafka"]):
         sys.exit(f"tshark finds no Kafka in the first 1000 packets of {capture}")
     return command
@@ -73,7 +79,7 @@ def main() -> None:
         tshark = tshark_for(options.program, capture)
         commands = {"copy": ["tcpdump", "-r", str(capture), "-w", "-"]}
         for task in TASKS.values():
-            commands[task] = [options.program, *task.split(), str(capture)]
+            commands[task] = [options.program, *task.split(), *key_log(capture), str(capture)]
             if task in TSHARK:
                 commands[TSHARK[task]] = [*tshark, *TSHARK[task].split()]
         rounds = [{key: measure(command) for key, command in commands.items()} for _ in range(options.runs)]

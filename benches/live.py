@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Finds the highest rates at which `kafkascope live --check` and tcpdump, writing a file, lose no packets.
+"""Finds the highest rates at which `kafkascope live --check`, the terminal UI and tcpdump, writing a file, lose nothing.
 
 tcpreplay sends the capture in a loop through a veth pair, in a network namespace that ends with this script. The first
 trial runs at top speed, and the others bisect. The sender competes with the receiver for cores. tcpdump writes some
-gigabytes to TMPDIR. Needs Linux, root, and a pcap file of TCP over IPv4 and Ethernet or loopback, as from record.sh.
+gigabytes to TMPDIR. Needs Linux, root, tmux, and a pcap file of TCP over IPv4 and Ethernet or loopback.
 """
 
 import argparse
@@ -19,12 +19,14 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 CLONE_NEWNET = 0x40000000
 # The system holds packets back from tcpdump for up to a second.
 DRAIN_SECONDS = 1.2
+CHECK, UI, TCPDUMP = "`live --check`", "terminal UI", "`tcpdump -w`"
 
 
 @dataclass
@@ -50,6 +52,11 @@ def run(*command: str) -> str:
 
 def find(pattern: str, text: str) -> re.Match[str]:
     return re.search(pattern, text) or sys.exit(f"expected {pattern} in:\n{text}")
+
+
+def count(status: str, what: str) -> int:
+    found = re.search(rf"(\d+) {what}", status)
+    return int(found[1]) if found else 0
 
 
 def separate_hosts(capture: Path) -> bytearray:
@@ -93,21 +100,21 @@ class Bench:
         sent = find(r"Actual: (\d+) packets \((\d+) bytes\) sent in ([\d.]+) seconds", report)
         return int(sent[1]), int(sent[2]), float(sent[3])
 
-    def trial(self, name: str, rate: float | None) -> Trial:
-        buffer = self.options.buffer
-        command = [self.options.program, "live", "receive0", "tcp", "--check", "--summary", "json", "-B", str(buffer)]
-        if name == "tcpdump":
-            # It gets an open file because it may change to a user who can't create one.
-            command = ["tcpdump", "-i", "receive0", "-p", "-B", str(buffer * 1024), "-w", "-", "tcp"]
+    def replay(self, rate: float | None, is_running: Callable[[], bool]) -> tuple[int, int, float]:
+        # libpcap binds its socket to all protocols (0003) once the buffer is ready.
+        while is_running() and " 0003 " not in Path("/proc/self/net/packet").read_text():
+            time.sleep(0.02)
+        time.sleep(0.2)
+        sent = self.send(rate)
+        time.sleep(DRAIN_SECONDS)
+        return sent
+
+    def printing(self, command: list[str], rate: float | None) -> tuple[tuple[int, int, float], str]:
+        """Returns what was sent, and the receiver's standard error."""
         with tempfile.TemporaryFile() as output, tempfile.TemporaryFile("w+") as log:
             receiver = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
             try:
-                # libpcap binds its socket to all protocols (0003) once the buffer is ready.
-                while receiver.poll() is None and " 0003 " not in Path("/proc/self/net/packet").read_text():
-                    time.sleep(0.02)
-                time.sleep(0.2)
-                packets, size, seconds = self.send(rate)
-                time.sleep(DRAIN_SECONDS)
+                sent = self.replay(rate, lambda: receiver.poll() is None)
                 receiver.send_signal(signal.SIGINT)
                 receiver.wait(30)
             finally:
@@ -116,23 +123,46 @@ class Bench:
             report = log.read()
         if receiver.returncode:
             sys.exit(f"{' '.join(command)} failed:\n{report}")
-        if name == "tcpdump":
-            seen = int(find(r"(\d+) packets? captured", report)[1])
-            dropped = int(find(r"(\d+) packets? dropped by kernel", report)[1])
+        return sent, report
+
+    def drawing(self, command: list[str], rate: float | None) -> tuple[tuple[int, int, float], str]:
+        """Returns what was sent, and the status line of the terminal UI."""
+        with tempfile.TemporaryDirectory() as folder:
+            tmux = ["tmux", "-f", os.devnull, "-S", f"{folder}/socket"]
+            run(*tmux, "new-session", "-d", "-x", "300", "-y", "50", *command)
+            try:
+                sent = self.replay(rate, lambda: bool(run(*tmux, "list-sessions")))
+                return sent, find(r"│ receive0 (.*)", run(*tmux, "capture-pane", "-p"))[1]
+            finally:
+                run(*tmux, "kill-server")
+
+    def trial(self, name: str, rate: float | None) -> Trial:
+        buffer = self.options.buffer
+        live = [self.options.program, "live", "receive0", "tcp", "-B", str(buffer)]
+        if name == TCPDUMP:
+            # It gets an open file because it may change to a user who can't create one.
+            command = ["tcpdump", "-i", "receive0", "-p", "-B", str(buffer * 1024), "-w", "-", "tcp"]
+            (packets, size, seconds), report = self.printing(command, rate)
+            lost = packets - int(find(r"(\d+) packets? captured", report)[1])
+            given_up = 0
+        elif name == UI:
+            (packets, size, seconds), report = self.drawing(live, rate)
+            lost, given_up = count(report, "dropped"), count(report, "connections? given up")
+            is_decoded = count(report, "messages") >= packets // self.loop["packets"] * self.loop["messages"]
         else:
+            (packets, size, seconds), report = self.printing([*live, "--check", "--summary", "json"], rate)
             summary = json.loads(find(r"(?m)^\{.*", report)[0])
-            seen, dropped = summary["packets"], summary["dropped_packets"]
-            # Loops that were taken for retransmissions or single directions would be too cheap.
-            too_few = summary["messages"] < packets // self.loop["packets"] * self.loop["messages"]
-            if seen == packets and (too_few or summary["one_direction"] and not self.loop["one_direction"]):
-                sys.exit(f"the loops weren't decoded like the capture:\n{report}")
+            lost, given_up = packets - summary["packets"], summary.get("given_up_connections", 0)
+            is_decoded = summary["messages"] >= packets // self.loop["packets"] * self.loop["messages"]
+            is_decoded &= not summary["one_direction"] or bool(self.loop["one_direction"])
+        # Loops that were taken for retransmissions or single directions would be too cheap.
+        if name != TCPDUMP and not (lost or given_up or is_decoded):
+            sys.exit(f"the loops weren't decoded like the capture:\n{report}")
         sender_limited = not rate or packets < 0.95 * rate * seconds
-        trial = Trial(packets, size, seconds, seen, seen == packets and not dropped, sender_limited)
+        trial = Trial(packets, size, seconds, packets - lost, not lost and not given_up, sender_limited)
         asked = f"{rate:.0f}" if rate else "top speed"
-        print(
-            f"{name}: asked for {asked}, sent {trial.rate:.0f} packets/s; saw {seen} of {packets}, dropped {dropped}",
-            file=sys.stderr,
-        )
+        outcome = f"lost {lost} of {packets}, gave up {given_up} connections"
+        print(f"{name}: asked for {asked}, sent {trial.rate:.0f} packets/s; {outcome}", file=sys.stderr)
         return trial
 
     def search(self, name: str) -> Trial:
@@ -168,7 +198,7 @@ def main() -> None:
     options = parser.parse_args()
     if min(options.buffer, options.seconds) < 1:
         parser.error("--buffer and --seconds must be at least 1")
-    for program in (options.program, "tcpreplay", "tcpdump", "ip"):
+    for program in (options.program, "tcpreplay", "tcpdump", "ip", "tmux"):
         if not shutil.which(program):
             sys.exit(f"can't find {program}")
     enter_namespace()
@@ -176,12 +206,10 @@ def main() -> None:
         capture.write(separate_hosts(options.capture))
         capture.flush()
         bench = Bench(options, capture.name)
-        ours, theirs = bench.search("kafkascope"), bench.search("tcpdump")
-    bound = "≥ " if ours.sender_limited else "≤ " if theirs.sender_limited else ""
-    share = "unknown" if ours.sender_limited and theirs.sender_limited else f"{bound}{ours.rate / theirs.rate:.0%}"
-    print("| capture | `live --check`, packets/s | MB/s | `tcpdump -w`, packets/s | MB/s | share of tcpdump's rate |")
-    print("| --- | ---: | ---: | ---: | ---: | ---: |")
-    print(f"| {options.capture.stem} | {cells(ours)} | {cells(theirs)} | {share} |")
+        best = {name: bench.search(name) for name in (CHECK, UI, TCPDUMP)}
+    print("| capture |", *(f"{name}, packets/s | MB/s |" for name in best))
+    print("| --- |" + " ---: | ---: |" * len(best))
+    print(f"| `{options.capture.stem}` |", *(f"{cells(trial)} |" for trial in best.values()))
 
 
 if __name__ == "__main__":

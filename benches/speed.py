@@ -26,8 +26,8 @@ CAPTURES = ("production", "small", "bulk", "lz4")
 COPY = "copying with tcpdump"
 GOALS = (
     Goal("list", COPY, 2, 64),
-    Goal("check", "list", 2.5, 200),
-    Goal("describe", "list", 2.5, 200),
+    Goal("check", COPY, 4, 200),
+    Goal("describe", COPY, 4, 200),
     Goal("check --format html", "check", 1.5, 200),
     Goal("export", COPY, 5, 80),
     Goal("records", "export", 2, 80),
@@ -37,7 +37,7 @@ GOALS = (
     Goal("export --table exchanges --format parquet", "export", 3, 200),
 )
 # Small requests cost more per byte, and compressed ones expand.
-OTHER_RATIOS = {("small", "list"): 3, ("lz4", "export"): 14}
+OTHER_RATIOS = {("small", "list"): 3, ("small", "check"): 7, ("small", "describe"): 7, ("lz4", "export"): 14}
 
 
 def check(program: str, capture: Path, runs: int) -> list[bool]:
