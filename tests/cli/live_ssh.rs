@@ -37,10 +37,11 @@ impl Host {
     /// A host whose tcpdump notes its arguments and id, writes a header, and runs until SIGTERM.
     fn idle() -> Self {
         let host = Self::new();
+        // A child that was just forked still has the shell's handler, which would swallow SIGTERM.
         let text = format!(
             r#"case $1 in --version | -d) exit;; esac
             printf '%s\0' "$@" > arguments; echo $$ > pid
-            trap 'kill $!' TERM
+            trap 'kill -KILL $!' TERM
             sleep 600 >/dev/null 2>&1 &
             printf '{HEADER}'
             wait $! 2>/dev/null; : > ended; echo 7 packets dropped by kernel >&2"#
