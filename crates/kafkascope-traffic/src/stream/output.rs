@@ -69,7 +69,7 @@ const SEGMENT_LOAD: u64 = 4096;
 pub(super) struct Skipped {
     pub(super) is_skipping: bool,
     pub(super) bytes: [u64; 2],
-    /// The offset up to which the sink has been told of a gap that still grows.
+    /// While bytes are skipped: the end offset of the gap that was already reported to the sink.
     told: [Option<u64>; 2],
 }
 
