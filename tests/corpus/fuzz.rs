@@ -1,8 +1,13 @@
 //! Runs the fuzz targets over their corpora, without a fuzzer.
 
-use libtest_mimic::Trial;
+use std::io::Read;
+use std::path::Path;
 
-use crate::support::project_path;
+use flate2::read::DeflateDecoder;
+use libtest_mimic::Trial;
+use rawzip::ZipArchive;
+
+use crate::support::{project_path, read};
 use crate::targets;
 
 type Target = fn(&[u8]);
@@ -36,16 +41,32 @@ pub(crate) fn tests() -> Vec<Trial> {
     targets.into_iter().map(test).collect()
 }
 
-/// Runs a target over its corpus.
+/// Runs a target over its archive, and over its unpacked folder if there is one.
 fn replay(target: &str, run: Target) {
     let folder = project_path("fuzz/corpus").join(target);
-    let paths = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
-    let mut inputs = 0;
-    for path in paths {
-        let data = std::fs::read(&path).unwrap();
-        let result = std::panic::catch_unwind(|| run(&data));
-        assert!(result.is_ok(), "{} fails", path.display());
-        inputs += 1;
+    let mut inputs = unpack(&folder.with_extension("zip"));
+    assert!(!inputs.is_empty(), "{target}.zip is empty");
+    for entry in std::fs::read_dir(&folder).into_iter().flatten() {
+        let path = entry.unwrap().path();
+        inputs.push((path.display().to_string(), std::fs::read(&path).unwrap()));
     }
-    assert!(inputs > 0, "{} is empty", folder.display());
+    for (name, data) in inputs {
+        let result = std::panic::catch_unwind(|| run(&data));
+        assert!(result.is_ok(), "{name} fails");
+    }
+}
+
+/// The names and contents of the entries in an archive that `fuzz/pack.py` wrote.
+fn unpack(path: &Path) -> Vec<(String, Vec<u8>)> {
+    let archive = ZipArchive::from_slice(read(path)).unwrap();
+    let mut inputs = Vec::new();
+    for entry in archive.entries() {
+        let entry = entry.unwrap();
+        let name = format!("{} in {}", String::from_utf8_lossy(entry.file_path().as_ref()), path.display());
+        let packed = archive.get_entry(entry.wayfinder()).unwrap();
+        let mut data = Vec::new();
+        DeflateDecoder::new(packed.data()).read_to_end(&mut data).unwrap_or_else(|error| panic!("{name}: {error}"));
+        inputs.push((name, data));
+    }
+    inputs
 }
