@@ -314,7 +314,7 @@ fn lag_is_that_of_kafkas_own_tool() {
 fn queued_time_is_not_the_brokers() {
     let path = project_path("captures/44-java-sasl-plain.pcap");
     let pushes = file(&path).json(&["export", "--table", "exchanges", "--format", "ndjson", "-f", "queued>400ms"]);
-    let log = std::fs::File::open(project_path("captures/44-java-sasl-plain.expected/requests.jsonl.gz")).unwrap();
+    let log = std::fs::File::open(project_path("tests/expected/44-java-sasl-plain/requests.jsonl.gz")).unwrap();
     let log = std::io::read_to_string(flate2::read::GzDecoder::new(log)).unwrap();
     assert!(!pushes.is_empty());
     for push in pushes {

@@ -38,7 +38,16 @@ fn main() -> ExitCode {
     let named = std::env::var_os("KAFKASCOPE_CAPTURES").filter(|folder| !folder.is_empty());
     let is_own = named.is_none();
     let folder = named.map_or_else(|| project_path("captures"), PathBuf::from);
-    let captures = find(&folder);
+    let mut captures = find(&folder);
+    if is_own {
+        // The compressed ones are the manual's incidents, which have their own tests.
+        captures.retain(|path| path.extension().is_some_and(|extension| extension != "gz"));
+        for entry in std::fs::read_dir(project_path("tests/expected")).unwrap() {
+            let path = entry.unwrap().path();
+            let has_capture = captures.iter().any(|capture| expected_folder(capture) == path);
+            assert!(has_capture || path.is_file(), "{} has no capture", path.display());
+        }
+    }
     if captures.is_empty() {
         eprintln!("no captures in {}", folder.display());
         return ExitCode::FAILURE;
@@ -108,10 +117,15 @@ fn is_capture(path: &Path) -> bool {
     matches!(extension, Some("pcap" | "pcapng" | "cap" | "snoop"))
 }
 
-/// The folder with the expected results for a capture.
+/// The folder with the expected results for a capture: in `tests/expected` for a sample, otherwise beside it.
 fn expected_folder(capture: &Path) -> PathBuf {
     let name = capture.file_name().unwrap().to_string_lossy();
-    capture.with_file_name(format!("{}.expected", name.split(".pcap").next().unwrap()))
+    let stem = name.split(".pcap").next().unwrap();
+    if capture.starts_with(project_path("captures")) {
+        project_path("tests/expected").join(stem)
+    } else {
+        capture.with_file_name(format!("{stem}.expected"))
+    }
 }
 
 /// A capture and the program's output for it.

@@ -67,7 +67,7 @@ fn decodes_scram_tokens() {
 #[test]
 fn decodes_delegation_token_authentication() {
     let all = tokens("44-java-tokens.pcap");
-    let created = lines(&read(&project_path("captures/44-java-tokens.expected/requests.jsonl.gz")));
+    let created = lines(&read(&project_path("tests/expected/44-java-tokens/requests.jsonl.gz")));
     let created: Vec<&str> = created.iter().filter_map(|line| line.at("response").at("tokenId").text()).collect();
     let first =
         all.iter().find(|(_, mechanism, token)| mechanism == "SCRAM-SHA-256" && token.at("username").text().is_some());

@@ -59,7 +59,7 @@ pub(super) struct Lost {
 
 impl Lost {
     pub(super) fn all() -> Vec<Self> {
-        let damage = Json::read(&read(&project_path("captures/44-java-txn-lost.damage.json"))).unwrap();
+        let damage = Json::read(&read(&project_path("tests/data/capture-files/44-java-txn-lost.damage.json"))).unwrap();
         let lost = |range: &Json| {
             let number = |name: &str| range.at(name).int().unwrap();
             let start = number("stream_offset");
