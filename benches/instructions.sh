@@ -59,7 +59,7 @@ for mix in "${MIXES[@]}"; do
     [ "$mix" != binary ] || options=(--mix produce --binary)
     "$generate" --size "$SIZE" --seed 1 "${options[@]}" "$folder/$mix.pcap" 2>/dev/null
 done
-gzip -dc tests/data/topics/production.pcap.gz >"$folder/production.pcap"
+gzip -dc captures/topic-ids.pcap.gz >"$folder/production.pcap"
 
 regressed=0
 printf '%-8s%-11s%10s%10s\n' command mix committed now

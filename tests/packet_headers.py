@@ -30,7 +30,7 @@ CAPTURES = [
     "captures/44-java-tls13-nokeys.pcap",
     "captures/44-kafkapython-tls12-cbc.pcap",
     "captures/44-snaplen96-java.pcap",
-    "tests/data/captures/nflog.pcap.gz",
+    "tests/data/capture-files/nflog.pcap.gz",
 ]
 # The samples alone have this many fields, and names of fields.
 MIN_FIELDS, MIN_NAMES = 3000, 290

@@ -185,7 +185,7 @@ def check_passed_options() -> None:
 def check_topics() -> None:
     """Tasks take names from --topics, and the job says once that some are missing."""
     Path("running").mkdir()
-    shutil.copy(TOPICS / "production.pcap.gz", "running")
+    shutil.copy(ROOT / "captures/topic-ids.pcap.gz", "running")
     shutil.copy(TOPICS / "described.txt.gz", ".")
     unnamed = []
     for options in ([], ["--topics", "described.txt.gz"]):

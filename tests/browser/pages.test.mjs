@@ -15,7 +15,7 @@ const { chromium } = require("playwright-core");
 const axe = require("axe-core");
 
 const folder = mkdtempSync(join(tmpdir(), "kafkascope-pages-"));
-const WIRE_TEXT = "tests/data/defects/wire-text.pcap";
+const WIRE_TEXT = "tests/data/malformed/wire-text.pcap";
 const DRAFT = "tests/data/seeds/kip_1073/DescribeClusterResponse.revision";
 const COMMANDS = {
   "reference": ["layout", "--all"],
@@ -27,10 +27,10 @@ const COMMANDS = {
   "wire-show.html": ["show", WIRE_TEXT],
   "wire-check.html": ["check", "--show-records", WIRE_TEXT],
   "small-show.html": ["show", "-m", "323,324", "captures/tour.pcapng"],
-  "small-check.html": ["check", "tests/data/defects/crc.pcap"],
-  "diff.html": ["diff", "tests/data/diff/java.pcap.gz", "tests/data/diff/librdkafka.pcap.gz"],
-  "describe.html": ["describe", "tests/data/topics/production.pcap.gz"],
-  "small-describe.html": ["describe", "tests/data/describe/prefetching.pcap.gz"],
+  "small-check.html": ["check", "tests/data/malformed/crc.pcap"],
+  "diff.html": ["diff", "captures/linger-100ms.pcap.gz", "tests/data/diff/librdkafka.pcap.gz"],
+  "describe.html": ["describe", "captures/topic-ids.pcap.gz"],
+  "small-describe.html": ["describe", "tests/data/consumers/prefetching.pcap.gz"],
   "wire-describe.html": ["describe", WIRE_TEXT],
   "drafts.html": ["schema", "diff", `${DRAFT}-9.json`, `${DRAFT}-10.json`],
   "versions.html": ["schema", "diff", "Fetch", "11", "13"],

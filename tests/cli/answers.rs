@@ -236,13 +236,13 @@ fn agree_on_connections_without_a_start() {
 
 #[test]
 fn agree_that_proxies_do_not_resend() {
-    let name = "tests/data/defects/proxy.pcap";
+    let name = "tests/data/clusters/proxy.pcap";
     assert_eq!((answers(name).resends, finding(name, "resent-batches")), (0, None));
 }
 
 #[test]
 fn agree_that_forwarded_records_count_once() {
-    let path = project_path("tests/data/defects/load-balancer.pcap.gz");
+    let path = project_path("tests/data/clusters/load-balancer.pcap.gz");
     let way = Way { path: &path, is_piped: false, jobs: "2" };
     let topics = way.stats("topic");
     assert_eq!([sum(&topics, "records_produced"), sum(&topics, "records_fetched")], [120, 120]);
@@ -264,14 +264,14 @@ fn agree_that_forwarded_records_count_once() {
 
 #[test]
 fn agree_on_retries_without_idempotence() {
-    let name = "tests/data/defects/plain-retry.pcap";
+    let name = "tests/data/producers/plain-retry.pcap";
     assert_eq!(answers(name).resends, 4);
     assert!(finding(name, "resent-batches").unwrap().contains("again 4 times"));
 }
 
 #[test]
 fn agree_that_replication_is_not_consumption() {
-    let topics = answers("tests/data/defects/replica-as-consumer.pcap").topics;
+    let topics = answers("tests/data/consumers/replica-as-consumer.pcap").topics;
     assert!(
         topics.values().any(|[produced, fetched, replicated]| (*produced, *fetched) == (5, 5) && *replicated >= 5),
         "{topics:?}"
@@ -280,7 +280,7 @@ fn agree_that_replication_is_not_consumption() {
 
 #[test]
 fn agree_on_a_rebalance_loop() {
-    let name = "tests/data/findings/rebalance-loop.pcap";
+    let name = "tests/data/groups/rebalance-loop.pcap";
     let rebalances = answers(name).rebalances;
     assert!(
         finding(name, "rebalance-loop").unwrap().contains(&format!("rebalanced {rebalances} times")),
@@ -290,7 +290,7 @@ fn agree_on_a_rebalance_loop() {
 
 #[test]
 fn lag_is_that_of_kafkas_own_tool() {
-    let described = std::fs::read_to_string(project_path("tests/data/defects/lag.txt")).unwrap();
+    let described = std::fs::read_to_string(project_path("tests/data/consumers/consumer-lag.txt")).unwrap();
     let (mut groups, mut partitions) = (BTreeMap::new(), BTreeMap::new());
     for line in described.lines().filter(|line| !line.is_empty() && !line.starts_with("GROUP")) {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -299,7 +299,7 @@ fn lag_is_that_of_kafkas_own_tool() {
         let worst = partitions.entry(format!("{}{}", words[1], words[2])).or_insert(0);
         *worst = lag.max(*worst);
     }
-    let path = project_path("tests/data/defects/lag.pcap.gz");
+    let path = project_path("captures/consumer-lag.pcap.gz");
     let lags = |table, key: fn(&Value) -> String| -> BTreeMap<String, i64> {
         file(&path).stats(table).iter().map(|row| (key(row), row["lag"].as_i64().unwrap())).collect()
     };

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::stdout;
 use crate::support::project_path;
 
-const MANY_TOPICS: &str = "tests/data/filters/many-topics.pcap.gz";
+const MANY_TOPICS: &str = "captures/many-topics.pcap.gz";
 const ORDERS: &str = "eVWXgplBQ_iI3BpGLp2BJg";
 
 fn run(arguments: &[&str], capture: &str) -> String {

@@ -7,11 +7,11 @@ use std::process::Stdio;
 use tempfile::TempDir;
 
 use crate::json::Json;
-use crate::support::project_path;
+use crate::support::{capture_path, listed_captures, project_path};
 use crate::{kafkascope, stdout};
 
 fn capture(name: &str) -> String {
-    project_path("tests/data/findings").join(name).to_str().unwrap().to_owned()
+    capture_path(name).to_str().unwrap().to_owned()
 }
 
 fn json(arguments: &[&str]) -> Vec<Json> {
@@ -29,11 +29,10 @@ fn places(node: &Json, name: &str, found: &mut Vec<(i64, i64)>) {
 /// The filter of each finding selects the cited messages, and the cited fields are where it says.
 #[test]
 fn evidence_can_be_looked_up() {
-    let mut files: Vec<PathBuf> =
-        fs::read_dir(project_path("tests/data/findings")).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "pcap"));
+    let mut files: Vec<PathBuf> = listed_captures("All findings").iter().map(|row| capture_path(&row[0])).collect();
+    files.retain(|path| path.starts_with(project_path("tests/data")));
     files.push(project_path("captures/44-java-errors-part.pcap"));
-    files.push(defect("crc.pcap").into());
+    files.push(capture_path("crc.pcap"));
     let mut checked = 0;
     for file in files {
         let file = file.to_str().unwrap();
@@ -151,7 +150,7 @@ fn a_filter_does_not_change_rebalances() {
 /// The broker's request log has ABORT markers for both: after a timeout, and when a successor registered.
 #[test]
 fn the_coordinator_ends_transactions() {
-    let file = defect("coordinator-aborts.pcap.gz");
+    let file = capture("coordinator-aborts.pcap.gz");
     let records = stdout(&["records", "-q", "--format", "ndjson", "-f", "api=Produce partition=1 offset>=16", &file]);
     assert_eq!(records.lines().map(|line| line.contains(r#""aborted":true"#)).collect::<Vec<_>>(), [true, true, false]);
     let text = stdout(&["check", "-q", "--all", "--set", "open-transaction.seconds=2", &file]);
@@ -203,7 +202,7 @@ fn writes_reports_for_services() {
 
 #[test]
 fn a_report_with_a_problem_calls_nothing_healthy() {
-    for path in [capture("repeated-errors.pcap"), defect("group-type-clash.pcap.gz")] {
+    for path in [capture("repeated-errors.pcap"), capture("group-type-clash.pcap.gz")] {
         let text = stdout(&["check", "-q", &path]);
         assert!(
             text.contains("Examined ") && !text.contains("no problems") && !text.contains("Seen to work"),
@@ -218,21 +217,17 @@ fn hidden_heartbeats_are_not_missing() {
     assert!(!text.contains("heartbeat-gap"), "{text}");
 }
 
-fn defect(name: &str) -> String {
-    project_path("tests/data/defects").join(name).to_str().unwrap().to_owned()
-}
-
 #[test]
 fn names_stay_text_in_reports() {
     let mut options = markdown::Options::gfm();
     options.compile.allow_dangerous_html = true;
     for command in ["check", "stats"] {
-        let source = stdout(&[command, "-q", "--format", "markdown", &defect("wire-text.pcap")]);
+        let source = stdout(&[command, "-q", "--format", "markdown", &capture("wire-text.pcap")]);
         let html = markdown::to_html_with_options(&source, &options).unwrap();
         assert!(html.contains("&lt;h1&gt;hi"), "{html}");
         assert!(["<h1>", "<a ", "<del>", "<em>", "<strong>orders"].iter().all(|tag| !html.contains(tag)), "{html}");
     }
-    let junit = stdout(&["check", "-q", "--format", "junit", &defect("xml-nonchar.pcap")]);
+    let junit = stdout(&["check", "-q", "--format", "junit", &capture("xml-nonchar.pcap")]);
     let document = roxmltree::Document::parse(&junit).unwrap();
     assert!(document.descendants().filter_map(|node| node.attribute("message")).any(|text| text.contains("\\uffff")));
 }
@@ -277,7 +272,7 @@ fn gates_fail_if_most_messages_are_truncated() {
 
 #[test]
 fn agrees_with_export_about_corrupt_batches() {
-    let file = defect("crc.pcap");
+    let file = capture("crc.pcap");
     kafkascope(&["check", "-q", "--fail-on", "error", &file]).assert().code(1);
     for command in ["check", "export"] {
         let summary = kafkascope(&[command, "-q", "--summary", "json", &file]).output().unwrap().stderr;
@@ -350,7 +345,7 @@ fn only_selects_findings_and_families() {
 fn only_shows_notes_and_consequences_in_full() {
     let file = &capture("fenced-member.pcap");
     assert!(stdout(&["check", "--only", "classic-protocol", file]).starts_with("note: "));
-    let file = &project_path("tests/data/incidents/plain-to-sasl-kafkajs-client.pcap.gz");
+    let file = &project_path("captures/plain-to-sasl-kafkajs-client.pcap.gz");
     let text = stdout(&["check", "--only", "no-progress", file.to_str().unwrap()]);
     assert!(text.contains("[no-progress]") && !text.contains("as a result of"), "{text}");
 }

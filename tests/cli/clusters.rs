@@ -53,7 +53,7 @@ fn services_and_node_ports_are_no_further_brokers() {
 
 #[test]
 fn a_filter_for_second_legs_is_no_all_clear() {
-    let file = project_path("tests/data/defects/load-balancer.pcap.gz");
+    let file = project_path("tests/data/clusters/load-balancer.pcap.gz");
     for command in ["check", "stats"] {
         let text = crate::stdout(&[command, "-q", "-f", "broker=10.90.0.12", file.to_str().unwrap()]);
         assert!(text.contains("only copies that a proxy has forwarded") && !text.contains("no problems"), "{text}");
@@ -80,7 +80,7 @@ fn one_cluster_id_in_the_middle_goes_only_to_its_own_servers() {
 
 /// Runs a command on slices of the load balancer's capture, in which 120 records are written, fetched and committed.
 fn on_parts(filters: [&str; 2], command: &[&str]) -> Value {
-    let (folder, whole) = (tempfile::tempdir().unwrap(), project_path("tests/data/defects/load-balancer.pcap.gz"));
+    let (folder, whole) = (tempfile::tempdir().unwrap(), project_path("tests/data/clusters/load-balancer.pcap.gz"));
     for (name, filter) in ["a.pcapng", "b.pcapng"].into_iter().zip(filters) {
         kafkascope(&["slice", "-f", filter, "-o"]).arg(folder.path().join(name)).arg(&whole).assert().success();
     }

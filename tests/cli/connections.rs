@@ -10,9 +10,9 @@ use crate::capture::Capture;
 use crate::stdout;
 use crate::support::project_path;
 
-const EXPIRED: &str = "tests/data/connections/tls12-expired-java-client.pcap.gz";
-const UNREACHABLE: &str = "tests/data/connections/advertised-unreachable-java-client.pcap.gz";
-const BLACK_HOLE: &str = "tests/data/connections/mtu-black-hole-kafkajs-client.pcap.gz";
+const EXPIRED: &str = "tests/data/security/tls12-expired-java-client.pcap.gz";
+const UNREACHABLE: &str = "captures/advertised-unreachable-java-client.pcap.gz";
+const BLACK_HOLE: &str = "tests/data/network/mtu-black-hole-kafkajs-client.pcap.gz";
 
 fn table(capture: &str, arguments: &[&str]) -> String {
     let path = project_path(capture);
@@ -92,7 +92,7 @@ fn lists_tls_without_keys() {
 
 #[test]
 fn one_direction_shows_no_losses() {
-    let rows = rows("tests/data/defects/requests-only.pcap", &[]);
+    let rows = rows("tests/data/capture-files/requests-only.pcap", &[]);
     assert!(!rows.is_empty());
     for row in rows {
         assert_has(&row, &json!({"broker_bytes": null, "lost_segments": null, "unacknowledged_bytes": null}));

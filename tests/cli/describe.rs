@@ -5,10 +5,10 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::project_path;
+use crate::support::{capture_path, project_path};
 
 fn capture(name: &str) -> String {
-    project_path(&format!("tests/data/{name}.pcap.gz")).to_str().unwrap().to_owned()
+    capture_path(name).to_str().unwrap().to_owned()
 }
 
 fn run(arguments: &[&str], name: &str) -> String {
@@ -38,9 +38,8 @@ fn settings_and_counts_equal_those_of_the_clients() {
     let names = "crash duplicates-answered duplicates-unanswered inside-batch lost rejected resend-idempotent \
                  resend-never-arrived skipped transactions settings-start";
     for name in names.split(' ') {
-        let truth = fs::read(project_path(&format!("tests/data/describe/{name}.truth.json"))).unwrap();
-        let (truth, found): (Value, _) =
-            (serde_json::from_slice(&truth).unwrap(), described(&[], &format!("describe/{name}")));
+        let truth = fs::read(capture_path(name).with_file_name(format!("{name}.truth.json"))).unwrap();
+        let (truth, found): (Value, _) = (serde_json::from_slice(&truth).unwrap(), described(&[], name));
         for (id, expected) in truth["clients"].as_object().unwrap() {
             let client = rows(&found["clients"]).find(|it| it["client_id"] == **id).unwrap();
             for (key, value) in fields(&expected["wire"]) {
@@ -78,8 +77,8 @@ fn settings_and_counts_equal_those_of_the_clients() {
 #[test]
 fn leaders_and_replicas_equal_those_of_kafka_topics() {
     for (moment, options, count) in [("before", &["--to", "+13"][..], 6), ("after", &[], 7)] {
-        let found = described(&[options, &["--topic", "orders"]].concat(), "causes/failover");
-        let text = fs::read_to_string(project_path(&format!("tests/data/causes/failover.{moment}.txt"))).unwrap();
+        let found = described(&[options, &["--topic", "orders"]].concat(), "failover");
+        let text = fs::read_to_string(project_path(&format!("tests/data/brokers/failover.{moment}.txt"))).unwrap();
         assert_eq!([rows(&found["replicas"]).count(), text.lines().count() - 1], [count; 2]);
         for line in text.lines().skip(1) {
             let numbers = |key| {
@@ -101,7 +100,7 @@ fn leaders_and_replicas_equal_those_of_kafka_topics() {
 
 #[test]
 fn events_follow_the_steps_of_the_administrator() {
-    let text = run(&["list", "--events"], "causes/failover");
+    let text = run(&["list", "--events"], "failover");
     let steps = [
         "broker 3 was fenced",
         "AlterPartitionReassignments",
@@ -113,20 +112,20 @@ fn events_follow_the_steps_of_the_administrator() {
         "User:alice",
     ];
     assert!(steps.map(|step| text.find(step).unwrap()).is_sorted(), "{text}");
-    let filtered = run(&["list", "--events", "-f", "topic=orders partition=5"], "causes/failover");
+    let filtered = run(&["list", "--events", "-f", "topic=orders partition=5"], "failover");
     assert!(filtered.contains(" orders[5], leader 1 instead of 3") && !filtered.contains("scratch"), "{filtered}");
 }
 
 #[test]
 fn only_the_lookups_of_brokers_are_shown() {
     for command in [&["list", "--events"][..], &["describe", "--format", "json"], &["check", "--format", "html"]] {
-        let text = run(command, "causes/dns");
+        let text = run(command, "dns");
         assert!(text.contains("NXDOMAIN for broker-1.shop.example") && text.contains("administratively prohibited"));
         assert!(!text.contains("secret-intranet"));
     }
     let folder = tempfile::tempdir().unwrap();
     let slice = folder.path().join("slice.pcapng");
-    run(&["slice", "-o", slice.to_str().unwrap()], "causes/dns");
+    run(&["slice", "-o", slice.to_str().unwrap()], "dns");
     assert!(!String::from_utf8_lossy(&fs::read(slice).unwrap()).contains("secret-intranet"));
 }
 
@@ -145,8 +144,7 @@ fn the_first_finding_is_the_provoked_cause() {
         ("old-protocol", "format 0"),
         ("small-fetch", "32.0 KiB, and each takes a round trip of 80 ms"),
     ] {
-        let found: Value =
-            serde_json::from_str(&run(&["check", "--format", "json"], &format!("causes/{name}"))).unwrap();
+        let found: Value = serde_json::from_str(&run(&["check", "--format", "json"], name)).unwrap();
         assert!(found[0]["summary"].as_str().unwrap().contains(expected), "{name}: {found}");
     }
 }
@@ -154,22 +152,18 @@ fn the_first_finding_is_the_provoked_cause() {
 #[test]
 fn options_choose_subjects_in_all_formats() {
     for format in ["text", "markdown", "html"] {
-        let text = run(&["describe", "--client", "prices*", "--format", format], "describe/crash");
+        let text = run(&["describe", "--client", "prices*", "--format", format], "crash");
         assert!(text.contains("129 fetched, 53 again") && !text.contains("search-dd9 at"), "{text}");
     }
-    assert!(run(&["describe", "--group", "nobody"], "describe/crash").starts_with("Nothing matches"));
+    assert!(run(&["describe", "--group", "nobody"], "crash").starts_with("Nothing matches"));
 }
 
 #[test]
 fn sums_and_absences_say_what_they_cover() {
     for (options, name, expected) in [
-        (["--group", "ride-board"], "describe/earlier-session", "ridetimes: fetches unknown"),
-        (
-            ["--topic", "alerts"],
-            "describe/unread-partition",
-            "alerts[1]: records were written, but no consumer in this capture",
-        ),
-        (["--group", "books"], "causes/move-saturates", "lag 3 in 1 of 3 partitions"),
+        (["--group", "ride-board"], "earlier-session", "ridetimes: fetches unknown"),
+        (["--topic", "alerts"], "unread-partition", "alerts[1]: records were written, but no consumer in this capture"),
+        (["--group", "books"], "move-saturates", "lag 3 in 1 of 3 partitions"),
     ] {
         let text = run(&[&["describe"], &options[..]].concat(), name).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains(expected), "{text}");
@@ -178,10 +172,10 @@ fn sums_and_absences_say_what_they_cover() {
 
 #[test]
 fn gaps_and_equal_records_are_no_losses_or_duplicates() {
-    for name in ["describe/fetch-gap", "describe/fetch-tail"] {
+    for name in ["fetch-gap", "fetch-tail"] {
         assert_has(&described(&[], name)["partitions"][0]["readers"][0], &json!({ "skipped": null, "has_gap": true }));
     }
-    for name in ["describe/two-producers", "describe/two-clusters"] {
+    for name in ["two-producers", "two-clusters"] {
         assert_eq!(described(&[], name)["partitions"][0]["duplicates"], 0);
     }
 }
@@ -192,7 +186,7 @@ fn words(arguments: &[&str], name: &str) -> String {
 
 #[test]
 fn two_groups_with_one_client_id_are_two_readers() {
-    let found = described(&[], "describe/two-groups");
+    let found = described(&[], "two-groups");
     for group in ["billing", "audit"] {
         let readers =
             || rows(&found["partitions"]).flat_map(|it| rows(&it["readers"])).filter(|it| it["group"] == group);
@@ -203,7 +197,7 @@ fn two_groups_with_one_client_id_are_two_readers() {
 
 #[test]
 fn an_inferred_name_is_marked_and_not_exported() {
-    let name = "describe/fetch-by-id";
+    let name = "fetch-by-id";
     let text = words(&["describe", "--topic", "reviews"], name);
     assert!(
         text.contains("reads reviews (name inferred, ") && text.contains("\"review-service\": 87 fetched"),
@@ -221,17 +215,17 @@ fn an_inferred_name_is_marked_and_not_exported() {
 
 #[test]
 fn failed_connections_belong_to_their_host_and_count_once() {
-    let text = words(&["describe", "--client", "search"], "describe/bystander");
+    let text = words(&["describe", "--client", "search"], "bystander");
     let (own, of_host) = text.split_once(" host ").unwrap();
     assert!(!own.contains("couldn't") && of_host.contains("couldn't connect to 10.82.0.61"), "{text}");
-    let text = words(&["check"], "describe/repeated-syns");
+    let text = words(&["check"], "repeated-syns");
     assert!(text.contains("tried 3 times") && text.contains("with 24 SYN packets"), "{text}");
 }
 
 /// The truth file has 160 records, of which `read_committed` delivers 110.
 #[test]
 fn aborted_transactions_account_for_the_records_that_consumers_dont_get() {
-    let text = words(&["describe", "--client", "*"], "describe/transactions");
+    let text = words(&["describe", "--client", "*"], "transactions");
     assert_eq!(text.matches("110 fetched, none twice, 50 more in aborted transactions").count(), 6, "{text}");
     assert!(text.contains("160 fetched, none twice, none skipped"), "{text}");
     assert!(text.contains("5 transactions committed and 3 aborted"), "{text}");
@@ -239,25 +233,25 @@ fn aborted_transactions_account_for_the_records_that_consumers_dont_get() {
 
 #[test]
 fn a_broker_that_went_away_leads_nothing() {
-    let found = described(&[], "describe/stale-leaders");
+    let found = described(&[], "stale-leaders");
     let leads: Vec<_> = rows(&found["cluster"]["brokers"]).map(|it| it["leads"].as_u64().unwrap()).collect();
     assert_eq!(leads, [2, 0, 4]);
-    let text = words(&["describe", "--topic", "chat"], "describe/stale-leaders");
+    let text = words(&["describe", "--topic", "chat"], "stale-leaders");
     assert!(text.contains("2: leader 3, ISR [1, 3] when last seen at 52.4 s"), "{text}");
-    assert!(words(&["describe"], "describe/stale-leaders").contains("9 not seen since their leader went away"));
+    assert!(words(&["describe"], "stale-leaders").contains("9 not seen since their leader went away"));
 }
 
 #[test]
 fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
-    let text = words(&["describe", "--client", "tracking-1"], "describe/reauthentication");
+    let text = words(&["describe", "--client", "tracking-1"], "reauthentication");
     assert!(text.contains("SCRAM-SHA-512 (#3, 13 more like it)"), "{text}");
     assert!(text.contains("(5 of 9 partitions)") && text.contains("lag 0 began"), "{text}");
-    let text = words(&["check", "-f", "client_id=tracking-1"], "describe/reauthentication");
+    let text = words(&["check", "-f", "client_id=tracking-1"], "reauthentication");
     assert!(text.contains("20 times in 1 min 11 s, 6 of them around the end of a session"), "{text}");
 }
 
 #[test]
 fn a_restart_isnt_marked_without_keys() {
-    let text = words(&["describe"], "describe/tls-restart");
+    let text = words(&["describe"], "tls-restart");
     assert!(text.contains("couldn't connect to 10.77.0.2:9092") && !text.contains('!'), "{text}");
 }

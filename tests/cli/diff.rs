@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use crate::capture::pcapng;
-use crate::support::{hex, project_path};
+use crate::support::{capture_path, hex, project_path};
 use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn capture(name: &str) -> String {
-    project_path(&format!("tests/data/diff/{name}.pcap.gz")).to_str().unwrap().to_owned()
+    capture_path(name).to_str().unwrap().to_owned()
 }
 
 fn diff(arguments: &[&str]) -> Value {
@@ -58,27 +58,27 @@ fn stated_settings_come_first() {
 
 #[test]
 fn other_settings_show_as_estimates_or_effects() {
-    let change = first_change("java", "linger");
+    let change = changes(&diff(&[&capture("linger-100ms"), &capture("linger-300ms")]))[0].clone();
     assert_eq!([&change["name"], &change["kind"]], ["linger.ms", "estimate"]);
     for (side, setting) in [("before", 100.0), ("after", 300.0)] {
         assert!((change[side]["value"].as_f64().unwrap() / setting - 1.0).abs() < 0.1, "{change}");
     }
     // Two records of 160 bytes fit into a batch.
-    let found = diff(&[&capture("java"), &capture("java-batch")]);
+    let found = diff(&[&capture("linger-100ms"), &capture("java-batch")]);
     let effect = changes(&found).into_iter().find(|it| it["kind"] == "measure").unwrap();
     assert_eq!(json!([effect["name"], effect["after"]["value"]]), json!(["producer.records_per_request", 2.0]));
 }
 
 #[test]
 fn equal_settings_show_no_difference() {
-    let (one, other) = (capture("java"), capture("java-again"));
+    let (one, other) = (capture("linger-100ms"), capture("java-again"));
     assert_eq!(diff(&[&one, &other])["differs"], false);
     assert!(stdout(&["diff", &one, &other]).contains("No difference beyond noise"));
 }
 
 #[test]
 fn halves_equal_the_whole() {
-    for whole in ["java", "librdkafka", "python"].map(capture) {
+    for whole in ["linger-100ms", "librdkafka", "python"].map(capture) {
         let mut bytes = Vec::new();
         GzDecoder::new(fs::File::open(&whole).unwrap()).read_to_end(&mut bytes).unwrap();
         let mut middle = 24;
@@ -97,7 +97,7 @@ fn halves_equal_the_whole() {
 
 #[test]
 fn libraries_are_matched_by_role() {
-    let (java, other) = (capture("java"), capture("librdkafka"));
+    let (java, other) = (capture("linger-100ms"), capture("librdkafka"));
     let text = stdout(&["diff", &java, &other]);
     assert!(text.contains("java-out → confluent-kafka-out (matched by role: same topics)\n  software"), "{text}");
     assert!(text.contains("java-in → confluent-kafka-in (matched by role: same group)\n  software"), "{text}");
@@ -108,14 +108,14 @@ fn libraries_are_matched_by_role() {
 #[test]
 fn says_if_nothing_is_in_common() {
     let (_file, other) = saved(&requests(&[(18, b"")]));
-    let text = stdout(&["diff", &capture("java"), &other]);
+    let text = stdout(&["diff", &capture("linger-100ms"), &other]);
     assert!(text.contains("Nothing in common") && text.contains("only seen after: app (1 request)"), "{text}");
 }
 
 #[test]
 fn new_findings_are_shown() {
     let [healthy, broken] =
-        ["near.pcap", "pcap"].map(|end| project_path(&format!("tests/data/findings/unknown-topic.{end}")));
+        ["near.pcap", "pcap"].map(|end| project_path(&format!("tests/data/topics/unknown-topic.{end}")));
     let found = diff(&[healthy.to_str().unwrap(), broken.to_str().unwrap()]);
     let finding = &found["findings"][0];
     assert_eq!((&finding["name"], &finding["before"]), (&json!("unknown-topic"), &Value::Null), "{found}");
@@ -179,7 +179,7 @@ fn secrets_are_withheld() {
 
 #[test]
 fn wrong_arguments_are_explained() {
-    let file = &*capture("java");
+    let file = &*capture("linger-100ms");
     for (arguments, error) in [
         (&[file][..], "needs two captures"),
         (&[file, file, file], "needs two captures"),
@@ -188,7 +188,7 @@ fn wrong_arguments_are_explained() {
         (&["-m1", file], "two messages"),
         (&["-m1-2", file], "one message"),
         (&["-m1,2", "-f", "error", file], "--filter"),
-        (&["-m1,9999", file], "java.pcap.gz: there is no message 9999"),
+        (&["-m1,9999", file], "linger-100ms.pcap.gz: there is no message 9999"),
     ] {
         assert!(stderr_of_usage_error(&[&["diff"], arguments].concat()).contains(error), "{arguments:?}");
     }
@@ -196,7 +196,7 @@ fn wrong_arguments_are_explained() {
 
 #[test]
 fn slices_have_no_round_trips() {
-    let whole = "tests/data/causes/commit-each.pcap.gz";
+    let whole = "captures/commit-each.pcap.gz";
     let (_file, slice) = saved(&kafkascope(&["slice", "--from", "+8s", whole]).output().unwrap().stdout);
     let diff = diff(&[whole, &slice]);
     assert!(diff["after"]["messages"].as_u64() > Some(100));

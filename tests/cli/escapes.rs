@@ -161,7 +161,7 @@ fn captures() {
             check(&["show", "--decode", decoder, path], b"");
         }
     }
-    let other = crate::support::project_path("tests/data/diff/java.pcap.gz");
+    let other = crate::support::project_path("captures/linger-100ms.pcap.gz");
     for format in ["text", "json", "markdown", "html"] {
         assert!(check(&["diff", "--format", format, other.to_str().unwrap(), path], b"").contains("title"));
         for numbers in ["1,3", "4,6", "5,9"] {

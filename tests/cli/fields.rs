@@ -9,7 +9,7 @@ use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 const JAVA: &str = "captures/44-java-none.pcap";
 const PLAIN: &str = "captures/44-java-sasl-plain.pcap";
-const PRODUCTION: &str = "tests/data/topics/production.pcap.gz";
+const PRODUCTION: &str = "captures/topic-ids.pcap.gz";
 
 fn rows(fields: &str, arguments: &[&str]) -> Vec<Vec<String>> {
     let text = stdout(&[&["list", "--fields", fields], arguments].concat());

@@ -238,7 +238,7 @@ fn help_needs_no_file() {
 
 #[test]
 fn files_pipes_and_slices_agree_across_midnight() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/defects/midnight.pcap");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/capture-files/midnight.pcap");
     let all = crate::stdout(&["export", file]);
     let (before, after) = (all.matches("T23:59:").count(), all.matches("T00:00:").count());
     assert!(before > 0 && after > 0 && before + after == 32);

@@ -1,15 +1,14 @@
 //! The first screen of `describe`, its scopes, and the verdict that it shares with `check`.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use serde_json::Value;
 
-use crate::support::project_path;
+use crate::support::{capture_path, listed_captures};
 use crate::{kafkascope, stdout};
 
 fn capture(name: &str) -> String {
-    project_path(&format!("tests/data/{name}.pcap.gz")).to_str().unwrap().to_owned()
+    capture_path(name).to_str().unwrap().to_owned()
 }
 
 fn run(arguments: &[&str], name: &str) -> String {
@@ -30,7 +29,7 @@ fn rows(array: &Value) -> &[Value] {
 
 #[test]
 fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
-    let name = "describe/unread-partition";
+    let name = "unread-partition";
     // Records and the largest one, by partition.
     let mut expected = BTreeMap::<u64, (f64, u64)>::new();
     for line in run(&["export", "-f", "api=Produce type=request topic=alerts"], name).lines() {
@@ -57,33 +56,29 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
 #[test]
 fn the_first_screen_shows_where_records_stop() {
     for (name, expected) in [
-        ("describe/unread-partition", "! alerts monitor 3.3 pager 1.7 0 in 1 of 2 partitions, partition 1 not fetched"),
+        ("unread-partition", "! alerts monitor 3.3 pager 1.7 0 in 1 of 2 partitions, partition 1 not fetched"),
+        ("earlier-session", "! rideTimes ride-job 3.2 none known ! ridetimes group ride-board 0 gets no records"),
+        ("prefetching", "! auctions auction-feed 7.5 group compute 7.5 3.9 102 → 249"),
         (
-            "describe/earlier-session",
-            "! rideTimes ride-job 3.2 none known ! ridetimes group ride-board 0 gets no records",
-        ),
-        ("describe/prefetching", "! auctions auction-feed 7.5 group compute 7.5 3.9 102 → 249"),
-        (
-            "describe/large-record",
+            "large-record",
             "the batch at offset 91 of jobs[0] (#431) has a record of 1.4 MiB, whereas the 90 records before",
         ),
-        ("describe/large-record", "then only LeaveGroup, then it disconnected"),
-        ("describe/offline-destination", "! invoices[0,1,2] are being reassigned since #166 to broker 4"),
-        ("describe/bystander", "! 10.82.0.101 couldn't connect to 10.82.0.61:9092"),
+        ("large-record", "then only LeaveGroup, then it disconnected"),
+        ("offline-destination", "! invoices[0,1,2] are being reassigned since #166 to broker 4"),
+        ("bystander", "! 10.82.0.101 couldn't connect to 10.82.0.61:9092"),
     ] {
         let screen = words(&run(&["describe"], name).lines().take(40).collect::<Vec<_>>().join("\n"));
         assert!(screen.contains(expected), "{name}: {screen}");
     }
-    assert!(words(&run(&["describe", "--topic", "trades"], "describe/binary-values")).contains("none binary 33 B"));
+    assert!(words(&run(&["describe", "--topic", "trades"], "binary-values")).contains("none binary 33 B"));
 }
 
 #[test]
 fn what_is_marked_is_a_finding_and_the_reverse() {
     let mut verdicts = [0; 2];
-    for entry in fs::read_dir(project_path("tests/data/describe")).unwrap() {
-        let file = entry.unwrap().file_name().into_string().unwrap();
-        let Some(name) = file.strip_suffix(".pcap.gz").map(|name| format!("describe/{name}")) else { continue };
-        let (findings, text) = (parsed(&["check"], &name), run(&["describe"], &name));
+    for row in listed_captures("Known outcomes") {
+        let name = row[0].as_str();
+        let (findings, text) = (parsed(&["check"], name), run(&["describe"], name));
         let marked: Vec<_> = rows(&findings).iter().filter(|it| it["is_marked"] == true).collect();
         assert_eq!(text.lines().any(|line| line.starts_with('!')), !marked.is_empty(), "{name}: {text}");
         for finding in marked.iter().take(5) {
@@ -97,7 +92,7 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
 
 #[test]
 fn without_a_finding_check_says_what_works_and_what_it_cannot_see() {
-    let text = run(&["check"], "describe/binary-values");
+    let text = run(&["check"], "binary-values");
     let lines: Vec<&str> = text.lines().collect();
     assert!(
         lines[0].ends_with("; no problems found") && lines[1].starts_with("Seen to work: 1 consumer fetched 1"),
@@ -109,13 +104,13 @@ fn without_a_finding_check_says_what_works_and_what_it_cannot_see() {
 #[test]
 fn check_follows_the_flows_of_its_subject() {
     let names = |options: &[&str]| {
-        let findings = parsed(&[&["check"], options].concat(), "describe/prefetching");
+        let findings = parsed(&[&["check"], options].concat(), "prefetching");
         rows(&findings).iter().map(|it| it["name"].as_str().unwrap().to_owned()).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(names(&["--group", "compute"]), "growing-lag late-records");
     assert_eq!(names(&["--client", "auction-feed"]), "late-records growing-lag");
     assert_eq!(names(&["--topic", "orders"]), "");
-    let text = words(&run(&["check", "--fail-on", "warning", "--topic", "orders"], "describe/prefetching"));
+    let text = words(&run(&["check", "--fail-on", "warning", "--topic", "orders"], "prefetching"));
     for expected in
         ["orders orders-api 1.2 group fulfilment", "no problems found in these flows", "2 findings about other flows"]
     {
@@ -132,18 +127,16 @@ fn a_name_that_does_not_occur_gets_the_nearest_ones() {
         ("--broker", "7", r#"no broker "7"; it has 1, 10.81.1.11:9092"#),
     ] {
         for command in ["check", "describe"] {
-            let text = words(&run(&[command, option, name], "describe/prefetching"));
+            let text = words(&run(&[command, option, name], "prefetching"));
             assert!(text.starts_with("Nothing matches") && text.contains(expected), "{text}");
         }
     }
-    kafkascope(&["check", "--fail-on", "error", "--topic", "auction", &capture("describe/prefetching")])
-        .assert()
-        .code(2);
+    kafkascope(&["check", "--fail-on", "error", "--topic", "auction", &capture("prefetching")]).assert().code(2);
 }
 
 #[test]
 fn many_topics_fold_in_text_but_not_on_the_page() {
-    let (name, flows) = ("topics/production", parsed(&["describe"], "topics/production"));
+    let (name, flows) = ("topic-ids", parsed(&["describe"], "topic-ids"));
     let (text, page) = (run(&["describe"], name), run(&["describe", "--format", "html"], name));
     let topics = rows(&flows["flows"]["topics"]);
     assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains(" more topics: ")), "{text}");
@@ -156,9 +149,9 @@ fn many_topics_fold_in_text_but_not_on_the_page() {
 
 #[test]
 fn the_pages_of_three_commands_have_the_flows() {
-    let other = capture("describe/binary-values");
+    let other = capture("binary-values");
     for (arguments, count) in [(&["describe"][..], 1), (&["check"], 1), (&["diff", &other], 2)] {
-        let page = run(&[arguments, &["--format", "html"]].concat(), "describe/prefetching");
+        let page = run(&[arguments, &["--format", "html"]].concat(), "prefetching");
         assert_eq!(page.matches(r#"<svg class="diagram""#).count(), count, "{arguments:?}");
         assert!(
             ["written", "fetched", "committed"].iter().all(|it| page.contains(&format!(r#"<polyline class="{it}""#)))

@@ -11,7 +11,7 @@ use crate::capture::pcapng;
 use crate::{frame, stderr_of_usage_error, stdout};
 
 const TOUR: &str = "captures/tour.pcapng";
-const BROKER: &str = "tests/data/filters/many-topics.pcap.gz";
+const BROKER: &str = "captures/many-topics.pcap.gz";
 
 fn run(command: &str, capture: &str) -> String {
     stdout(&command.split(' ').chain([capture]).collect::<Vec<_>>())
@@ -50,7 +50,7 @@ fn rows_count_the_messages_that_their_filters_select() {
 
 #[test]
 fn errors_count_for_their_own_partitions() {
-    let capture = "tests/data/causes/failover.pcap.gz";
+    let capture = "tests/data/brokers/failover.pcap.gz";
     let mut expected = BTreeMap::<i64, i64>::new();
     for message in lines("export -f Fetch", capture) {
         let topics = message["body"]["responses"].as_array().into_iter().flatten();
@@ -222,14 +222,14 @@ fn explains_mistakes() {
 #[test]
 fn members_have_the_lag_that_kafka_reports() {
     let mut expected = BTreeMap::<&str, (Vec<String>, i64)>::new();
-    for line in include_str!("../data/defects/lag.txt").lines().filter(|line| line.contains("-group")) {
+    for line in include_str!("../data/consumers/consumer-lag.txt").lines().filter(|line| line.contains("-group")) {
         let cells: Vec<&str> = line.split_whitespace().collect();
         let (partitions, lag) = expected.entry(cells[0]).or_default();
         partitions.push(format!("{}-{}", cells[1], cells[2]));
         *lag += cells[5].parse::<i64>().unwrap();
     }
     let expected: Value = expected.iter().map(|(group, (partitions, lag))| json!([group, partitions, lag])).collect();
-    assert_eq!(table("--by=member", "tests/data/defects/lag.pcap.gz", &["group", "partitions", "lag"]), expected);
+    assert_eq!(table("--by=member", "captures/consumer-lag.pcap.gz", &["group", "partitions", "lag"]), expected);
 }
 
 #[test]
@@ -259,16 +259,13 @@ fn transactions_show_who_ended_them() {
         ["aborted", "successor"],
         committed
     ]);
-    assert_eq!(
-        table("--by=transaction", "tests/data/defects/coordinator-aborts.pcap.gz", &["outcome", "ended_by"]),
-        expected
-    );
+    assert_eq!(table("--by=transaction", "captures/coordinator-aborts.pcap.gz", &["outcome", "ended_by"]), expected);
 }
 
 /// The coordinator's own log has the partitions of each transaction, also those on other brokers.
 #[test]
 fn transactions_equal_the_log_of_their_coordinator() {
-    let capture = "tests/data/topics/production.pcap.gz";
+    let capture = "captures/topic-ids.pcap.gz";
     let mut expected = BTreeMap::new();
     for record in lines("export --table=records --format=ndjson -f topic=__transaction_state", capture) {
         let value: Value = serde_json::from_str(record["value_decoded"].as_str().unwrap()).unwrap();

@@ -202,7 +202,7 @@ fn withholds_secrets_in_grids() {
     let password = format!("\0{}", request["body"]["_authBytes"]["password"].as_str().unwrap());
     let cases: [(&[&str], &str); 3] = [
         (&["show", "-f", "api=SaslAuthenticate", "captures/44-java-sasl-plain.pcap"], &password),
-        (&["show", "tests/data/defects/config-secrets.pcapng"], "CANARY"),
+        (&["show", "tests/data/security/config-secrets.pcapng"], "CANARY"),
         (&["explain", "--as", "sasl-plain", "00616c696365007468726f7761776179"], "throwaway"),
     ];
     for (arguments, secret) in cases {
@@ -215,7 +215,7 @@ fn withholds_secrets_in_grids() {
 fn reports_have_records_only_on_request() {
     let mut count = 0;
     for capture in
-        ["tests/data/defects/crc.pcap", "captures/44-java-failover.pcap", "captures/39-java-0.9.0.1-gzip.pcap"]
+        ["tests/data/malformed/crc.pcap", "captures/44-java-failover.pcap", "captures/39-java-0.9.0.1-gzip.pcap"]
     {
         let (plain, full) = (page(&["check", capture]), page(&["check", "--show-records", capture]));
         let values = stdout(&["records", "-q", "--format", "value", capture]);
@@ -233,11 +233,11 @@ fn reports_leave_out_what_follows_a_wrong_length() {
     let cases =
         [("swallow", "4111-1111"), ("key", "4111-1111"), ("name", "4111-1111"), ("int", "me\":"), ("sasl", "hunter2")];
     for (name, content) in cases {
-        let capture = format!("tests/data/defects/misaligned-{name}.pcap.gz");
+        let capture = format!("tests/data/malformed/misaligned-{name}.pcap.gz");
         assert!(!reveals(&page(&["check", &capture]), content), "{name}");
         assert!(reveals(&page(&["check", "--show-records", "--show-secrets", &capture]), content), "{name}");
     }
-    assert!(!reveals(&page(&["show", "tests/data/defects/misaligned-sasl.pcap.gz"]), "hunter2"));
+    assert!(!reveals(&page(&["show", "tests/data/malformed/misaligned-sasl.pcap.gz"]), "hunter2"));
 }
 
 /// Metadata v0 for many topics, of which one isn't authorized.
@@ -317,7 +317,7 @@ fn report_marks_outages_and_names_its_filter() {
 #[test]
 fn reports_of_pipes_equal_those_of_files() {
     let (capture, keys) = ("captures/44-kafkapython-tls12-cbc.pcap", "captures/44-kafkapython-tls12-cbc.keylog");
-    for (path, options) in [(TOUR, &[][..]), (capture, &["--keylog", keys]), ("tests/data/defects/lag.pcap.gz", &[])] {
+    for (path, options) in [(TOUR, &[][..]), (capture, &["--keylog", keys]), ("captures/consumer-lag.pcap.gz", &[])] {
         let mut piped = kafkascope(&[&["check", "--format", "html", "-"], options].concat());
         let piped = piped.write_stdin(fs::read(path).unwrap()).assert().success().get_output().stdout.clone();
         let expected = page(&[&["check", path], options].concat());

@@ -1,12 +1,12 @@
-//! `kafkascope check` names the causes of the incidents in `tests/data/incidents`.
+//! `kafkascope check` names the causes of the incidents in the tables "First finding" of `tests/data`.
 
 use serde_json::Value;
 
-use crate::support::project_path;
+use crate::support::{capture_path, listed_captures, project_path};
 use crate::{kafkascope, stdout};
 
 fn path(name: &str) -> String {
-    project_path(&format!("tests/data/incidents/{name}.pcap.gz")).to_str().unwrap().to_owned()
+    capture_path(name).to_str().unwrap().to_owned()
 }
 
 fn findings(name: &str, options: &[&str]) -> Vec<Value> {
@@ -15,15 +15,10 @@ fn findings(name: &str, options: &[&str]) -> Vec<Value> {
 
 #[test]
 fn the_first_finding_is_the_cause() {
-    let readme = std::fs::read_to_string(project_path("tests/data/incidents/README.md")).unwrap();
-    let rows: Vec<Vec<&str>> = readme
-        .lines()
-        .filter(|line| line.starts_with("| `"))
-        .map(|line| line.split('|').map(str::trim).collect())
-        .collect();
+    let rows = listed_captures("First finding");
     assert!(rows.len() > 30);
     for row in rows {
-        let (name, expected, says) = (row[1].trim_matches('`'), row[2], row[3]);
+        let (name, expected, says) = (row[0].as_str(), row[1].as_str(), row[2].as_str());
         let keylog = path(name).replace(".pcap.gz", ".keylog");
         let options = if std::fs::exists(&keylog).unwrap() { vec!["--keylog", &keylog] } else { Vec::new() };
         let found = findings(name, &options);

@@ -11,7 +11,7 @@ use crate::kafkascope;
 use crate::support::project_path;
 
 fn running_broker() -> PathBuf {
-    project_path("tests/data/captures/running-broker.pcap.gz")
+    project_path("tests/data/capture-files/running-broker.pcap.gz")
 }
 
 /// Standard output and standard error.

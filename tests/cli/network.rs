@@ -1,12 +1,12 @@
-//! `kafkascope check` on `tests/data/network`, whose README has the truth.
+//! `kafkascope check` on `tests/data/network` and `tests/data/brokers`. Each README has the truth.
 
 use serde_json::Value;
 
 use crate::stdout;
-use crate::support::project_path;
+use crate::support::capture_path;
 
 fn run(command: &[&str], name: &str) -> String {
-    let path = project_path(&format!("tests/data/network/{name}.pcap.gz"));
+    let path = capture_path(name);
     stdout(&[command, &["-q", path.to_str().unwrap()]].concat())
 }
 
@@ -49,7 +49,7 @@ fn an_address_that_answers_is_not_blamed() {
 #[test]
 fn an_orderly_restart_marks_nothing_in_the_cluster() {
     for name in ["healthy-restart-java-broker", "healthy-restart-kafkajs-client"] {
-        let text = run(&["describe"], &format!("../incidents/{name}"));
+        let text = run(&["describe"], name);
         let labels = ["! broker", "! controller", "! quorum", "! partitions", "! follower"];
         assert!(!labels.iter().any(|label| text.contains(label)), "{text}");
     }

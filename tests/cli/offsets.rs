@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::project_path;
+use crate::support::capture_path;
 
 fn run(arguments: &[&str], name: &str) -> String {
-    let path = project_path(&format!("tests/data/describe/{name}.pcap.gz"));
+    let path = capture_path(name);
     stdout(&[arguments, &["-q", path.to_str().unwrap()]].concat())
 }
 

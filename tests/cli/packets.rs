@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use crate::support::project_path;
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
-const BLACK_HOLE: &str = "tests/data/incidents/mtu-black-hole-java-client.pcap.gz";
+const BLACK_HOLE: &str = "captures/mtu-black-hole-java-client.pcap.gz";
 
 fn path(name: &str) -> String {
     project_path(name).display().to_string()

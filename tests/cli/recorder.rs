@@ -12,7 +12,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use crate::common::encapsulation::{ip_packets, pcap, pcap_records};
-use crate::support::{project_path, read};
+use crate::support::{capture_path, project_path, read};
 use crate::{stderr_of_usage_error, stdout};
 
 /// 2027-01-15T08:00:00Z.
@@ -23,11 +23,11 @@ const RING: [&str; 6] = ["-w", "shop.pcap", "--ring-size", "100k", "--ring-files
 type Packets = Vec<([u8; 8], Vec<u8>)>;
 
 fn outage() -> Packets {
-    ip_packets(&read(&project_path("tests/data/incidents/broker-killed-kafkajs-client.pcap.gz")))
+    ip_packets(&read(&project_path("tests/data/brokers/broker-killed-kafkajs-client.pcap.gz")))
 }
 
 fn example(name: &str) -> Packets {
-    ip_packets(&read(&project_path(&format!("tests/data/findings/{name}.pcap"))))
+    ip_packets(&read(&capture_path(name)))
 }
 
 fn healthy() -> Packets {
@@ -270,7 +270,7 @@ fn steadily_growing_lag_is_reported_once() {
 #[test]
 fn lower_and_known_findings_keep_nothing() {
     let known = tempfile::NamedTempFile::new().unwrap();
-    let capture = project_path("tests/data/findings/authorization-failed.pcap");
+    let capture = project_path("tests/data/security/authorization-failed.pcap");
     fs::write(&known, stdout(&["check", "--format", "json", capture.to_str().unwrap()])).unwrap();
     let arguments = ["--keep-on", "error", "--baseline", known.path().to_str().unwrap()];
     let mut session = Session::start("", &[&RING[..], &arguments].concat());

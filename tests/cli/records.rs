@@ -7,7 +7,7 @@ use crate::support::project_path;
 
 /// Its scenario is in the README beside it.
 fn lag() -> String {
-    project_path("tests/data/defects/lag.pcap.gz").to_str().unwrap().to_owned()
+    project_path("captures/consumer-lag.pcap.gz").to_str().unwrap().to_owned()
 }
 
 fn records(filter: &str, keys: &[&str]) -> Vec<Value> {
@@ -113,7 +113,7 @@ fn decodes_internal_topics_like_export() {
             _ => {}
         }
     }
-    let capture = project_path("tests/data/filters/internal-topics.pcap.gz");
+    let capture = project_path("tests/data/topics/internal-topics.pcap.gz");
     let run = |arguments: &[&str]| -> Vec<Value> {
         let text = stdout(&[arguments, &[capture.to_str().unwrap()]].concat());
         text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -131,7 +131,7 @@ fn decodes_internal_topics_like_export() {
 
 #[test]
 fn withholds_secrets_in_the_metadata_log() {
-    let capture = project_path("tests/data/defects/config-secrets.pcapng");
+    let capture = project_path("tests/data/security/config-secrets.pcapng");
     let run = |more: &[&str]| stdout(&[&["records", capture.to_str().unwrap()], more].concat());
     assert!(run(&["--show-secrets"]).contains("\"value\":\"CANARY"));
     for format in ["text", "ndjson", "value"] {

@@ -202,7 +202,7 @@ fn withholds_configurations_unless_known_to_be_public() {
 
 #[test]
 fn withholds_configurations_in_envelopes_and_the_metadata_log() {
-    let capture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/defects/config-secrets.pcapng");
+    let capture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/security/config-secrets.pcapng");
     // In the request, its envelope and the record.
     assert_eq!(stdout(&["show", "--show-secrets", capture]).matches("CANARY-azurekey").count(), 3);
     for command in [&["show"][..], &["export"], &["export", "--table", "records"], &["slice"]] {

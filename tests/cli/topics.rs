@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::support::{project_path, read};
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
-const PRODUCTION: &str = "tests/data/topics/production.pcap.gz";
+const PRODUCTION: &str = "captures/topic-ids.pcap.gz";
 const DESCRIBED: &str = "tests/data/topics/described.txt.gz";
 const RECREATED: &str = "tests/data/topics/recreated.pcap.gz";
 /// Java writes it by id, and other clients read it by name.
@@ -178,7 +178,7 @@ fn says_why_a_path_has_no_names() {
         ("Cargo.toml", "not the output of `kafka-topics --describe`"),
         ("src", "no TOPIC-N/partition.metadata in this folder"),
         ("missing.txt", "cannot take topic names from missing.txt"),
-        ("tests/data/findings/unknown-topic.pcap", "this capture doesn't name any topic id"),
+        ("tests/data/topics/unknown-topic.pcap", "this capture doesn't name any topic id"),
     ] {
         let error = stderr_of_usage_error(&["list", "--topics", path, PRODUCTION]);
         assert!(error.contains(reason), "{error}");

@@ -12,7 +12,9 @@ use kafkascope::stream;
 use kafkascope_testing::json::Json;
 
 #[allow(unused_imports, reason = "each binary uses only some of them")]
-pub(crate) use kafkascope_testing::{data, hex, lines, oracle, project_path, read, report, step, thoroughness};
+pub(crate) use kafkascope_testing::{
+    capture_path, data, hex, lines, listed_captures, oracle, project_path, read, report, step, thoroughness,
+};
 
 /// Finds the key log of a capture: a file in the same folder whose name is a prefix of the capture's name.
 pub(crate) fn key_log(capture: &Path) -> Option<PathBuf> {

@@ -32,22 +32,16 @@ pub(crate) use self::produce::*;
 pub(crate) use self::scenario::*;
 use crate::Severity;
 
-/// The tables in `tests/data/findings/README.md` say what is wrong in each capture. Nothing else may be reported,
+/// The tables "All findings" in `tests/data` say what is wrong in each capture. Nothing else may be reported,
 /// except for notes.
 #[test]
 fn captures_have_the_findings_that_their_descriptions_name() {
-    let read = |path: &str| std::fs::read(kafkascope_testing::project_path(path)).unwrap();
-    let readme = String::from_utf8(read("tests/data/findings/README.md")).unwrap();
-    let mut folder = "tests/data/findings";
     let mut wrong = Vec::new();
-    for line in readme.lines() {
-        if line == "## Captures elsewhere" {
-            folder = "captures";
-        }
-        let Some((file, rest)) = line.strip_prefix("| `").and_then(|line| line.split_once("` | ")) else { continue };
-        let mut expected: Vec<&str> = rest.split('|').next().unwrap().trim().split(", ").collect();
+    for row in kafkascope_testing::listed_captures("All findings") {
+        let file = &row[0];
+        let mut expected: Vec<&str> = row[1].split(", ").collect();
         expected.retain(|name| !name.is_empty());
-        let findings = check(read(&format!("{folder}/{file}")));
+        let findings = check_file(file);
         let missing = expected.iter().filter(|name| !findings.iter().any(|finding| finding.info.name == **name));
         wrong.extend(missing.map(|name| format!("{file}: no {name}")));
         let unexpected =

@@ -64,7 +64,7 @@ fn capture(name: &str) -> PathBuf {
 
 /// A broker of a running cluster.
 fn production() -> PathBuf {
-    root().join("tests/data/topics/production.pcap.gz")
+    root().join("captures/topic-ids.pcap.gz")
 }
 
 fn read<'p>(catalog: &'p Catalog, capture: &Path) -> MessageIndex<'p> {

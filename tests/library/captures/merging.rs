@@ -80,10 +80,10 @@ fn real_captures_through_nat_have_each_message_once() {
     let expected = ["outside", "same-bridge", "other-bridge"].map(|client| logged.map(|(api, id)| (client, api, id)));
     for (name, translated) in [
         ("captures/44-any-nat.pcap", 6),
-        ("tests/data/captures/any-v1.pcap.gz", 6),
-        ("tests/data/captures/interfaces.pcapng.gz", 6),
-        ("tests/data/captures/docker0.pcap.gz", 2),
-        ("tests/data/captures/nflog.pcap.gz", 0),
+        ("tests/data/capture-files/any-v1.pcap.gz", 6),
+        ("tests/data/capture-files/interfaces.pcapng.gz", 6),
+        ("tests/data/capture-files/docker0.pcap.gz", 2),
+        ("tests/data/capture-files/nflog.pcap.gz", 0),
     ] {
         let decoded = support::decode(&CATALOG, vec![read(&project_path(name))], Options::default(), &[]);
         let (responses, requests): (Vec<_>, Vec<_>) =

@@ -15,7 +15,7 @@ const RUNNING_BROKER: &str = "running-broker.pcap.gz";
 /// Calls a function with each message, as it is read from an index.
 fn each_message(name: &str, mut visit: impl FnMut(&Message<'_, '_>)) {
     let catalog = Catalog::builtin();
-    let index = build_index(&catalog, &Input::Files(vec![project_path("tests/data/captures").join(name)]));
+    let index = build_index(&catalog, &Input::Files(vec![project_path("tests/data/capture-files").join(name)]));
     let mut buffer = MessageBuffer::default();
     for number in 1..=index.len() {
         visit(&index.message(number, &mut buffer).unwrap());

@@ -135,7 +135,9 @@ fn complete_captures_have_no_gaps_or_conflicts() {
     let incomplete = ["lost", "nosyn", "midstream", "snaplen96", "tour"];
     let names =
         fs::read_dir(project_path("captures")).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
-    let is_complete = |name: &String| name.contains(".pcap") && !incomplete.iter().any(|part| name.contains(part));
+    let is_complete = |name: &String| {
+        name.contains(".pcap") && !name.contains(".gz") && !incomplete.iter().any(|part| name.contains(part))
+    };
     for name in names.filter(is_complete) {
         let reassembled = Reassembled::of(&name);
         assert_eq!(reassembled.gaps(), [], "{name}");

@@ -9,6 +9,7 @@
 )]
 #![allow(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
 
+mod captures;
 pub mod json;
 pub mod metrics;
 
@@ -19,6 +20,7 @@ use std::sync::LazyLock;
 use flate2::read::GzDecoder;
 use serde::de::DeserializeOwned;
 
+pub use self::captures::{capture_path, listed_captures};
 use self::json::Json;
 
 /// A path in the repository.

@@ -18,7 +18,7 @@ fn generations(ladder: &Ladder) -> Vec<&Generation> {
 fn filters_and_scopes_change_no_facts() {
     let catalog = Catalog::builtin();
     let index = MessageIndex::new(&catalog);
-    let captures = Captures::open([project_path("tests/data/findings/rebalance-loop.pcap")], Reread::Yes).unwrap();
+    let captures = Captures::open([project_path("tests/data/groups/rebalance-loop.pcap")], Reread::Yes).unwrap();
     Indexer::new(&index, captures, Options::default()).run(&AtomicBool::new(false));
     let join = index.entries(0, Step::Forward).find(|entry| entry.key == Some(ApiKey::JOIN_GROUP)).unwrap();
     let ladder = |by_client, listed: Option<&[u64]>| {

@@ -1,6 +1,6 @@
 //! Models and rules survive any values and times.
 
-use kafkascope_testing::project_path;
+use kafkascope_testing::capture_path;
 
 use super::scenario::check;
 
@@ -27,16 +27,14 @@ fn findings_of_damaged_captures_are_printable() {
     let (mut random, mut count) = (fastrand::Rng::with_seed(1), 0);
     let own =
         ["open-transaction", "stale-leader", "growing-lag", "offset-out-of-range", "cooperative-churn", "throttling"];
-    for path in
-        own.map(|name| format!("tests/data/findings/{name}.pcap")).into_iter().chain(["captures/28-zk.pcap".to_owned()])
-    {
+    for name in own.into_iter().chain(["28-zk"]) {
         for _ in 0..10 {
-            let mut capture = std::fs::read(project_path(&path)).unwrap();
+            let mut capture = std::fs::read(capture_path(name)).unwrap();
             damage(&mut capture, &mut random);
             for finding in check(capture) {
                 assert!(
                     !(finding.summary + &finding.filter).contains(char::is_control),
-                    "{path}: {}",
+                    "{name}: {}",
                     finding.info.name
                 );
                 count += 1;

@@ -4,7 +4,7 @@ use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::NOT_COORDINATOR;
-use kafkascope_testing::project_path;
+use kafkascope_testing::capture_path;
 
 use super::scenario::{Link, Scenario, analyze, check, check_with, int, summaries, text};
 use crate::{Thresholds, infos};
@@ -84,16 +84,7 @@ fn examples(rule: &str) -> [Vec<u8>; 2] {
 }
 
 fn capture(name: &str) -> Vec<u8> {
-    let folders = [
-        "tests/data/findings",
-        "tests/data/incidents",
-        "tests/data/defects",
-        "tests/data/causes",
-        "tests/data/describe",
-        "captures",
-    ];
-    let mut paths = folders.iter().flat_map(|folder| ["pcap", "pcap.gz"].map(|end| format!("{folder}/{name}.{end}")));
-    paths.find_map(|path| std::fs::read(project_path(&path)).ok()).unwrap_or_else(|| panic!("no capture {name}"))
+    std::fs::read(capture_path(name)).unwrap()
 }
 
 /// Batches for a topic with three partitions: client, key, partition and number of records.

@@ -7,7 +7,7 @@ use kafkascope_models::model::Fate;
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_testing::{project_path, read, report, thoroughness};
+use kafkascope_testing::{capture_path, listed_captures, read, report, thoroughness};
 
 use super::{Link, Scenario, analyze_files};
 use crate::{Severity, Thresholds};
@@ -55,8 +55,8 @@ impl Pcap<'_> {
 /// Compares each recorded cause and incident with a changed copy of it.
 fn compare(holds: fn(&Said, &Said) -> bool, change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>) {
     let (mut wrong, mut count) = (Vec::new(), 0);
-    let folders = ["tests/data/causes", "tests/data/incidents"].map(|it| project_path(it).read_dir().unwrap());
-    for path in folders.into_iter().flatten().map(|it| it.unwrap().path()) {
+    let rows = ["Provoked problems", "First finding"].map(listed_captures);
+    for path in rows.iter().flatten().map(|row| capture_path(&row[0])) {
         let bytes = read(&path);
         // Of the large ones, this has findings that rest on the round trip of a handshake.
         let is_sampled = bytes.len() < 400_000 || path.ends_with("no-wscale.pcap.gz") || thoroughness() > 1;

@@ -1,18 +1,13 @@
 //! Mistakes in the encoding, in recorded traffic.
 
 use kafkascope_protocol::protocol::Side;
-use kafkascope_testing::project_path;
 
-use super::scenario::{check, check_file};
-use crate::{Finding, Severity};
-
-fn findings(name: &str) -> Vec<Finding> {
-    check(std::fs::read(project_path(&format!("tests/data/mistakes/{name}.pcap.gz"))).unwrap())
-}
+use super::scenario::check_file;
+use crate::Severity;
 
 #[test]
 fn a_garbled_request_comes_before_the_silence_of_the_broker() {
-    let [mistake, silence] = &findings("missing-tags")[..] else { panic!() };
+    let [mistake, silence] = &check_file("missing-tags")[..] else { panic!() };
     assert!(mistake.summary.contains("topicData[0].partitionData[0] lacks the tagged-fields byte"), "{mistake:?}");
     assert_eq!((mistake.side, silence.caused_by), (Some(Side::Request), Some("malformed-request")));
     assert_eq!(silence.advice, ["See whether this remains once the violation of the protocol is corrected."]);
@@ -20,7 +15,7 @@ fn a_garbled_request_comes_before_the_silence_of_the_broker() {
 
 #[test]
 fn the_reader_of_a_subscription_decides_how_bad_it_is() {
-    let first = &findings("short-subscription")[0];
+    let first = &check_file("short-subscription")[0];
     assert!(first.summary.ends_with("; a member that got such data left the group"), "{first:?}");
     assert_eq!(first.severity, Severity::Error);
     // kafka-go makes the same mistake, and reads its own subscription.
@@ -30,7 +25,7 @@ fn the_reader_of_a_subscription_decides_how_bad_it_is() {
 
 #[test]
 fn explains_the_bugs_of_the_mock_of_librdkafka() {
-    let all = [findings("mock-rdkafka"), findings("mock-kafkajs")].concat();
+    let all = [check_file("mock-rdkafka"), check_file("mock-kafkajs")].concat();
     for (message, mistake, severity) in [
         (
             "ApiVersions v0 response",

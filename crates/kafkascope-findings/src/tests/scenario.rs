@@ -1,4 +1,4 @@
-//! Traffic for testing findings: captures in `tests/data/findings`, and messages that tests describe.
+//! Traffic for testing findings: captures in `tests/data`, and messages that tests describe.
 
 use std::collections::HashMap;
 use std::io::Cursor;
@@ -18,9 +18,9 @@ use kafkascope_traffic::stream::KeyLog;
 
 use crate::{Checked, Finding, Thresholds, Unexamined};
 
-/// Findings in a capture in `tests/data/findings`.
+/// Findings in the capture with this name.
 pub(crate) fn check_file(name: &str) -> Vec<Finding> {
-    let path = kafkascope_testing::project_path("tests/data/findings").join(name);
+    let path = kafkascope_testing::capture_path(name);
     check(std::fs::read(&path).unwrap_or_else(|error| panic!("{name}: {error}")))
 }
 

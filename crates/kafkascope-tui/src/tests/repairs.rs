@@ -1,9 +1,9 @@
 //! Malformed messages and their repairs.
 
-use super::{MONOCHROME, TestUi, root, with_ui};
+use super::{MONOCHROME, TestUi, with_ui};
 
 fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi<'_, '_>)) {
-    with_ui(&root().join(format!("tests/data/mistakes/{name}.pcap.gz")), (160, 45), MONOCHROME, |ui| {
+    with_ui(&kafkascope_testing::capture_path(name), (160, 45), MONOCHROME, |ui| {
         ui.press(&format!(r#": "{number}" enter"#));
         test(ui);
     });
@@ -11,7 +11,7 @@ fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi<'_, '_>))
 
 #[test]
 fn switches_to_the_repaired_tree_and_back() {
-    with_message("compact-length", 2, |ui| {
+    with_message("wrong-compact-length", 2, |ui| {
         let mistake = "the compact length of apiKeys is N instead of N + 1, and 3 elements follow";
         assert_eq!(ui.notice(), format!("R repairs: {mistake}"));
         ui.assert_shown(&["2 elements", "4915200"]);

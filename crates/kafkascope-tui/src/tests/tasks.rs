@@ -4,14 +4,11 @@ use std::fs;
 
 use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_testing::capture_path;
 
-use super::{MONOCHROME, capture, read, root, with_ui};
+use super::{MONOCHROME, capture, read, with_ui};
 
 const SIZE: (u16, u16) = (120, 40);
-
-fn finding(name: &str) -> std::path::PathBuf {
-    root().join("tests/data/findings").join(name)
-}
 
 #[test]
 fn slowest_produce_request_of_a_client() {
@@ -48,7 +45,7 @@ fn first_finding_and_its_evidence() {
 fn value_of_a_record_as_json() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("json.pcap");
-    let mut bytes = fs::read(finding("uncompressed-text.pcap")).unwrap();
+    let mut bytes = fs::read(capture_path("uncompressed-text.pcap")).unwrap();
     // The producer's values were cut at 250 bytes, so that they weren't valid JSON.
     let value = format!("{:<250}", r#"{"order":7,"lines":[{"article":"pen","count":2}]}"#);
     let at = bytes.windows(11).position(|window| window == br#"{"order":7,"#).unwrap();
@@ -62,7 +59,7 @@ fn value_of_a_record_as_json() {
 
 #[test]
 fn one_consumer_during_a_rebalance() {
-    with_ui(&finding("rebalance-loop.pcap"), SIZE, MONOCHROME, |ui| {
+    with_ui(&capture_path("rebalance-loop.pcap"), SIZE, MONOCHROME, |ui| {
         ui.press("4 enter 5");
         // `thumbnails-2` was started four times.
         ui.assert_shown(&[

@@ -191,7 +191,7 @@ fn empty_views_say_why() {
 
 #[test]
 fn ladder_folds_repeats_without_losing_messages() {
-    with_ui(&root().join("tests/data/findings/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
+    with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
         ui.press("4 enter 5 5");
         let arrows = |ui: &TestUi<'_, '_>| ui.text().lines().filter(|line| line.contains(['├', '┤'])).count();
         let folded = |ui: &TestUi<'_, '_>| -> Vec<usize> {

@@ -118,7 +118,7 @@ fn views_mark_resent_and_unanswered_requests() {
 
 #[test]
 fn ladder_goes_from_generation_to_generation() {
-    with_ui(&root().join("tests/data/findings/rebalance-loop.pcap"), (80, 24), MONOCHROME, |ui| {
+    with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("4 enter 5");
         for (key, heading) in [
             ("right", " ── generation 2: thumbnails-2 joined, 2 members, took 577.8 ms ─"),
@@ -136,7 +136,7 @@ fn ladder_goes_from_generation_to_generation() {
 
 #[test]
 fn ladder_has_the_same_rebalances_with_a_filter() {
-    with_ui(&root().join("tests/data/findings/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
+    with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
         let rebalances = |text: String| -> Vec<String> {
             text.lines().filter(|line| line.starts_with(" ── generation")).map(str::to_owned).collect()
         };
@@ -158,7 +158,7 @@ fn selected_rows_are_copied() {
 }
 
 fn failure(name: &str) -> PathBuf {
-    root().join("tests/data/connections").join(name)
+    kafkascope_testing::capture_path(name)
 }
 
 #[test]
