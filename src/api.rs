@@ -1,5 +1,7 @@
 //! The public API: a thin layer over the other modules, with owned types.
 
+#[cfg(feature = "analysis")]
+pub mod analysis;
 mod capture;
 mod encoding;
 mod error;

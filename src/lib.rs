@@ -38,6 +38,9 @@
 //!   to requests.
 //! - **Decode keys and values** in Avro, Protobuf and JSON with [`RecordSchemas`].
 //! - **Encode** messages from JSON with [`encode_request`] and [`encode_response`], for tests and tools.
+//! - **Answer questions** with the feature `analysis`: filter messages, iterate over records, get findings and a
+//!   description, and check in a unit test that a request and its response conform. The module `analysis` has an
+//!   example of each.
 //!
 //! The schemas of Kafka 0.8 to 4.4 are built in. Passwords, tokens and other secrets are withheld from all output
 //! unless [`Message::show_secrets`] is called.
@@ -48,7 +51,8 @@
 //! of the default feature `cli`, which libraries don't need:
 //!
 //! ```text
-//! cargo add --path ../kafkascope --no-default-features
+//! cargo add --path ../kafkascope --no-default-features                        # decoder, encoder and capture reader
+//! cargo add --path ../kafkascope --no-default-features --features analysis    # also filters, records and findings
 //! ```
 
 mod api;
@@ -57,6 +61,8 @@ mod api;
 pub mod cli;
 mod compat;
 
+#[cfg(feature = "analysis")]
+pub use api::analysis;
 pub use api::{
     Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, RecordSchemas, Value, decode_request,
     decode_response, encode_request, encode_response, minimal_request, minimal_response,

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{MessageLayout, TopicNames};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
@@ -30,12 +31,17 @@ use super::{Error, Message, RecordSchemas, SCHEMAS};
 ///
 /// Each damaged part of the file is reported once as [`Error::Damaged`]. Ignore the error to continue after it.
 pub struct Capture {
-    reading: Reading<'static, Queue>,
+    pub(super) reading: Reading<'static, Queue>,
     /// TLS secrets, until they are passed on before the first packet.
-    keys: Option<KeyLog>,
-    schemas: Option<RecordSchemas>,
-    has_started: bool,
+    pub(super) keys: Option<KeyLog>,
+    pub(super) schemas: Option<RecordSchemas>,
+    pub(super) has_started: bool,
     is_finished: bool,
+    #[cfg(feature = "analysis")]
+    pub(super) filter: Option<kafkascope_query::filter::Filter>,
+    /// With a filter, this has taken over the packets of `reading`.
+    #[cfg(feature = "analysis")]
+    pub(super) matches: Option<super::analysis::Stream<CapturedMessage>>,
 }
 
 /// A message and where it was seen.
@@ -71,8 +77,25 @@ impl Capture {
     /// # Errors
     /// If the file can't be opened or isn't a capture.
     pub fn open(path: impl AsRef<Path>) -> Result<Self, Error> {
+        Self::merge([path])
+    }
+
+    /// Opens several capture files, and reads them as one, in the order of time. They may be the parts of a rotated
+    /// capture, or come from several hosts. A packet that is in more than one counts once.
+    ///
+    /// ```
+    /// let capture = kafkascope::Capture::merge(["captures/44-java-none.pcap", "captures/44-java-txn.pcap"])?;
+    /// println!("{} messages", capture.count());
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Capture::open`].
+    pub fn merge<P: AsRef<Path>>(paths: impl IntoIterator<Item = P>) -> Result<Self, Error> {
         let mut packets = Captures::new();
-        packets.add_file(path.as_ref(), Reread::No)?;
+        for path in paths {
+            packets.add_file(path.as_ref(), Reread::No)?;
+        }
         Ok(Self::new(packets))
     }
 
@@ -89,7 +112,17 @@ impl Capture {
     fn new(packets: Captures) -> Self {
         let messages = MessageReader::new(&SCHEMAS, Options::default(), Queue::default());
         let reading = Reading::new(packets, messages);
-        Self { reading, keys: Some(KeyLog::default()), schemas: None, has_started: false, is_finished: false }
+        Self {
+            reading,
+            keys: Some(KeyLog::default()),
+            schemas: None,
+            has_started: false,
+            is_finished: false,
+            #[cfg(feature = "analysis")]
+            filter: None,
+            #[cfg(feature = "analysis")]
+            matches: None,
+        }
     }
 
     /// Decrypts TLS connections with the secrets in a key log file (`SSLKEYLOGFILE` format). Secrets stored in a
@@ -103,8 +136,12 @@ impl Capture {
     /// ```
     ///
     /// # Errors
-    /// If the file can't be read.
+    /// If the file can't be read, or messages were read already with a filter.
     pub fn with_key_log(mut self, path: impl AsRef<Path>) -> Result<Self, Error> {
+        #[cfg(feature = "analysis")]
+        if self.filter.is_some() {
+            self.check_unread()?;
+        }
         let path = path.as_ref();
         let keys = self.keys.get_or_insert_default();
         keys.add_file(path).map_err(|source| Error::KeyLog { path: path.to_owned(), source })?;
@@ -121,9 +158,7 @@ impl Capture {
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
             if !std::mem::replace(&mut self.has_started, true) {
-                let stored = topic_sources::stored(&self.reading.captures);
-                let topics =
-                    topic_sources::looking_ahead(&stored, &self.reading.captures, &SCHEMAS, &Options::default(), &keys);
+                let topics = topic_names(&self.reading.captures, &keys);
                 self.reading.messages.use_topics(&topics);
             }
             self.reading.messages.use_keys(keys);
@@ -135,15 +170,14 @@ impl Capture {
         }
         Ok(())
     }
-}
 
-impl Iterator for Capture {
-    type Item = Result<CapturedMessage, Error>;
-
-    fn next(&mut self) -> Option<Self::Item> {
+    fn next_message(&mut self) -> Option<Result<CapturedMessage, Error>> {
+        #[cfg(feature = "analysis")]
+        if self.filter.is_some() {
+            return self.next_match();
+        }
         loop {
-            if let Some(mut message) = self.reading.messages.sink().0.pop_front() {
-                message.decoded.schemas.clone_from(&self.schemas);
+            if let Some(message) = self.reading.messages.sink().0.pop_front() {
                 return Some(Ok(message));
             }
             if self.is_finished {
@@ -156,16 +190,39 @@ impl Iterator for Capture {
     }
 }
 
+/// The names of topics that are stored in captures, or that later messages have.
+pub(super) fn topic_names(captures: &Captures, keys: &KeyLog) -> TopicNames {
+    topic_sources::looking_ahead(&topic_sources::stored(captures), captures, &SCHEMAS, &Options::default(), keys)
+}
+
+impl Iterator for Capture {
+    type Item = Result<CapturedMessage, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let mut next = self.next_message()?;
+        if let Ok(message) = &mut next {
+            message.decoded.schemas.clone_from(&self.schemas);
+        }
+        Some(next)
+    }
+}
+
 /// Messages that are complete and not returned yet.
 #[derive(Default)]
-struct Queue(VecDeque<CapturedMessage>);
+pub(super) struct Queue(VecDeque<CapturedMessage>);
 
 impl PacketSink<'static> for Queue {}
 
 impl MessageSink<'static> for Queue {
     fn message(&mut self, message: &conversation::Message<'_, 'static>) {
+        self.0.push_back(CapturedMessage::new(message, message.layout));
+    }
+}
+
+impl CapturedMessage {
+    pub(super) fn new(message: &conversation::Message<'_, '_>, layout: MessageLayout<'static>) -> Self {
         let latency = message.latency().and_then(|latency| u64::try_from(latency).ok());
-        self.0.push_back(CapturedMessage {
+        Self {
             number: message.index,
             time: message.time,
             connection: message.connection.0,
@@ -177,7 +234,7 @@ impl MessageSink<'static> for Queue {
             forwarded: message.is_forwarded(),
             decoded: Message {
                 frame: message.frame.to_vec(),
-                layout: message.layout,
+                layout,
                 api_key: message.key(),
                 version: message.version(),
                 correlation_id: message.correlation(),
@@ -187,6 +244,6 @@ impl MessageSink<'static> for Queue {
                 show_secrets: false,
                 schemas: None,
             },
-        });
+        }
     }
 }

@@ -75,6 +75,21 @@ pub enum Error {
         /// The first wrong byte and what was expected there, or why there is no schema.
         reason: String,
     },
+    /// A filter is invalid.
+    #[error("{reason}")]
+    Filter {
+        /// The place in the filter, and what was expected there.
+        reason: String,
+    },
+    /// The function needs a capture from its start, but messages were taken from it already.
+    #[error("the capture was already read in part; open it again")]
+    Started,
+    /// The system has refused a thread or another resource.
+    #[error("cannot read the capture: {source}")]
+    System {
+        /// The cause.
+        source: io::Error,
+    },
 }
 
 impl From<EncodeError> for Error {

@@ -78,15 +78,8 @@ fn grows(options: &CaptureOptions) -> bool {
 
 /// Reads ahead to find out whether files have a packet at or after a time.
 fn reaches(options: &CaptureOptions, time: Time) -> Option<bool> {
-    let mut captures = (!grows(options)).then(|| open(options, Reread::No, Arc::default()))?.ok()?;
-    loop {
-        match captures.next() {
-            Ok(Some(packet)) if packet.time >= time => return Some(true),
-            Ok(None) => return Some(false),
-            // Damage is reported when the messages are read.
-            Ok(Some(_)) | Err(_) => {}
-        }
-    }
+    let captures = (!grows(options)).then(|| open(options, Reread::No, Arc::default()))?.ok()?;
+    Some(captures.reaches(time))
 }
 
 /// Opens the captures. Setting `stop` ends those that are followed.

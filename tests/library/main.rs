@@ -2,6 +2,7 @@
 #![cfg(test)]
 #![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
+mod analysis;
 mod api;
 mod bad_input;
 mod captures;

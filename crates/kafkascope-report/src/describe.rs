@@ -214,6 +214,13 @@ impl<'a> Facts<'a> {
         formats::text(&self.page(summary), options)
     }
 
+    /// What `describe --format json` prints.
+    pub(crate) fn json(&self, summary: &Summary) -> io::Result<serde_json::Value> {
+        let mut text = Vec::new();
+        json::write(self, summary, &mut text)?;
+        Ok(serde_json::from_slice(&text)?)
+    }
+
     /// For each subject, the sections that concern it, with that of the cluster if its flag is set.
     pub(crate) fn sections(&self, subjects: &[(Subject, bool)]) -> Vec<Vec<Section>> {
         let (clusters, mut others) = (cluster::sections(self), ledger::groups(self));

@@ -5,6 +5,7 @@ mod documents;
 mod html;
 mod live;
 mod only;
+mod owned;
 mod results;
 mod text;
 
@@ -24,6 +25,7 @@ use kafkascope_query::filter::Matcher;
 pub use self::baseline::Baseline;
 pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};
 pub use self::only::Only;
+pub use self::owned::{Examination, diagnostic, examine};
 pub(crate) use self::results::Results;
 pub use self::text::{explain, list};
 use super::describe::{Facts, Scope};
@@ -113,11 +115,7 @@ pub fn write<'p>(
         let mut facts = Facts::new(scene, &check.scope, &summary);
         let results =
             Results::new(&analysis, checked, &summary, &check.only).without(&check.baseline).within(&mut facts);
-        check.verdict.set(Some(Verdict {
-            worst: results.findings.iter().map(|finding| finding.severity).max().filter(|_| results.mismatch.is_none()),
-            inconclusive: results.inconclusive(),
-            is_damaged: summary.input_errors > 0,
-        }));
+        check.verdict.set(Some(results.gate()));
         io::Result::Ok(match check.format {
             CheckFormat::Text if check.is_described => {
                 format!("{}\n{}", facts.text(&summary, options), text::page(&results, &facts, check, options))

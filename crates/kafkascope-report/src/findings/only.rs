@@ -2,7 +2,7 @@
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::sanitize;
-use kafkascope_findings::{Finding, Info, infos};
+use kafkascope_findings::{Area, Finding, Info, infos};
 
 /// Names of findings and of their families. Without any, all findings are selected.
 #[derive(Debug, Clone, Default)]
@@ -22,6 +22,12 @@ impl Only {
             selected.extend((!selected.contains(name)).then_some(*name));
         }
         Ok(Self(selected))
+    }
+
+    /// The rules of the protocol that can judge a request and its response without the rest of their connection.
+    pub fn of_one_exchange() -> Self {
+        let infos = infos().iter().filter(|info| info.area == Area::Protocol && info.name != "sasl-sequence");
+        Self(infos.map(|info| info.name).collect())
     }
 
     pub fn is_given(&self) -> bool {

@@ -7,7 +7,7 @@ use kafkascope_analysis::pipeline::Summary;
 use kafkascope_base::units::{self, amount};
 use kafkascope_findings::{Area, Checked, Finding};
 
-use super::{Baseline, Only};
+use super::{Baseline, Only, Verdict};
 use crate::describe::Facts;
 
 #[derive(Debug)]
@@ -53,6 +53,15 @@ impl<'c, 'p> Results<'c, 'p> {
         let (findings, others) = facts.select(self.findings);
         facts.mark(&findings);
         Self { findings, others, is_scoped: facts.has_focus(), mismatch: facts.mismatch(), ..self }
+    }
+
+    /// What decides whether the capture passes a test.
+    pub(super) fn gate(&self) -> Verdict {
+        Verdict {
+            worst: self.findings.iter().map(|finding| finding.severity).max().filter(|_| self.mismatch.is_none()),
+            inconclusive: self.inconclusive(),
+            is_damaged: self.summary.input_errors > 0,
+        }
     }
 
     /// Why finding nothing would mean nothing.

@@ -173,6 +173,17 @@ impl Captures {
         Ok(captures)
     }
 
+    /// Reads on to find out whether there is a packet at or after a time. Damage is skipped.
+    pub fn reaches(mut self, time: Time) -> bool {
+        loop {
+            match self.next() {
+                Ok(Some(packet)) if packet.time >= time => return true,
+                Ok(None) => return false,
+                Ok(Some(_)) | Err(_) => {}
+            }
+        }
+    }
+
     /// A function that opens the same captures again, for reading ahead. None unless all are complete regular files.
     pub fn opener(&self) -> Option<impl FnOnce() -> Option<Self> + Send + use<>> {
         let file = |input: &Input| input.file.clone().filter(|_| matches!(input.arrival, Arrival::File));

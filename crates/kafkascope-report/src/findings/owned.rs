@@ -1,0 +1,57 @@
+//! Findings as data, for the library.
+
+use std::io;
+
+use kafkascope_analysis::analysis::Analysis;
+use kafkascope_analysis::pipeline::{self, Input};
+use kafkascope_findings::{Finding, Thresholds, check_scene};
+use kafkascope_models::description::Scene;
+use kafkascope_models::observation::Needs;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::Matcher;
+use kafkascope_query::zone::Zone;
+
+use super::text::{Advice, paragraph};
+use super::{Baseline, Only, Results, Verdict};
+use crate::describe::{Facts, Scope};
+use crate::format::FormatOptions;
+
+/// What `check` and `describe` say about a capture.
+#[derive(Debug)]
+pub struct Examination {
+    pub findings: Vec<Finding>,
+    pub verdict: Verdict,
+    /// What was examined, and what wasn't.
+    pub closing: Vec<String>,
+    /// As `describe --format json` prints it.
+    pub description: serde_json::Value,
+}
+
+/// Reads messages, and applies the rules with their default thresholds.
+pub fn examine<'p>(input: Input<'_, 'p>, only: &Only, decoding: DecodeOptions<'p>) -> io::Result<Examination> {
+    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut summary = pipeline::run_relayed(input, &mut analysis)?;
+    summary.limits.extend(analysis.limits());
+    Scene::with(analysis.models(), analysis.catalog(), analysis.filter(), |scene| {
+        let (checked, scope) = (check_scene(scene, &Thresholds::default()), Scope::default());
+        summary.limits.extend(checked.limit);
+        let mut facts = Facts::new(scene, &scope, &summary);
+        let results =
+            Results::new(&analysis, &checked, &summary, only).without(&Baseline::default()).within(&mut facts);
+        Ok(Examination {
+            verdict: results.gate(),
+            closing: results.closing(),
+            description: facts.json(&summary)?,
+            findings: results.findings,
+        })
+    })
+}
+
+/// A finding as `check` prints it, without the commands that show its evidence.
+pub fn diagnostic(finding: &Finding, catalog: &Catalog) -> String {
+    let mut finding = finding.clone();
+    finding.evidence.clear();
+    finding.packets.clear();
+    paragraph(&finding, &FormatOptions::plain(DecodeOptions::new(catalog), Zone::utc()), Advice::Full).join("\n")
+}

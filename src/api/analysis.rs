@@ -1,0 +1,206 @@
+//! Answers questions about traffic: which records moved, what is wrong, and whether messages obey the protocol.
+//!
+//! Needs the feature `analysis`. The results are those of the program's commands, as owned data:
+//!
+//! | question | function | command |
+//! | --- | --- | --- |
+//! | Which messages match? | [`Capture::with_filter`] | `list --filter` |
+//! | Which records were produced and fetched? | [`Capture::records`] | `records` |
+//! | What is wrong, and what did each client do? | [`Capture::analyze`] | `check`, `describe` |
+//! | Do this request and its response conform? | [`check_exchange`] | `check --only protocol` |
+//!
+//! [`Capture::merge`] reads several files as one capture.
+
+mod exchange;
+mod findings;
+mod records;
+mod stream;
+
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::thread::available_parallelism;
+
+use kafkascope_analysis::pipeline::{CaptureInput, Input, Renderer, Selection, Unit};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
+use kafkascope_protocol::protocol::Plan;
+use kafkascope_query::filter::{Filter, Matcher, Source};
+use kafkascope_query::zone::Zone;
+use kafkascope_report::findings::Only;
+use kafkascope_traffic::capture::{Captures, Damage};
+use kafkascope_traffic::conversation::{self, Options};
+use kafkascope_traffic::stream::KeyLog;
+
+pub use self::exchange::{Violations, check_exchange};
+pub use self::findings::{Finding, Report, Severity};
+pub use self::records::{Record, Records, Role};
+pub(super) use self::stream::Stream;
+use self::stream::{Item, Items};
+use super::capture::topic_names;
+use super::{Capture, CapturedMessage, Error, RecordSchemas, SCHEMAS};
+
+impl Capture {
+    /// Selects messages and records with a filter, as `kafkascope --filter` does. Several filters must all match.
+    /// Times without an offset are in UTC.
+    ///
+    /// ```
+    /// let capture = kafkascope::Capture::open("captures/tour.pcapng")?;
+    /// for message in capture.with_filter("error=TOPIC_AUTHORIZATION_FAILED")? {
+    ///     assert!(!message?.decoded.is_request());
+    /// }
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If the filter is invalid, or messages were read already.
+    pub fn with_filter(mut self, filter: &str) -> Result<Self, Error> {
+        self.check_unread()?;
+        let filter = Filter::parse(filter, &SCHEMAS, &Zone::utc());
+        let filter = filter.map_err(|error| Error::Filter { reason: error.to_string() })?;
+        if let Some(condition) = filter.conditions.iter().find(|it| it.field.source() == Source::Exchange) {
+            let reason = format!("{} is a property of exchanges, not of messages", condition.field);
+            return Err(Error::Filter { reason });
+        }
+        self.filter = Some(match self.filter.take() {
+            Some(earlier) => earlier.and(filter),
+            None => filter,
+        });
+        Ok(self)
+    }
+
+    /// Iterates over the records that were produced, fetched and replicated, as `kafkascope records` does. A filter
+    /// selects single records, not whole messages.
+    ///
+    /// ```
+    /// use kafkascope::analysis::Role;
+    ///
+    /// let capture = kafkascope::Capture::open("captures/44-java-none.pcap")?;
+    /// for record in capture.with_filter("records.key=key-3")?.records()? {
+    ///     let record = record?;
+    ///     if record.role == Role::Produced {
+    ///         println!("written to partition {:?} at offset {:?}", record.partition, record.offset);
+    ///     }
+    /// }
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If messages were read already.
+    pub fn records(mut self) -> Result<Records, Error> {
+        self.check_unread()?;
+        Records::start(self.take_question())
+    }
+
+    /// Reads the whole capture, and returns the findings of `kafkascope check` and the description of
+    /// `kafkascope describe`. The thresholds are the defaults; no settings file is read.
+    ///
+    /// ```
+    /// let report = kafkascope::Capture::open("captures/tour.pcapng")?.analyze()?;
+    /// assert!(report.findings.iter().any(|finding| finding.name == "authorization-failed"));
+    /// for client in report.description["clients"].as_array().into_iter().flatten() {
+    ///     println!("{}", client["client_id"]);
+    /// }
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If messages were read already. Damage isn't an error: see [`Report::is_damaged`].
+    pub fn analyze(mut self) -> Result<Report, Error> {
+        self.check_unread()?;
+        Report::new(self.take_question(), &Only::default())
+    }
+
+    /// The next message that matches the filter.
+    pub(super) fn next_match(&mut self) -> Option<Result<CapturedMessage, Error>> {
+        if !self.has_started {
+            match Stream::start(self.take_question()) {
+                Ok(stream) => self.matches = Some(stream),
+                Err(error) => return Some(Err(error)),
+            }
+        }
+        self.matches.as_mut()?.next()
+    }
+
+    /// Models that have missed the start of a capture would give wrong answers.
+    pub(super) fn check_unread(&self) -> Result<(), Error> {
+        if self.has_started { Err(Error::Started) } else { Ok(()) }
+    }
+
+    fn take_question(&mut self) -> Question {
+        self.has_started = true;
+        Question {
+            captures: std::mem::replace(&mut self.reading.captures, Captures::new()),
+            options: Options::default(),
+            keys: self.keys.take().unwrap_or_default(),
+            schemas: self.schemas.clone().unwrap_or_default(),
+            filter: self.filter.clone(),
+        }
+    }
+}
+
+/// Captures that haven't been read, and how to read them.
+struct Question {
+    captures: Captures,
+    options: Options,
+    keys: KeyLog,
+    schemas: RecordSchemas,
+    filter: Option<Filter>,
+}
+
+impl Question {
+    /// Passes the input of the pipeline to a function.
+    fn ask<T>(
+        self,
+        on_damage: impl FnMut(&Damage) + 'static,
+        read: impl for<'p> FnOnce(Input<'_, 'p>, DecodeOptions<'p>) -> T,
+    ) -> T {
+        let Self { mut captures, options, keys, schemas, mut filter } = self;
+        let decoding = DecodeOptions { decoders: Some(&schemas.0), ..DecodeOptions::new(&SCHEMAS) };
+        let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
+        if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
+            filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
+        }
+        let input = CaptureInput {
+            topics: topic_names(&captures, &keys),
+            captures,
+            catalog: &SCHEMAS,
+            options,
+            keys,
+            selection: Selection::new(Vec::new(), None),
+            filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
+            jobs: available_parallelism().unwrap_or(NonZeroUsize::MIN),
+            early_damage,
+            on_damage: Box::new(on_damage),
+        };
+        read(Input::Captures(Box::new(input)), decoding)
+    }
+}
+
+impl Item for CapturedMessage {
+    const UNIT: Unit = Unit::Messages;
+    type Reader<'p> = MessageCopier;
+
+    fn reader(_: DecodeOptions<'_>) -> MessageCopier {
+        MessageCopier
+    }
+}
+
+pub(super) struct MessageCopier;
+
+impl<'p> Renderer<'p> for MessageCopier {
+    type Part = Items<CapturedMessage>;
+
+    fn message(
+        &mut self,
+        message: &conversation::Message<'_, 'p>,
+        part: &mut Self::Part,
+        _: &mut dyn FnMut(&mut Self::Part),
+    ) -> FaultSummary {
+        // The pipeline's plans are borrowed for as long as the schemas of records are, but messages outlive those.
+        let embedded = |plan: Option<&Plan>| plan.and_then(|plan| SCHEMAS.plan(&plan.name, plan.version));
+        let MessageLayout { side, header, body, has_size, truncated, context, marks } = message.layout;
+        let (header, body) = (embedded(header), embedded(body));
+        let layout = MessageLayout { side, header, body, has_size, truncated, context, marks };
+        part.push(CapturedMessage::new(message, layout), message.frame.len());
+        FaultSummary::default()
+    }
+}

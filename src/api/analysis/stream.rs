@@ -1,0 +1,115 @@
+//! Turns the pipeline, which pushes its results, into an iterator.
+
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::thread::{self, JoinHandle};
+use std::{io, mem, panic, vec};
+
+use kafkascope_analysis::pipeline::{self, Part, Renderer, Report, Unit};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_traffic::capture::Damage;
+
+use super::{Error, Question};
+
+/// Parts that may wait for the caller.
+const BACKLOG: usize = 2;
+
+/// What an iterator returns.
+pub(in crate::api) trait Item: Send + Sized + 'static {
+    /// What a filter selects.
+    const UNIT: Unit;
+    type Reader<'p>: Renderer<'p, Part = Items<Self>>;
+
+    fn reader(decoding: DecodeOptions<'_>) -> Self::Reader<'_>;
+}
+
+/// The items of some messages.
+pub(in crate::api) struct Items<T> {
+    items: Vec<T>,
+    bytes: usize,
+}
+
+impl<T> Items<T> {
+    /// Adds an item that owns about this many bytes.
+    pub(super) fn push(&mut self, item: T, bytes: usize) {
+        self.items.push(item);
+        self.bytes += size_of::<T>() + bytes;
+    }
+}
+
+impl<T> Default for Items<T> {
+    fn default() -> Self {
+        Self { items: Vec::new(), bytes: 0 }
+    }
+}
+
+impl<T: Send> Part for Items<T> {
+    fn size(&self) -> usize {
+        self.bytes
+    }
+}
+
+/// The results of a pipeline on another thread. When this is dropped, the thread ends at its next result.
+pub(in crate::api) struct Stream<T> {
+    parts: Receiver<Result<Vec<T>, Error>>,
+    current: vec::IntoIter<T>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl<T: Item> Stream<T> {
+    pub(super) fn start(question: Question) -> Result<Self, Error> {
+        let (sender, parts) = sync_channel(BACKLOG);
+        // Sending only fails if nobody wants the results any more.
+        let read = move || {
+            let errors = sender.clone();
+            let on_damage = move |damage: &Damage| drop(errors.send(Err(Error::Damaged(damage.to_string().into()))));
+            let outcome = question.ask(on_damage, |input, decoding| {
+                pipeline::run(input, &mut Sending { decoding, sender: &sender }).map(drop)
+            });
+            if let Err(source) = outcome {
+                drop(sender.send(Err(Error::System { source })));
+            }
+        };
+        let thread = thread::Builder::new().name("kafkascope".to_owned()).spawn(read);
+        let thread = thread.map_err(|source| Error::System { source })?;
+        Ok(Self { parts, current: Vec::new().into_iter(), thread: Some(thread) })
+    }
+}
+
+impl<T> Iterator for Stream<T> {
+    type Item = Result<T, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            if let Some(item) = self.current.next() {
+                return Some(Ok(item));
+            }
+            match self.parts.recv() {
+                Ok(Ok(items)) => self.current = items.into_iter(),
+                Ok(Err(error)) => return Some(Err(error)),
+                // A panic must not look like the end of the capture.
+                Err(_) => return self.thread.take()?.join().err().map(|cause| panic::resume_unwind(cause)),
+            }
+        }
+    }
+}
+
+struct Sending<'s, 'p, T> {
+    decoding: DecodeOptions<'p>,
+    sender: &'s SyncSender<Result<Vec<T>, Error>>,
+}
+
+impl<'p, T: Item> Report<'p> for Sending<'_, 'p, T> {
+    type Renderer = T::Reader<'p>;
+
+    fn unit(&self) -> Unit {
+        T::UNIT
+    }
+
+    fn renderer(&self) -> Self::Renderer {
+        T::reader(self.decoding)
+    }
+
+    fn merge(&mut self, part: &mut Items<T>) -> io::Result<()> {
+        self.sender.send(Ok(mem::take(part).items)).map_err(|_| io::ErrorKind::BrokenPipe.into())
+    }
+}

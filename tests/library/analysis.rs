@@ -1,0 +1,235 @@
+//! The feature `analysis`, used as other crates use it.
+
+use std::collections::HashMap;
+use std::io::Cursor;
+
+use kafkascope::analysis::{Record, Role, Severity, check_exchange};
+use kafkascope::{Capture, CapturedMessage, Error, RecordSchemas, encode_request, encode_response, minimal_request};
+use serde_json::{Value, json};
+
+use crate::support::project_path;
+
+const TOUR: &str = "captures/tour.pcapng";
+
+fn open(path: &str) -> Capture {
+    Capture::open(project_path(path)).unwrap()
+}
+
+fn messages(capture: Capture) -> Vec<CapturedMessage> {
+    capture.collect::<Result<_, _>>().unwrap()
+}
+
+fn records(capture: Capture) -> Vec<Record> {
+    capture.records().unwrap().collect::<Result<_, _>>().unwrap()
+}
+
+/// The values that the program prints as JSON.
+fn printed(arguments: &[&str]) -> Vec<Value> {
+    let output = assert_cmd::cargo::cargo_bin_cmd!("kafkascope").args(arguments).assert().success();
+    serde_json::Deserializer::from_slice(&output.get_output().stdout).into_iter().map(Result::unwrap).collect()
+}
+
+#[test]
+fn filter_selects_the_same_messages_as_a_loop() {
+    let all = messages(open(TOUR));
+    let is_wanted = |it: &&CapturedMessage| it.decoded.api() == Some("Produce") && it.decoded.is_request();
+    let facts = |it: &CapturedMessage| (it.number, it.time, it.decoded.to_json(), it.decoded.to_string());
+    let expected: Vec<_> = all.iter().filter(is_wanted).map(facts).collect();
+    assert!(expected.len() > 5);
+    let filtered = messages(open(TOUR).with_filter("api=Produce").unwrap().with_filter("type=request").unwrap());
+    assert_eq!(filtered.iter().map(facts).collect::<Vec<_>>(), expected);
+    assert_eq!(
+        messages(open(TOUR).with_filter("size>=0").unwrap()).iter().map(facts).collect::<Vec<_>>(),
+        all.iter().map(facts).collect::<Vec<_>>()
+    );
+}
+
+#[test]
+fn filter_relates_times_to_the_capture() {
+    let all = messages(open("captures/44-java-none.pcap"));
+    let (first, middle) = (all[0].time.to_string(), all[all.len() / 2].time);
+    assert_eq!(first[..10], middle.to_string()[..10]);
+    let filter = format!("time >= \"{}\"", middle.to_string()[11..].trim_end_matches('Z'));
+    let later = messages(open("captures/44-java-none.pcap").with_filter(&filter).unwrap());
+    assert_eq!(later.len(), all.iter().filter(|it| it.time >= middle).count());
+}
+
+#[test]
+fn filter_sees_values_through_their_schemas() {
+    let schemas = RecordSchemas::new().with_rule("*:value=string").unwrap();
+    let capture = open("captures/44-java-none.pcap").with_schemas(&schemas);
+    let found = messages(capture.with_filter("api=Produce type=request").unwrap());
+    assert!(found[0].decoded.to_json().to_string().contains("_decoded"));
+}
+
+#[test]
+fn misuse_is_an_error() {
+    let error = open(TOUR).with_filter("api=Prodcue").err().unwrap();
+    assert!(matches!(error, Error::Filter { .. }) && error.to_string().contains("Produce"), "{error}");
+    let error = open(TOUR).with_filter("unanswered").err().unwrap();
+    assert!(error.to_string().contains("a property of exchanges"), "{error}");
+
+    let started = |mut capture: Capture| {
+        capture.next().unwrap().unwrap();
+        capture
+    };
+    assert!(matches!(started(open(TOUR)).analyze(), Err(Error::Started)));
+    assert!(matches!(started(open(TOUR)).records(), Err(Error::Started)));
+    assert!(matches!(started(open(TOUR)).with_filter("error"), Err(Error::Started)));
+    let filtered = started(open(TOUR).with_filter("error").unwrap());
+    assert!(matches!(filtered.with_key_log("captures/44-kafkajs-tls13-chacha.keylog"), Err(Error::Started)));
+}
+
+#[test]
+fn merges_by_time_and_counts_repeated_packets_once() {
+    let paths = ["captures/44-java-txn.pcap", "captures/44-java-none.pcap"];
+    let merged = messages(Capture::merge(paths).unwrap());
+    assert_eq!(merged.len(), paths.iter().map(|path| open(path).count()).sum::<usize>());
+    assert!(merged.is_sorted_by_key(|message| message.time));
+    assert_eq!(Capture::merge([paths[0]; 2]).unwrap().count(), open(paths[0]).count());
+    assert!(matches!(Capture::merge([paths[0], "missing.pcap"]), Err(Error::Open(_))));
+}
+
+#[test]
+fn consumer_gets_the_records_at_the_offsets_that_the_producer_got() {
+    let all = records(open("captures/44-java-none.pcap"));
+    let of = |role: Role| -> HashMap<_, _> {
+        let records = all.iter().filter(|it| it.role == role);
+        records.map(|it| ((&it.topic, it.partition, it.offset), (&it.key, &it.value, &it.headers))).collect()
+    };
+    assert_eq!(of(Role::Produced).len(), 60);
+    assert_eq!(of(Role::Produced), of(Role::Fetched));
+    let selected = records(open("captures/44-java-none.pcap").with_filter("records.key=key-3").unwrap());
+    let expected: Vec<_> = all.iter().filter(|it| it.key.as_deref() == Some(b"key-3")).cloned().collect();
+    assert_eq!((selected.len(), selected), (2, expected));
+}
+
+#[test]
+fn records_are_those_of_the_program() {
+    let (all, rows) = (records(open(TOUR)), printed(&["records", "--format", "ndjson", TOUR]));
+    assert_eq!(all.len(), rows.len());
+    for (record, row) in all.iter().zip(&rows) {
+        let ours = json!([record.topic, record.partition, record.offset, record.aborted, record.error]);
+        assert_eq!(ours, json!([row["topic"], row["partition"], row["offset"], row["aborted"], row["error"]]));
+        assert_eq!(record.is_control, !row["control"].is_null());
+    }
+    assert!(all.iter().any(|it| it.aborted == Some(true)) && all.iter().any(|it| it.is_control));
+}
+
+#[test]
+fn key_log_applies_to_records() {
+    let path = "captures/44-kafkajs-tls13-chacha.pcap";
+    assert_eq!(records(open(path)), []);
+    assert!(!records(open(path).with_key_log("captures/44-kafkajs-tls13-chacha.keylog").unwrap()).is_empty());
+    assert_eq!(open(path).analyze().unwrap().inconclusive, Some("no Kafka messages"));
+}
+
+#[test]
+fn damage_is_reported() {
+    let bytes = std::fs::read(project_path("captures/44-java-none.pcap")).unwrap();
+    let cut = || Capture::from_reader(Cursor::new(bytes[..bytes.len() - 10].to_vec())).unwrap();
+    let (records, errors): (Vec<_>, Vec<_>) = cut().records().unwrap().partition(Result::is_ok);
+    assert!(matches!(errors[..], [Err(Error::Damaged(_))]), "{errors:?}");
+    assert_eq!(records.len(), 120);
+    assert!(cut().analyze().unwrap().is_damaged);
+}
+
+#[test]
+fn report_has_the_findings_and_the_description_of_the_program() {
+    let report = open(TOUR).analyze().unwrap();
+    assert_eq!([report.description.clone()], *printed(&["describe", "--format", "json", TOUR]));
+    let findings = printed(&["check", "--format", "json", TOUR]).remove(0);
+    let theirs = findings.as_array().unwrap().iter().map(|it| json!([it["name"], it["summary"], it["remedy"]]));
+    let ours = report.findings.iter().map(|it| json!([it.name, it.summary, it.advice]));
+    assert_eq!(ours.collect::<Value>(), theirs.collect::<Value>());
+
+    let first = &report.findings[0];
+    assert_eq!((first.name, first.severity, &*first.messages), ("authorization-failed", Severity::Error, &[324][..]));
+    assert!(messages(open(TOUR).with_filter(&first.filter).unwrap()).iter().any(|it| it.number == 324));
+    assert!(report.to_string().contains("\nExamined 341 messages"), "{report}");
+    assert_eq!((report.inconclusive, report.is_damaged), (None, false));
+
+    let nothing = open(TOUR).with_filter("client_id=nobody").unwrap().analyze().unwrap();
+    assert_eq!((nothing.findings.len(), nothing.inconclusive), (0, Some("no message matches the filter")));
+}
+
+/// Each is taken out of its connection, so rules that need the rest must not fire.
+#[test]
+fn exchanges_of_real_clients_and_brokers_conform() {
+    let mut seen = HashMap::new();
+    for entry in std::fs::read_dir(project_path("captures")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.extension().is_none_or(|extension| extension != "pcap") {
+            continue;
+        }
+        let all = messages(Capture::open(&path).unwrap());
+        for response in all.iter().filter(|it| it.missing == 0 && it.decoded.correlation_id().is_some()) {
+            let Some(request) = all.iter().find(|it| Some(it.number) == response.request && it.missing == 0) else {
+                continue;
+            };
+            let count = seen.entry((request.decoded.api(), request.decoded.version())).or_insert(0);
+            *count += 1;
+            if *count <= 2 * kafkascope_testing::thoroughness() {
+                for answer in [Some(response.decoded.frame()), None] {
+                    let outcome = check_exchange(request.decoded.frame(), answer);
+                    assert!(outcome.is_ok(), "{} message {}: {outcome:?}", path.display(), request.number);
+                }
+            }
+        }
+    }
+    assert!(seen.len() > 100, "{}", seen.len());
+}
+
+fn violation(request: &[u8], response: Option<&[u8]>) -> (Vec<&'static str>, String) {
+    let violations = check_exchange(request, response).unwrap_err();
+    (violations.findings.iter().map(|it| it.name).collect(), violations.to_string())
+}
+
+#[test]
+fn names_what_is_wrong_with_an_exchange() {
+    let all = messages(open("captures/44-java-none.pcap").with_filter("api=Produce").unwrap());
+    let request = all[0].decoded.clone();
+    let response = &all.iter().find(|it| it.request == Some(all[0].number)).unwrap().decoded;
+    let version = request.version().unwrap();
+
+    let mut corrupt = request.frame().to_vec();
+    corrupt[request.fields().find(|it| it.path.ends_with("crc")).unwrap().range.start] ^= 1;
+    assert_eq!(violation(&corrupt, None).0, ["corrupt-batch"]);
+
+    let mut other = response.to_json();
+    other["body"]["responses"][0]["partitionResponses"][0]["index"] = json!(77);
+    let other = encode_response("Produce", version, &other).unwrap();
+    assert_eq!(violation(request.frame(), Some(&other)).0, ["mismatched-response"]);
+
+    let mut unasked = response.frame().to_vec();
+    unasked[7] ^= 0x40;
+    assert!(violation(request.frame(), Some(&unasked)).1.contains("correlation id"));
+}
+
+#[test]
+fn bytes_that_cannot_be_examined_dont_pass() {
+    let request = minimal_request("Metadata", 12).unwrap();
+    let response = kafkascope::minimal_response("Metadata", 12).unwrap();
+    check_exchange(&request, Some(&response)).unwrap();
+    for length in 0..request.len() {
+        assert!(!violation(&request[..length], None).1.is_empty());
+    }
+    for length in 0..response.len() {
+        assert!(!violation(&request, Some(&response[..length])).1.is_empty());
+    }
+    for wrong in [&request[4..], &[&request[..], &[0]].concat(), b"GET / HTTP/1.1\r\n\r\n"] {
+        assert!(!violation(wrong, None).1.is_empty());
+    }
+}
+
+#[test]
+fn diagnostic_has_no_secret() {
+    let body = json!({ "body": { "authBytes": "AGFsaWNlAGh1bnRlcjJodW50ZXIy" } });
+    let request = encode_request("SaslAuthenticate", 2, &body).unwrap();
+    for position in 0..request.len() {
+        let mut wrong = request.clone();
+        wrong[position] = wrong[position].wrapping_sub(1);
+        let text = check_exchange(&wrong, None).err().map(|it| it.to_string()).unwrap_or_default();
+        assert!(!text.contains("unter") && !text.contains("6e 74 65"), "{text}");
+    }
+}
