@@ -40,9 +40,9 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use kafkascope_formats::list::fields;
+use kafkascope_formats::records;
 use kafkascope_io::registry::user_info;
-use kafkascope_report::list::fields;
-use kafkascope_report::records;
 
 use args::{Command, Common, RecordsArgs};
 use common::End;

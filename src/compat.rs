@@ -70,8 +70,9 @@ pub mod output {
 
     #[cfg(feature = "cli")]
     pub use {
+        kafkascope_formats::{colors, hex_dump, list, ndjson, tree_json},
         kafkascope_query::{summary, zone},
-        kafkascope_report::{colors, hex_dump, list, ndjson, reference_page, tree_json},
+        kafkascope_report::reference_page,
     };
 
     /// Tables and wrapped text for terminals.
@@ -90,7 +91,7 @@ pub mod output {
         };
 
         #[cfg(feature = "cli")]
-        pub use kafkascope_report::tree_text::heading;
+        pub use kafkascope_formats::tree_text::heading;
 
         /// Characters of a note that [`write_line`] keeps if lines have no maximum width.
         pub const NOTE_WIDTH: usize = 75;

@@ -9,6 +9,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
 use kafkascope_base::text::is_unsafe;
+use kafkascope_formats::colors::Colors;
 use kafkascope_io::notes::Notes;
 use kafkascope_io::os::files::{self, Output, find_same};
 use kafkascope_io::os::progress::{self, Progress};
@@ -16,7 +17,6 @@ use kafkascope_io::os::signals;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{Catalog, SchemaError};
 use kafkascope_protocol::render::tree_text::TreeOptions;
-use kafkascope_report::colors::Colors;
 
 use super::args::{Color, Common};
 

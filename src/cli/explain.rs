@@ -9,6 +9,7 @@ use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
+use kafkascope_formats::ndjson::{self, PastedMessage};
 use kafkascope_io::os::files::Output;
 use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, TopicNames, Tree, dissect, dissect_payload, dissect_records,
@@ -20,7 +21,6 @@ use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, payload_type};
 use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_query::log_messages;
-use kafkascope_report::ndjson::{self, PastedMessage};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::dumps::conversations;
 

@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal};
 
 use anyhow::{Context, bail};
-use kafkascope_report::exchanges;
-use kafkascope_report::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
+use kafkascope_formats::exchanges;
+use kafkascope_formats::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
 
 use super::args::{Common, ExportArgs, ExportFormat};
 use super::common::{self, End};

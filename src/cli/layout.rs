@@ -5,9 +5,9 @@ use std::io::Write;
 
 use anyhow::{Context, bail};
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_formats::hex_dump::write_hex;
 use kafkascope_io::os::files::Output;
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
-use kafkascope_report::hex_dump::write_hex;
 use kafkascope_report::html::guide::guide_page;
 use kafkascope_report::html::reference;
 use kafkascope_report::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};

@@ -11,12 +11,12 @@ use kafkascope_analysis::index::packets::{DecodedPacket, PacketDissector, Packet
 use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_base::units::counted;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::packets::list::{PacketList, PacketsFormat};
+use kafkascope_formats::packets::tree;
+use kafkascope_formats::tls_notes::searching;
 use kafkascope_io::os::{progress, signals};
 use kafkascope_query::filter::Filter;
-use kafkascope_report::format::FormatOptions;
-use kafkascope_report::packets::list::{PacketList, PacketsFormat};
-use kafkascope_report::packets::tree;
-use kafkascope_report::tls_notes::searching;
 use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, Files, ShowArgs, ShowFormat, SummaryFormat};

@@ -11,10 +11,10 @@ use std::{io, thread};
 use anyhow::bail;
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_findings::Severity;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_io::live::{Keeper, Recorder, Ring};
 use kafkascope_io::os::files::find_same;
 use kafkascope_report::findings::{self, Watching};
-use kafkascope_report::format::FormatOptions;
 use kafkascope_traffic::stream::OpenHellos;
 
 use self::flight::Flight;

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_analysis::grouping::FieldColumns;
+use kafkascope_formats::format::Format;
+use kafkascope_formats::records::{self, RecordsFormat};
+use kafkascope_formats::{exchanges, list};
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
-use kafkascope_report::format::Format;
-use kafkascope_report::records::{self, RecordsFormat};
-use kafkascope_report::{describe, events, exchanges, list};
+use kafkascope_report::{describe, events};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_tui::{self as tui, Subject};

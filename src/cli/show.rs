@@ -1,9 +1,9 @@
 //! `kafkascope show`: the trees of messages, as text or as a web page, or their bytes.
 
+use kafkascope_formats::tree_text;
 use kafkascope_report::html::messages;
 use kafkascope_report::message::dump;
 use kafkascope_report::message::notation::{self, Notation};
-use kafkascope_report::tree_text;
 
 use super::args::{Common, ShowArgs, ShowFormat};
 use super::common::{self, End};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kafkascope_analysis::pipeline::{Summary, UNKNOWN_PROTOCOL};
 use kafkascope_base::units::plural;
-use kafkascope_report::tls_notes::tls_notes;
+use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 

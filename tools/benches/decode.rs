@@ -18,11 +18,11 @@ use divan::counter::BytesCount;
 use divan::{Bencher, black_box};
 use fastrand::Rng;
 use kafkascope_base::time::Time;
+use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_protocol::dissect::{
     DecodeOptions, NullVisitor, RequestHead, TopicNames, Tree, dissect, fit_request, fit_response,
 };
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_report::ndjson::NdjsonWriter;
 use kafkascope_traffic::capture::{CaptureReader, Names, segment};
 use kafkascope_traffic::conversation::{Envelope, Message, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope_traffic::stream::{

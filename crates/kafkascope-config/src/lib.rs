@@ -12,8 +12,8 @@ use std::sync::OnceLock;
 
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::Thresholds;
-use kafkascope_report::list::TimeFormat;
-use kafkascope_report::list::layout::Column;
+use kafkascope_formats::list::TimeFormat;
+use kafkascope_formats::list::layout::Column;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 

@@ -34,6 +34,7 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::description::{Description, Flows, Profile, Scene, StoryEvent};
 use kafkascope_models::model::{Subject, without_number};
 use kafkascope_models::observation::{Client, Instance, Needs, Symbol, Symbols};
@@ -51,7 +52,6 @@ use self::overview::Tone;
 pub use self::scope::Scope;
 use self::table::{Cell, Link, Table};
 use crate::findings::{Only, Results};
-use crate::format::FormatOptions;
 use crate::html;
 
 type Ordered<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;

@@ -20,11 +20,11 @@ mod wording;
 use std::io;
 
 use clap::ValueEnum;
+use kafkascope_formats::colors::Colors;
 
 use self::comparison::Comparison;
 pub use self::messages::messages;
 pub use self::snapshot::Snapshot;
-use crate::colors::Colors;
 use crate::html;
 
 /// Output formats of `diff`.

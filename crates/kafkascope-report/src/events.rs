@@ -6,14 +6,14 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_analysis::analysis::{Analysis, Window};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_models::description::{Description, Evidence, StoryEvent, fold, story};
 use kafkascope_models::model::Subject;
 use kafkascope_models::observation::{EventType, Needs};
 use kafkascope_models::survey::Survey;
 use kafkascope_query::filter::Matcher;
 
-use crate::colors::Colors;
-use crate::format::{Format, FormatOptions};
 use crate::watch::{Update, watch};
 
 pub static FORMAT: Format = Format { name: "events", about: "One line per change", has_exchanges: false, write };

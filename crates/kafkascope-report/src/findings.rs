@@ -17,6 +17,7 @@ use clap::ValueEnum;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
 use kafkascope_findings::{Checked, Severity, Thresholds, check_scene};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::description::Scene;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
@@ -29,7 +30,6 @@ pub use self::owned::{Examination, diagnostic, examine};
 pub(crate) use self::results::Results;
 pub use self::text::{explain, list};
 use super::describe::{Facts, Scope};
-use super::format::FormatOptions;
 use super::html::{Contents, Subject};
 
 /// Output formats of `check`.

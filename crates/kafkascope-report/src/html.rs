@@ -21,12 +21,12 @@ use std::sync::LazyLock;
 use askama::Template;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use kafkascope_formats::escape;
 use sha2::{Digest, Sha256};
 
 pub(crate) use self::dissection::Privacy;
 pub(crate) use self::dissection::packet::render as packet_dissection;
 pub use self::dissection::{Contents, Focus};
-use super::escape;
 
 /// Size of all trees and grids of a page. With the rest, it stays under 5 MB.
 pub(super) const MAX_DISSECTIONS: usize = 3_500_000;

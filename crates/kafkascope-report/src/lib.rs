@@ -1,38 +1,16 @@
-//! Writes messages, tables, statistics and findings in all formats.
+//! Writes what is known about a whole capture: findings, descriptions, statistics, comparisons and web pages.
+//!
+//! Its work isn't done per message, so it is optimized for size, which compiles twice as fast.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
-#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
-pub mod aligned;
-pub mod colors;
 pub mod describe;
 pub mod diff;
-pub(crate) mod escape;
 pub mod events;
-pub mod exchanges;
 pub mod findings;
-pub mod format;
-pub mod hex_dump;
 pub mod html;
-pub mod list;
 pub mod message;
-pub mod ndjson;
-pub mod packets;
-pub mod records;
 pub mod reference_page;
-pub mod rows;
-pub mod sheet;
 pub mod stats;
-pub mod tables;
-pub mod time_format;
-pub mod tls_notes;
-pub mod tree_json;
-pub mod tree_text;
 mod watch;
-
-/// Formats of `export` and `live --export`.
-///
-/// To add a format, write a module with a `FORMAT` and a [`Renderer`](kafkascope_analysis::pipeline::Renderer), like
-/// [`ndjson`], and list it here. The accepted values of `--format` and the menu of the terminal UI come from this
-/// table.
-pub static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];

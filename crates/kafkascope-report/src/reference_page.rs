@@ -5,6 +5,8 @@ mod batch;
 pub mod guide;
 
 use kafkascope_base::table::{Align, Table, columns, wrap};
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::hex_dump::{legend, ruler, write_annotated_hex, write_numbered_hex};
 use kafkascope_protocol::dissect::{
     DecodeOptions, MessageLayout, Node, NodeKind, Scope, Tree, Value, dissect, dissect_records,
 };
@@ -14,9 +16,6 @@ use kafkascope_protocol::render::regions::{RegionRun, region_runs};
 use kafkascope_protocol::render::schema_text::write_annotated_schema;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
-
-use super::colors::Colors;
-use super::hex_dump::{legend, ruler, write_annotated_hex, write_numbered_hex};
 
 pub use batch::{BatchPage, write_batch_page};
 

@@ -18,6 +18,9 @@ use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::{escape, sheet};
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -32,11 +35,8 @@ use self::printer::Printer;
 pub use self::query::Query;
 use self::query::Rows;
 use self::tables::Tables;
-use super::colors::Colors;
 use super::describe::Scope;
 use super::describe::table::Link;
-use super::format::FormatOptions;
-use super::{escape, sheet};
 
 /// What to print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,12 +7,11 @@ use std::time::{Duration, Instant};
 use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
 use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
 use kafkascope_base::time::Time;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::observation::Needs;
 use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
-
-use crate::format::FormatOptions;
 
 /// A view takes at most 1/`TIME_SHARE` of the time, averaged over [`BURST`].
 const TIME_SHARE: u32 = 10;

@@ -7,7 +7,7 @@ use clap::Args;
 use clap::builder::ArgPredicate;
 use kafkascope_base::quantity::duration;
 use kafkascope_findings::Severity;
-use kafkascope_report::format::Format;
+use kafkascope_formats::format::Format;
 
 use super::{message_format, severity, size};
 

@@ -3,13 +3,13 @@
 use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::LARGE;
+use kafkascope_formats::tree_json;
 use kafkascope_io::os::files::Output;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_report::html::Focus;
 use kafkascope_report::html::messages::{MessagePage, Section};
-use kafkascope_report::tree_json;
 
 use crate::cli::args::{Common, ExplainFormat};
 use crate::cli::common;

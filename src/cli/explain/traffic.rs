@@ -4,11 +4,11 @@ use std::io::Write;
 use std::net::SocketAddr;
 
 use anyhow::bail;
+use kafkascope_formats::ndjson::write_faults;
 use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect};
 use kafkascope_protocol::explain::Hint;
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
-use kafkascope_report::ndjson::write_faults;
 use kafkascope_traffic::conversation::{Envelope, MessageKind};
 use kafkascope_traffic::dumps::{Conversations, DumpedMessage};
 use serde_json::{Value, json};

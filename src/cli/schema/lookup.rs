@@ -2,8 +2,8 @@
 
 use anyhow::anyhow;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_formats::colors::Colors;
 use kafkascope_protocol::protocol::{Catalog, Schema, Side, VersionRange};
-use kafkascope_report::colors::Colors;
 
 /// How text is laid out.
 #[derive(Debug, Clone, Copy)]

@@ -1,11 +1,11 @@
 use std::io::{Cursor, Read};
 use std::sync::LazyLock;
 
+use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_io::live::Recorder;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::protocol::Side::{Request, Response};
-use kafkascope_report::ndjson::NdjsonWriter;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Message, MessageReader, MessageSink, Options,

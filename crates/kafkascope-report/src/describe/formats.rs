@@ -4,11 +4,12 @@ use std::io;
 
 use askama::Template;
 use kafkascope_base::table::wrap;
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::escape;
+use kafkascope_formats::format::FormatOptions;
 
 use super::{Line, Overview, Page, Tone};
-use crate::colors::Colors;
-use crate::format::FormatOptions;
-use crate::{escape, html};
+use crate::html;
 
 /// Width of texts in files and pipes.
 const WIDTH: usize = 120;

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 
 use foldhash::HashSet;
 use kafkascope_analysis::pipeline::Summary;
+use kafkascope_formats::escape;
 use kafkascope_models::description::{Account, Again, Profile, Reader, Role, Setting, StoryEvent};
 use kafkascope_models::model::{Fate, Sample, Subject};
 use kafkascope_models::observation::{Place, Symbol};
@@ -14,7 +15,6 @@ use serde_json::{Map, Value, json};
 
 use super::ledger::Sent;
 use super::{Facts, cluster, encrypted, settings};
-use crate::escape;
 
 pub(super) fn write(facts: &Facts<'_>, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
     write!(out, "{{\"cluster\":{},\n\"incomplete\":{}", cluster::json(facts), json!(facts.missing(summary)))?;

@@ -6,9 +6,9 @@ use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_findings::Thresholds;
+use kafkascope_formats::format::FormatOptions;
 
 use super::Scope;
-use crate::format::FormatOptions;
 
 const INTERVAL: i64 = 10 * Time::SECOND;
 

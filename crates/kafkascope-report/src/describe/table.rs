@@ -2,10 +2,10 @@
 
 use kafkascope_base::table::{Align, Table as Aligned, columns, wrap};
 use kafkascope_base::units::{self, brief};
+use kafkascope_formats::escape;
 
 use super::names::shorten;
 use super::{Scope, number, size};
-use crate::escape;
 
 /// Texts are escaped for terminals.
 #[derive(Debug, Clone)]

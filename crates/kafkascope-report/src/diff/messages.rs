@@ -3,13 +3,13 @@
 use std::io;
 
 use kafkascope_base::units::{self, amount};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_protocol::render::tree_text::write_span;
 use serde_json::{Value, json};
 
 use super::DiffOptions;
 use super::page::{Page, Row, Section};
 use crate::describe::joined;
-use crate::format::FormatOptions;
 use crate::message::alignment::{MAX_PAIRS, Pair, align};
 use crate::message::contents::{Piece, contents};
 use crate::message::decoded::DecodedMessage;

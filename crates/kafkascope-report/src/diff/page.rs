@@ -4,9 +4,10 @@ use std::io;
 
 use askama::Template;
 use kafkascope_base::table::{columns, wrap};
+use kafkascope_formats::escape;
 
 use super::{DiffFormat, DiffOptions, SIDES};
-use crate::{escape, html};
+use crate::html;
 
 /// Texts are escaped for terminals.
 #[derive(Debug, Default)]

@@ -6,6 +6,7 @@ use foldhash::HashMap;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::description::Scene;
 use kafkascope_models::model::Subject;
 use kafkascope_models::observation::Needs;
@@ -17,7 +18,6 @@ use super::cluster::{self, Parts};
 use super::fact::Shared;
 use super::findings::Found;
 use crate::describe::{Facts, Scope, cluster_ids};
-use crate::format::FormatOptions;
 
 #[derive(Debug, Default)]
 pub struct Snapshot {

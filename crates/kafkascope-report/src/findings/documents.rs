@@ -5,13 +5,13 @@ use std::path::Path;
 
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Severity};
+use kafkascope_formats::escape::{self, xml};
 use kafkascope_models::model::{Citation, Library};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 use serde_json::{Value, json};
 
 use super::Results;
-use crate::escape::{self, xml};
 
 /// One object per line, in an array.
 pub(super) fn json(findings: &[Finding]) -> String {

@@ -14,6 +14,9 @@ use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 use kafkascope_findings::{Area, Finding};
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::time_format::interval_label;
+use kafkascope_formats::tree_text::with_formatter;
 use kafkascope_models::observation::EventType;
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_query::summary::Summarizer;
@@ -23,14 +26,11 @@ use self::packets::CitedPacket;
 use super::{CheckOptions, Results, documents};
 use crate::describe;
 use crate::events::{self, EventRow};
-use crate::format::FormatOptions;
 use crate::html::messages::Section;
 use crate::html::table::Table;
 use crate::html::timeline::{Period, Timeline};
 use crate::html::{Contents, Focus, MAX_DISSECTIONS, page, render};
 use crate::stats::{ConnectionKey, ConnectionTable, Digest, span};
-use crate::time_format::interval_label;
-use crate::tree_text::with_formatter;
 
 const MAX_FINDINGS: usize = 100;
 /// Rows of the tree of a cited message.

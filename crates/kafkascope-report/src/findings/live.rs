@@ -7,14 +7,14 @@ use std::io::{self, Write};
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Thresholds, check};
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_protocol::dissect::TopicNames;
 
 use self::news::Reported;
 pub use self::news::{Alert, Key, News, QUIET};
 use super::text::{Advice, paragraph};
 use super::{Baseline, Only};
-use crate::colors::Colors;
-use crate::format::FormatOptions;
 
 /// Rules see one to two of these. Clients ask for metadata this often, so each has the brokers and the leaders.
 const PERIOD: i64 = 300 * Time::SECOND;

@@ -5,6 +5,7 @@ use std::io;
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::{self, Input};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::description::Scene;
 use kafkascope_models::observation::Needs;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -15,7 +16,6 @@ use kafkascope_query::zone::Zone;
 use super::text::{Advice, paragraph};
 use super::{Baseline, Only, Results, Verdict};
 use crate::describe::{Facts, Scope};
-use crate::format::FormatOptions;
 
 /// What `check` and `describe` say about a capture.
 #[derive(Debug)]

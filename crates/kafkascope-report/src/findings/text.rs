@@ -5,15 +5,15 @@ use std::fmt::Write;
 use kafkascope_base::table::wrap;
 use kafkascope_base::units;
 use kafkascope_findings::{Finding, Severity, Thresholds, infos, setting};
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::model::Library;
 use kafkascope_models::observation::Misfit;
 
 use super::documents::numbered;
 use super::results::kinds;
 use super::{CheckOptions, Results};
-use crate::colors::Colors;
 use crate::describe::{Facts, Overview};
-use crate::format::FormatOptions;
 
 /// Findings of the same kind that are shown without `--all`.
 const MAX_SAME: usize = 3;

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use askama::Template;
 use kafkascope_analysis::pipeline::{self, Input, LARGE, Part, Renderer, Report, Summary};
 use kafkascope_base::units::counted;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::tree_text::{heading, with_formatter};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::repair::Repairer;
@@ -15,8 +17,6 @@ use kafkascope_traffic::conversation::Message;
 
 use super::dissection::{self, Focus};
 use super::{MAX_DISSECTIONS, Subject, page, shortened};
-use crate::format::FormatOptions;
-use crate::tree_text::{heading, with_formatter};
 
 /// Messages on a page, and notes at its top.
 const MAX_ITEMS: usize = 200;

@@ -2,9 +2,10 @@
 
 use askama::Template;
 use kafkascope_base::table::Align;
+use kafkascope_formats::sheet;
 use kafkascope_query::sheet::{Cell, Sheet};
 
-use crate::{describe, sheet};
+use crate::describe;
 
 const MAX_ROWS: usize = 50;
 /// Columns of a text or a list of names.

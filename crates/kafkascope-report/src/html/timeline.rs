@@ -4,10 +4,9 @@ use askama::Template;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
+use kafkascope_formats::time_format::interval_label;
 use kafkascope_models::stats::{Interval, Intervals, Table, round_lengths};
 use kafkascope_query::zone::Zone;
-
-use crate::time_format::interval_label;
 
 const MAX_TICKS: i64 = 8;
 /// Periods that are drawn in a lane. Later ones are joined to the last.

@@ -110,7 +110,7 @@ impl<'p> DecodedMessage<'p> {
         let errors = (0..).zip(tree.nodes()).filter(|(_, node)| is_error(node)).map(|(number, _)| number).collect();
         let has_secrets = tree.nodes().iter().any(|node| node.is_withheld);
         let mut heading = String::new();
-        crate::tree_text::heading(&mut heading, message, zone);
+        kafkascope_formats::tree_text::heading(&mut heading, message, zone);
         Self {
             number: message.index,
             frame: message.frame.to_vec(),

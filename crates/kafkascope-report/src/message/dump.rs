@@ -4,11 +4,11 @@ use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::units::byte_count;
+use kafkascope_formats::escape;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::hex_dump::dump_rows;
 
 use super::reader;
-use crate::escape;
-use crate::format::FormatOptions;
-use crate::hex_dump::dump_rows;
 use crate::html::{Contents, Privacy};
 
 /// Writes each message below a heading: its frame, and then its decompressed data. Secrets are masked.

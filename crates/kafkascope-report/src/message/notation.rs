@@ -4,10 +4,10 @@ use std::io::{self, Write};
 
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::units::byte_count;
+use kafkascope_formats::escape;
+use kafkascope_formats::format::FormatOptions;
 
 use super::reader;
-use crate::escape;
-use crate::format::FormatOptions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Notation {

@@ -4,13 +4,13 @@ use std::io;
 use std::sync::Arc;
 
 use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Envelope, Message};
 
 use super::decoded::DecodedMessage;
-use crate::format::FormatOptions;
 
 /// A message that outlives its capture.
 #[derive(Debug)]

@@ -1,13 +1,13 @@
 //! The table of connections: their messages, and how they fared in TCP and TLS.
 
 use foldhash::HashSet;
+use kafkascope_formats::sheet;
 use kafkascope_models::model::{Connection, Library};
 use kafkascope_models::stats::ConnectionStats;
 use kafkascope_query::sheet::{Cell, Column, Sheet};
 use kafkascope_traffic::stream::{Direction, Handshake, Peer, Sent, Stage, Stall, Start, Transport};
 
 use super::tables::{Tables, column, duration, lossy};
-use crate::sheet;
 
 /// Signs of trouble have high priorities, because text leaves them out where there is none.
 pub(super) static COLUMNS: &[Column] = &[

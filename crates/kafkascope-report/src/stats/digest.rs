@@ -2,10 +2,10 @@
 
 use kafkascope_analysis::analysis::Analysis;
 use kafkascope_analysis::pipeline::Summary;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_query::sheet::Sheet;
 
 use super::{ConnectionTable, brief, tables_of, totals};
-use crate::format::FormatOptions;
 
 #[derive(Debug)]
 pub(crate) struct Digest {

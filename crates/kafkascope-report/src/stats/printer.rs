@@ -5,14 +5,14 @@ use std::io::{self, Write};
 use kafkascope_analysis::grouping::{Grouped, Grouping};
 use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
+use kafkascope_formats::colors::Colors;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::sheet;
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::sheet::{Cell, Sheet};
 
 use super::tables::time_in;
 use super::{Query, StatsFormat};
-use crate::colors::Colors;
-use crate::format::FormatOptions;
-use crate::sheet;
 
 pub(super) struct Printer<'a, 'p> {
     pub(super) query: &'a Query,

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_formats::sheet::text as shown;
 use kafkascope_models::description::percent;
 use kafkascope_models::model::Models;
 use kafkascope_models::stats::{
@@ -17,7 +18,6 @@ use kafkascope_query::sheet::{Cell, Column, Sheet};
 use kafkascope_query::zone::Zone;
 
 use super::encrypted::{ENCRYPTED, FROM_BROKERS, LONGEST_WAIT, TO_BROKERS, TURNS};
-use crate::sheet::text as shown;
 
 /// Turns statistics into tables.
 #[derive(Debug, Clone, Copy)]

@@ -1,7 +1,7 @@
 //! Why a view is empty.
 
+use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_query::filter::Filter;
-use kafkascope_report::tls_notes::tls_notes;
 
 use super::App;
 

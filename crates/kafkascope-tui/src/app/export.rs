@@ -2,10 +2,10 @@
 
 use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_formats::tables::TableFormat;
 use kafkascope_io::os::files::{Readers, Replace};
 use kafkascope_io::slice::Level;
-use kafkascope_report::ndjson::NdjsonWriter;
-use kafkascope_report::tables::TableFormat;
 
 use super::{App, Mode, Request};
 use crate::input::prompt::Question;

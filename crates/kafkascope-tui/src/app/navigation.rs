@@ -2,7 +2,7 @@
 
 use kafkascope_analysis::index::{Step, Wanted};
 use kafkascope_base::time::Time;
-use kafkascope_report::list::TimeFormat;
+use kafkascope_formats::list::TimeFormat;
 
 use super::App;
 use crate::draw::layout::Pane;

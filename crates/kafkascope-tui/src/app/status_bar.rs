@@ -233,7 +233,7 @@ impl App<'_, '_> {
         if !status.errors.is_empty() {
             add(23, "damaged".to_owned(), theme.warning());
         }
-        if let Some(text) = kafkascope_report::tls_notes::searching(&self.subject.searches) {
+        if let Some(text) = kafkascope_formats::tls_notes::searching(&self.subject.searches) {
             add(28, text, Style::new());
         }
         let undecrypted = status.tls.undecrypted();

@@ -7,13 +7,13 @@ use kafkascope_analysis::index::{IndexError, MessageIndex, Step};
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
+use kafkascope_formats::format::{Format, FormatOptions};
+use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
+use kafkascope_formats::{EXPORT_FORMATS, exchanges};
 use kafkascope_io::os::files::Output;
 use kafkascope_io::slice::{self, Level};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
-use kafkascope_report::format::{Format, FormatOptions};
-use kafkascope_report::tables::{self, Table, TableFormat, TableLayout};
-use kafkascope_report::{EXPORT_FORMATS, exchanges};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::messages::{MessageList, pipeline_input};

@@ -1,11 +1,11 @@
 //! The forms in which a field or a range of bytes can be copied.
 
 use kafkascope_base::text::is_unsafe;
+use kafkascope_formats::tree_json;
 use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_report::message::node_path;
 use kafkascope_report::message::notation::Notation;
-use kafkascope_report::tree_json;
 
 use super::dissection::Dissection;
 

@@ -1,6 +1,6 @@
 //! The columns of the list that the user has chosen, and their widths.
 
-use kafkascope_report::list::layout::{Column, Layout, Widths};
+use kafkascope_formats::list::layout::{Column, Layout, Widths};
 
 use crate::jobs::sort::SortBy;
 

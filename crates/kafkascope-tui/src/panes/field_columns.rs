@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_base::width::{start, width};
+use kafkascope_formats::aligned::fair_width;
+use kafkascope_formats::list::layout::{Canvas, Ink};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_report::aligned::fair_width;
-use kafkascope_report::list::layout::{Canvas, Ink};
 
 /// Each has a digit in the menu.
 const MAX_FIELDS: usize = 9;

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use foldhash::HashSet;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::Align;
+use kafkascope_formats::rows::csv;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::sheet::CellRef;
-use kafkascope_report::rows::csv;
 
 use super::sheet::{Column, Row, Rows};
 use crate::message::copy::MAX_CLIPBOARD;

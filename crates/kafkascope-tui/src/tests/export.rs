@@ -3,13 +3,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_formats::ndjson::NdjsonWriter;
+use kafkascope_formats::tree_json;
 use kafkascope_io::os::files::Replace;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
 use kafkascope_protocol::protocol::{Catalog, Side, Type};
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_report::message::node_path;
-use kafkascope_report::ndjson::NdjsonWriter;
-use kafkascope_report::tree_json;
 use kafkascope_traffic::conversation::MessageKind;
 use serde_json::Value;
 

@@ -3,9 +3,9 @@
 use std::num::NonZeroUsize;
 
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Selection};
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_query::filter::{Filter, Matcher};
-use kafkascope_report::format::FormatOptions;
-use kafkascope_report::records::{self, RecordsFormat};
 use ratatui::buffer::Cell;
 use ratatui::style::Modifier;
 

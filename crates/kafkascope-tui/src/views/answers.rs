@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::pipeline::Summary;
 use kafkascope_findings::{Severity, Thresholds, check};
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
 use kafkascope_report::describe::table::Link;
-use kafkascope_report::time_format::TimeFormat;
 
 use super::{connections, description, events, findings, overview};
 use crate::draw::theme::Theme;

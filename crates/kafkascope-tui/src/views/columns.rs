@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use kafkascope_base::table::Align;
+use kafkascope_formats::sheet::{is_text, order, text};
 use kafkascope_query::sheet;
 use kafkascope_report::describe::table::Table;
-use kafkascope_report::sheet::{is_text, order, text};
 use ratatui::style::Style;
 
 use super::target::Target;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_base::table::columns;
+use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_report::stats::{ConnectionTable, connection_table};
-use kafkascope_report::tls_notes::tls_notes;
 use ratatui::style::Style;
 
 use super::answers::Facts;

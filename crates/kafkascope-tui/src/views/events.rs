@@ -1,9 +1,9 @@
 //! The changes that `list --events` prints.
 
 use kafkascope_base::table::Align;
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_models::description::Evidence;
 use kafkascope_report::events::{self, EventRow};
-use kafkascope_report::time_format::TimeFormat;
 
 use super::answers::Facts;
 use super::columns::{MAX_ROWS, note_limit};

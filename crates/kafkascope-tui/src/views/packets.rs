@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::packets::PacketSelection;
 use kafkascope_config::action::{Action, PACKETS_HINTS};
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Filter;
-use kafkascope_report::time_format::TimeFormat;
 
 use self::rows::{PacketRows, number};
 use super::pace::Pace;

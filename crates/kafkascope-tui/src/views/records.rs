@@ -8,9 +8,9 @@ use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::records::{self, MAX_RUNS, Update};
 use kafkascope_base::units::{amount, counted};
 use kafkascope_config::action::{Action, RECORDS_HINTS};
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Field, Filter, Source};
-use kafkascope_report::time_format::TimeFormat;
 
 use self::rows::{RecordRows, Runs};
 use super::{Context, Readiness, View};

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, CONNECTIONS_HINTS, EVENTS_HINTS, FINDINGS_HINTS, OVERVIEW_HINTS};
 use kafkascope_findings::Severity;
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_report::describe::table::Link;
-use kafkascope_report::time_format::TimeFormat;
 
 use super::answers::{Answer, Examiner, Job, Question};
 use super::pace::Pace;

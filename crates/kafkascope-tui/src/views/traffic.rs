@@ -10,8 +10,8 @@ use kafkascope_analysis::index::{Entry, MessageIndex, Step, Wanted};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 use kafkascope_config::action::{Action, Motion, TRAFFIC_HINTS};
+use kafkascope_formats::time_format::{TimeFormat, with_milliseconds};
 use kafkascope_models::stats::round_lengths;
-use kafkascope_report::time_format::{TimeFormat, with_milliseconds};
 
 use super::target::Target;
 use super::{Context, Readiness, View};

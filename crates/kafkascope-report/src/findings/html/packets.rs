@@ -4,11 +4,11 @@ use std::io;
 
 use kafkascope_analysis::index::packets::PacketDissector;
 use kafkascope_analysis::pipeline::Replay;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::packets::heading;
 
 use super::Entry;
-use crate::format::FormatOptions;
 use crate::html::{Contents, packet_dissection, shortened};
-use crate::packets::heading;
 
 const MAX_TITLE: usize = 200;
 

@@ -3,15 +3,15 @@
 use kafkascope_analysis::index::packets::DecodedPacket;
 use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_base::units::byte_count;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::packets::tree::{is_withheld, mask, span};
+use kafkascope_formats::tree_text::with_formatter;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
 use super::grid::{Grid, LINE, Line, Run};
 use super::{BITS, Contents, Dissection, FAULT, HIDDEN, MAX_TEXT, Privacy, Row};
-use crate::format::FormatOptions;
 use crate::html::shortened;
-use crate::packets::tree::{is_withheld, mask, span};
-use crate::tree_text::with_formatter;
 
 const MAX_ROWS: usize = 400;
 /// Bytes that are shown of a long field.

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use kafkascope_base::table::wrap;
+use kafkascope_formats::hex_dump::legend;
 
 use super::super::{PageOptions, push_lines, table_lines, write_dissection, write_title};
 use super::{Block, CATALOG, Guide, Section};
-use crate::hex_dump::legend;
 
 /// Writes a guide.
 pub fn write_guide(out: &mut String, guide: &Guide, sections: &[Section], options: PageOptions) {

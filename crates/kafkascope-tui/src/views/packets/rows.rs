@@ -7,9 +7,9 @@ use kafkascope_analysis::index::packets::{DecodedPacket, PacketDissector, Packet
 use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
-use kafkascope_report::time_format::TimeFormat;
 use ratatui::style::Style;
 
 use crate::draw::theme::Theme;

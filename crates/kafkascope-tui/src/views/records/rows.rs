@@ -9,14 +9,14 @@ use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_formats::records::RecordCells;
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_models::model::Role;
 use kafkascope_models::records::{self, Decoding, Found};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::filter::{Field, RowFilter};
 use kafkascope_query::zone::Zone;
-use kafkascope_report::records::RecordCells;
-use kafkascope_report::time_format::TimeFormat;
 
 use crate::draw::theme::Theme;
 use crate::table::sheet::{Cell, Column, Row, Sheet, Source};

@@ -99,7 +99,7 @@ impl Shown {
 
 /// Formats at most `limit` rows as lines that fit into `room` columns. If there are more rows, the first title has
 /// their number.
-pub(crate) fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
+pub fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -> Vec<String> {
     let rows = || sheet.rows.iter().take(limit).chain(sheet.others.as_ref().filter(|_| limit > sheet.rows.len()));
     let mut shown = Vec::new();
     for (column, Column { title, priority, .. }) in sheet.columns.iter().enumerate() {
@@ -129,7 +129,7 @@ pub(crate) fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Co
 }
 
 /// Appends an array of objects.
-pub(crate) fn json(sheet: &Sheet, out: &mut Vec<u8>) {
+pub fn json(sheet: &Sheet, out: &mut Vec<u8>) {
     out.push(b'[');
     let others = sheet.others.iter().map(|row| (row, Some(("others", &Cell::Flag(true)))));
     for (row, mark) in sheet.rows.iter().map(|row| (row, None)).chain(others) {
@@ -144,7 +144,7 @@ pub(crate) fn json(sheet: &Sheet, out: &mut Vec<u8>) {
 }
 
 /// Lines of comma-separated values, with a header.
-pub(crate) fn csv(sheet: &Sheet) -> Vec<u8> {
+pub fn csv(sheet: &Sheet) -> Vec<u8> {
     let mut out = Vec::new();
     rows::csv_header(&mut out, sheet.columns.iter().map(|column| &*column.key));
     for row in sheet.rows.iter().chain(&sheet.others) {
@@ -154,7 +154,7 @@ pub(crate) fn csv(sheet: &Sheet) -> Vec<u8> {
 }
 
 /// A table in Markdown.
-pub(crate) fn markdown(sheet: &Sheet) -> String {
+pub fn markdown(sheet: &Sheet) -> String {
     let mut out = String::new();
     let has_text = |column: usize| column == 0 || sheet.rows.iter().any(|row| row.get(column).is_some_and(is_text));
     let titles = sheet.columns.iter().map(|column| column.title.to_string()).collect::<Vec<_>>();

@@ -9,7 +9,7 @@ use kafkascope_protocol::render::json::{integer, member, string};
 use kafkascope_query::zone::Zone;
 
 /// Number, time and endpoints.
-pub(crate) fn heading(row: &PacketRow, zone: &Zone) -> String {
+pub fn heading(row: &PacketRow, zone: &Zone) -> String {
     let mut text = format!("packet {} ", row.number);
     zone.write(&mut text, row.time);
     if row.source.is_empty() { text } else { format!("{text} {} -> {}", row.source, row.destination) }

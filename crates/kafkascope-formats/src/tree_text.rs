@@ -62,7 +62,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
 }
 
 /// Decodes a message, and passes its tree to a function.
-pub(super) fn with_formatter<'p, T>(
+pub fn with_formatter<'p, T>(
     message: &Message<'_, 'p>,
     options: &FormatOptions<'p>,
     function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,

@@ -41,7 +41,7 @@ fn is_negative_number(text: &str) -> bool {
 }
 
 /// Escapes text for GitHub Flavored Markdown: within a line, or as a cell of a table.
-pub(crate) fn markdown(text: &str) -> String {
+pub fn markdown(text: &str) -> String {
     let text = visible(text);
     let mut out = String::with_capacity(text.len());
     for (at, character) in text.char_indices() {
@@ -69,7 +69,7 @@ pub(crate) fn markdown(text: &str) -> String {
 }
 
 /// Writes text as a code span of Markdown, outside of tables.
-pub(crate) fn markdown_code(text: &str) -> String {
+pub fn markdown_code(text: &str) -> String {
     let text = visible(text);
     if text.trim_matches(' ').is_empty() {
         return markdown(&text);
@@ -82,21 +82,21 @@ pub(crate) fn markdown_code(text: &str) -> String {
 }
 
 /// Escapes text for an element of XML 1.0, or an attribute in double quotes.
-pub(crate) fn xml(text: &str) -> String {
+pub fn xml(text: &str) -> String {
     // XML can't have these two, not even as references.
     let text = visible(text).replace('\u{fffe}', "\\ufffe").replace('\u{ffff}', "\\uffff");
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// Escapes a message of SARIF 2.1.0, in which `{0}` is a placeholder and `[text](address)` a link.
-pub(crate) fn sarif_message(text: &str) -> String {
+pub fn sarif_message(text: &str) -> String {
     let text = visible(text).replace('{', "{{").replace('}', "}}");
     // Without a link, viewers would show the backslashes in `orders\[0\]`.
     if text.contains("](") { text.replace('\\', "\\\\").replace('[', "\\[").replace(']', "\\]") } else { text }
 }
 
 /// Converts a path to a URI reference (RFC 3986).
-pub(crate) fn uri(path: &Path) -> String {
+pub fn uri(path: &Path) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
     const IN_PREFIX: &AsciiSet = &RESERVED.remove(b':').remove(b'/');
     let mut out = String::new();
@@ -119,7 +119,7 @@ pub(crate) fn uri(path: &Path) -> String {
 }
 
 /// Spells out control and invisible characters.
-pub(super) fn visible(text: &str) -> Cow<'_, str> {
+pub fn visible(text: &str) -> Cow<'_, str> {
     if is_printable_ascii(text) || !text.contains(is_unsafe) {
         return text.into();
     }

@@ -58,7 +58,7 @@ pub fn legend(width: usize, colors: Colors) -> Vec<String> {
 }
 
 /// Returns the headings of the columns of [`write_annotated_hex`].
-pub(super) fn ruler() -> String {
+pub fn ruler() -> String {
     (0..ROW).fold(String::new(), |text, byte| format!("{text:width$}{byte:X}", width = "0000   ".len() + column(byte)))
 }
 
@@ -80,7 +80,7 @@ pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], c
 }
 
 /// Like [`write_annotated_hex`], for bytes without regions.
-pub(super) fn write_numbered_hex(out: &mut String, bytes: &[u8]) {
+pub fn write_numbered_hex(out: &mut String, bytes: &[u8]) {
     for (index, row) in bytes.chunks(ROW).enumerate() {
         // Writing into a string cannot fail.
         let _ = writeln!(out, "{:04x}  {}", index * ROW, hex_columns(row, 0));

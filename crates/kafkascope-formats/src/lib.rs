@@ -1,0 +1,29 @@
+//! Writes each message, record or row: as a line, a tree, JSON, CSV or Parquet.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+
+pub mod aligned;
+pub mod colors;
+pub mod escape;
+pub mod exchanges;
+pub mod format;
+pub mod hex_dump;
+pub mod list;
+pub mod ndjson;
+pub mod packets;
+pub mod records;
+pub mod rows;
+pub mod sheet;
+pub mod tables;
+pub mod time_format;
+pub mod tls_notes;
+pub mod tree_json;
+pub mod tree_text;
+
+/// Formats of `export` and `live --export`.
+///
+/// To add a format, write a module with a `FORMAT` and a [`Renderer`](kafkascope_analysis::pipeline::Renderer), like
+/// [`ndjson`], and list it here. The accepted values of `--format` and the menu of the terminal UI come from this
+/// table.
+pub static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];
