@@ -1,4 +1,4 @@
-//! A folder stands for the captures in it.
+//! A folder stands for the captures in it, and on Windows a pattern for the paths that match.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,6 +9,8 @@ use kafkascope_traffic::pcapng::PacketBuilder;
 /// Replaces each folder by its captures, in the order of their names. Subfolders are left out: those of the flight
 /// recorder repeat its packets.
 pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
+    #[cfg(windows)]
+    let paths = &paths.iter().map(|path| matching(path)).collect::<Result<Vec<_>, _>>()?.concat();
     let mut files = Vec::new();
     for path in paths {
         if path.as_os_str() != "-" && path.is_dir() {
@@ -19,6 +21,21 @@ pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
         }
     }
     Ok(files)
+}
+
+/// The shells of Windows pass `*.pcap` on as it is. Only captures are expanded: `*` also occurs in filters and names.
+#[cfg(windows)]
+fn matching(path: &Path) -> Result<Vec<PathBuf>, OpenError> {
+    // `?` is also part of a prefix such as `\\?\C:`.
+    let is_pattern = |text: &&str| text.trim_start_matches(r"\\?\").contains(['*', '?']);
+    let Some(pattern) = path.to_str().filter(is_pattern) else { return Ok(vec![path.to_owned()]) };
+    let failure = |source| OpenError::File { name: pattern.to_owned(), source };
+    // As in other programs of Windows, brackets are ordinary characters, and case doesn't matter.
+    let options = glob::MatchOptions { case_sensitive: false, ..glob::MatchOptions::new() };
+    let paths =
+        glob::glob_with(&pattern.replace('[', "[[]"), options).map_err(|error| failure(io::Error::other(error.msg)))?;
+    let paths: Vec<PathBuf> = paths.collect::<Result<_, _>>().map_err(|error| failure(io::Error::other(error)))?;
+    if paths.is_empty() { Err(failure(io::Error::other("no file matches"))) } else { Ok(paths) }
 }
 
 fn captures_in(folder: &Path) -> io::Result<Vec<PathBuf>> {

@@ -51,7 +51,6 @@ mod order;
 #[cfg(unix)]
 mod packages;
 mod packets;
-#[cfg(unix)]
 mod proxy;
 #[cfg(unix)]
 mod proxy_recording;
@@ -72,6 +71,8 @@ mod topics;
 mod tui;
 mod value_contents;
 mod values;
+#[cfg(windows)]
+mod windows;
 
 use assert_cmd::Command;
 use common::{capture, json, support};

@@ -1,8 +1,10 @@
 //! `kafkascope proxy` between scripted clients and brokers.
 
 mod broker;
+#[cfg(unix)]
 mod command;
 mod readiness;
+#[cfg(unix)]
 mod settings;
 
 use std::fs;
@@ -71,10 +73,14 @@ impl Proxy {
         }
     }
 
-    /// Ends it like ctrl-c, and returns its messages.
-    fn stop(&mut self) -> Vec<Json> {
-        assert!(Command::new("kill").args(["-INT", &self.child.id().to_string()]).status().unwrap().success());
+    /// Ends it like ctrl-c, and returns its messages. Windows can't interrupt one process, so there this reads the
+    /// `expected` number of messages instead.
+    fn stop(&mut self, expected: usize) -> Vec<Json> {
         let lines = BufReader::new(self.child.stdout.take().unwrap()).lines();
+        if cfg!(windows) {
+            return lines.take(expected).map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
+        }
+        assert!(Command::new("kill").args(["-INT", &self.child.id().to_string()]).status().unwrap().success());
         let messages = lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
         assert_eq!(self.child.wait().unwrap().code(), Some(0));
         messages
@@ -160,7 +166,7 @@ fn leads_clients_to_each_broker_over_tls_and_shows_the_real_addresses() {
     pass(&mut connect(ports[0]), &mut moved.accept(), &request("ApiVersions", 3, 3, &json!({})));
     assert!(first.has_no_connection());
 
-    let messages = proxy.stop();
+    let messages = proxy.stop(5);
     let apis: Vec<&str> = messages.iter().map(|message| message["api"].as_str().unwrap()).collect();
     assert_eq!(apis, ["Metadata", "Metadata", "Produce", "Produce", "ApiVersions"]);
     assert_eq!(messages[1]["body"]["brokers"][1]["port"], second.port);
@@ -195,6 +201,7 @@ fn forwards_everything_else_byte_for_byte() {
     pass(&mut broker, &mut client, &[0xff; 7]);
 }
 
+#[cfg(unix)]
 #[test]
 fn loses_nothing_while_its_output_is_blocked() {
     let server = Broker::bootstrap(None);
@@ -262,6 +269,7 @@ fn names_the_cause_of_tls_failures() {
     }
 }
 
+#[cfg(unix)]
 #[test]
 fn ignores_tls_errors_after_the_client_has_left() {
     let (authority, folder) = (Authority::new("Test CA"), tempfile::tempdir().unwrap());

@@ -112,6 +112,9 @@ fn remedy(tool: &Tool) -> String {
     let path = quoted(&path.display().to_string());
     if cfg!(target_os = "linux") {
         format!("sudo setcap cap_net_raw,cap_net_admin=eip {path}")
+    } else if cfg!(windows) {
+        // Npcap can be installed for administrators only.
+        "powershell Start-Process cmd -Verb RunAs".to_owned()
     } else {
         "sudo chown $(id -un) /dev/bpf*".to_owned()
     }
@@ -182,10 +185,11 @@ fn plain(note: &str) -> String {
 }
 
 fn no_usable_tool(unusable: &[String]) -> String {
+    let others = if cfg!(windows) { "Wireshark with Npcap, which has dumpcap" } else { "dumpcap or tcpdump" };
     match unusable {
-        [] => "kafkascope-capture is missing: build it with `cargo build --release` or `cargo install`, or install \
-               dumpcap or tcpdump"
-            .to_owned(),
-        unusable => format!("{}; to use another program, install dumpcap or tcpdump", unusable.join("; ")),
+        [] => format!(
+            "kafkascope-capture is missing: build it with `cargo build --release` or `cargo install`, or install {others}"
+        ),
+        unusable => format!("{}; to use another program, install {others}", unusable.join("; ")),
     }
 }

@@ -77,7 +77,11 @@ pub(super) fn installed() -> Vec<Tool> {
     let beside: Vec<PathBuf> = beside.collect();
     let on_path: Vec<PathBuf> = std::env::var_os("PATH").iter().flat_map(std::env::split_paths).collect();
     // These folders aren't on the PATH of normal users.
-    let system = ["/usr/sbin", "/sbin", "/usr/local/sbin"].map(PathBuf::from);
+    let system: Vec<PathBuf> = if cfg!(windows) {
+        std::env::var_os("ProgramFiles").iter().map(|folder| Path::new(folder).join("Wireshark")).collect()
+    } else {
+        ["/usr/sbin", "/sbin", "/usr/local/sbin"].map(PathBuf::from).into()
+    };
     let find = |kind: Kind| {
         let name = format!("{}{}", kind.name(), std::env::consts::EXE_SUFFIX);
         let own = beside.iter().filter(|_| kind == Kind::Own);
