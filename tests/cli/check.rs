@@ -282,7 +282,7 @@ fn agrees_with_export_about_corrupt_batches() {
 
 #[test]
 fn one_direction_is_neither_complete_nor_healthy() {
-    for file in ["requests-only.pcap", "responses-only.pcap"].map(defect) {
+    for file in ["requests-only.pcap", "responses-only.pcap"].map(capture) {
         for command in ["check", "stats"] {
             let text = stdout(&[command, "-q", &file]);
             assert!(text.contains("captured in one direction only") && !text.contains("no problems"), "{text}");

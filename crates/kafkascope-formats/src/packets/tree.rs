@@ -83,16 +83,16 @@ pub fn json(packet: &DecodedPacket) -> Vec<u8> {
     out
 }
 
-pub(crate) fn is_withheld(packet: &DecodedPacket, at: u32) -> bool {
+pub fn is_withheld(packet: &DecodedPacket, at: u32) -> bool {
     packet.withheld.get(packet.withheld.partition_point(|it| it.end <= at)).is_some_and(|it| it.start <= at)
 }
 
-pub(crate) fn span(node: &Node) -> Span {
+pub fn span(node: &Node) -> Span {
     Span { buffer: 0, start: node.bytes.start, len: node.bytes.end.saturating_sub(node.bytes.start) }
 }
 
 /// Such as `.... ..1.`. Empty unless the node is some bits.
-pub(crate) fn mask(packet: &DecodedPacket, node: &Node) -> String {
+pub fn mask(packet: &DecodedPacket, node: &Node) -> String {
     let Kind::Bits { mask } = node.kind else { return String::new() };
     mask_text(packet.bytes.get(node.bytes.start as usize..node.bytes.end as usize).unwrap_or_default(), mask)
 }
