@@ -72,6 +72,15 @@ jobs:
             "$PROGRAMS/kafkascope" completions "$shell" -o "target/package/kafkascope.$shell"
           done
           cargo deb --no-build --target "$TARGET" --output target/package
+      - name: Build the static programs, and try them in an empty chroot
+        if: runner.os == 'Linux'
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y bison flex
+          .ci/static
+          cp LICENSE-APACHE LICENSE-MIT target/static/programs
+          cp /usr/share/doc/libc6/copyright target/static/programs/LICENSE-glibc
+          tar -czf "target/package/kafkascope-$VERSION-$TARGET-static.tar.gz" -C target/static/programs .
       - name: Install the packages, and open a capture
         run: |
           pip install --no-index target/package/*.whl
