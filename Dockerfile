@@ -1,4 +1,4 @@
-# kafkascope with live capture, for `kubectl debug` (see docs/live.md).
+# kafkascope with live capture, for `kubectl debug` (see docs/capture.md).
 FROM rust:1.95-slim-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends libpcap-dev
 WORKDIR /kafkascope

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how fast the terminal UI responds to keys. Prints the table in docs/performance.md.
+"""Measures how fast the terminal UI responds to keys. The figures are in docs/performance.md.
 
     benches/keys.py target/release/kafkascope CAPTURE
 

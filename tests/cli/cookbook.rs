@@ -82,7 +82,7 @@ fn updated(page: &str, has_duckdb: bool, is_narrow: bool) -> String {
 fn check(file: &str, has_duckdb: bool) {
     let path = project_path(file);
     let page = fs::read_to_string(&path).unwrap();
-    let is_narrow = matches!(file, "docs/cookbook.md" | "docs/packets.md" | "docs/stats.md");
+    let is_narrow = file == "docs/cookbook.md";
     let page = updated(&page, has_duckdb, is_narrow);
     kafkascope_testing::assert_file(&path, &page);
     // Other text is wrapped when it is shown.
@@ -93,15 +93,46 @@ fn check(file: &str, has_duckdb: bool) {
 
 #[test]
 fn commands_print_what_the_documentation_says() {
-    check("docs/tutorial.md", false);
-    check("docs/cli.md", false);
-    check("docs/cookbook.md", false);
-    check("docs/describe.md", false);
-    check("docs/diff.md", false);
-    check("docs/check.md", false);
-    check("docs/stats.md", false);
-    check("docs/packets.md", false);
-    check("README.md", false);
+    for page in pages() {
+        check(&page, false);
+    }
+}
+
+/// The README and the pages of the manual.
+fn pages() -> Vec<String> {
+    let names = fs::read_dir(project_path("docs")).unwrap().map(|entry| entry.unwrap().file_name());
+    let pages = names.filter(|name| Path::new(name).extension().is_some_and(|extension| extension == "md"));
+    pages.map(|name| format!("docs/{}", name.display())).chain(["README.md".to_owned()]).collect()
+}
+
+/// The anchors that GitHub gives to the headings of a page.
+fn anchors(page: &str) -> Vec<String> {
+    let headings = page.split("```").step_by(2).flat_map(str::lines).filter(|line| line.starts_with('#'));
+    let anchor = |heading: &str| {
+        let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        title.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "")
+    };
+    headings.map(anchor).collect()
+}
+
+#[test]
+fn links_lead_to_files_and_headings() {
+    let link = regex::Regex::new(r"\]\(([^):#\s]*)(?:#([^)]+))?\)").unwrap();
+    let others = ["CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "captures/README.md", "tests/data/README.md"];
+    let mut broken = Vec::new();
+    for page in pages().into_iter().chain(others.map(str::to_owned)) {
+        let path = project_path(&page);
+        for found in link.captures_iter(&fs::read_to_string(&path).unwrap()) {
+            let target = if found[1].is_empty() { path.clone() } else { path.with_file_name(&found[1]) };
+            let has = |anchor: regex::Match<'_>| {
+                anchors(&fs::read_to_string(&target).unwrap()).iter().any(|it| it == anchor.as_str())
+            };
+            if !target.exists() || !found.get(2).is_none_or(has) {
+                broken.push(format!("{page}: {}", &found[0]));
+            }
+        }
+    }
+    kafkascope_testing::report(&broken);
 }
 
 #[test]

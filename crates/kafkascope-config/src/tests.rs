@@ -137,7 +137,7 @@ fn only_default_file_may_be_missing() {
 
 #[test]
 fn documentation_has_all_settings() {
-    let path = kafkascope_testing::project_path("docs/tui.md");
+    let path = kafkascope_testing::project_path("docs/reference.md");
     let text = fs::read_to_string(path).unwrap();
     let (_, rest) = text.split_once("```toml\n").unwrap();
     let (example, _) = rest.split_once("```").unwrap();
