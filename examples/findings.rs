@@ -12,7 +12,8 @@ fn main() -> Result<(), Error> {
     let paths: Vec<_> = std::env::args_os().skip(1).collect();
 
     let mut written: BTreeMap<String, u64> = BTreeMap::new();
-    for record in Capture::merge(&paths)?.with_filter("api=Produce")?.records()? {
+    let mut records = Capture::merge(&paths)?.with_filter("api=Produce")?.records()?;
+    for record in &mut records {
         let record = record?;
         // A produced record has an offset once the broker has acknowledged it.
         if record.offset.is_some() && !record.forwarded {
@@ -20,6 +21,9 @@ fn main() -> Result<(), Error> {
         }
     }
     println!("Acknowledged records: {written:#?}");
+    for reason in records.missing().unwrap_or_default() {
+        println!("There may be more: {reason}");
+    }
 
     println!("{}", Capture::merge(&paths)?.analyze()?);
     Ok(())

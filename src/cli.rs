@@ -57,6 +57,11 @@ pub fn main() -> ExitCode {
 }
 
 fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
+    #[cfg(windows)]
+    {
+        common.capture.files = folders::expand_wildcards(&common.capture.files)?;
+        common.inputs.extend_from_slice(&common.capture.files);
+    }
     destination::prepare(command, common)?;
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);

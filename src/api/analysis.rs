@@ -54,14 +54,17 @@ impl Capture {
     /// If the filter is invalid, or messages were read already.
     pub fn with_filter(mut self, filter: &str) -> Result<Self, Error> {
         self.check_unread()?;
-        let filter = Filter::parse(filter, &SCHEMAS, &Zone::utc());
-        let filter = filter.map_err(|error| Error::Filter { reason: error.to_string() })?;
+        let parse = |text: &str| {
+            Filter::parse(text, &SCHEMAS, &Zone::utc()).map_err(|error| Error::Filter { reason: error.to_string() })
+        };
+        let filter = parse(filter)?;
         if let Some(condition) = filter.conditions.iter().find(|it| it.field.source() == Source::Exchange) {
             let reason = format!("{} is a property of exchanges, not of messages", condition.field);
             return Err(Error::Filter { reason });
         }
         self.filter = Some(match self.filter.take() {
-            Some(earlier) => earlier.and(filter),
+            // The parser enforces the limits of a filter.
+            Some(earlier) => parse(&format!("({}) and ({})", earlier.text, filter.text))?,
             None => filter,
         });
         Ok(self)

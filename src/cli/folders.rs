@@ -9,8 +9,6 @@ use kafkascope_traffic::pcapng::PacketBuilder;
 /// Replaces each folder by its captures, in the order of their names. Subfolders are left out: those of the flight
 /// recorder repeat its packets.
 pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
-    #[cfg(windows)]
-    let paths = &paths.iter().map(|path| matching(path)).collect::<Result<Vec<_>, _>>()?.concat();
     let mut files = Vec::new();
     for path in paths {
         if path.as_os_str() != "-" && path.is_dir() {
@@ -24,6 +22,11 @@ pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
 }
 
 /// The shells of Windows pass `*.pcap` on as it is. Only captures are expanded: `*` also occurs in filters and names.
+#[cfg(windows)]
+pub(super) fn expand_wildcards(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
+    Ok(paths.iter().map(|path| matching(path)).collect::<Result<Vec<_>, _>>()?.concat())
+}
+
 #[cfg(windows)]
 fn matching(path: &Path) -> Result<Vec<PathBuf>, OpenError> {
     // `?` is also part of a prefix such as `\\?\C:`.

@@ -139,8 +139,8 @@ fn is_hostile(character: char) -> bool {
 fn captures() {
     let catalog = Catalog::builtin();
     let folder = tempfile::tempdir().unwrap();
-    // The file name is printed as well.
-    let path = folder.path().join("x\x1b[31m\u{202e}.pcapng");
+    // The file name is printed as well. Windows forbids control characters in it.
+    let path = folder.path().join(if cfg!(windows) { "x\u{9b}31m\u{202e}.pcapng" } else { "x\x1b[31m\u{202e}.pcapng" });
     let comments = [HOSTILE.as_bytes(), BROKEN];
     fs::write(&path, pcapng(&conversation(&catalog), &comments)).unwrap();
     let path = path.to_str().unwrap();

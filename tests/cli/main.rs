@@ -1,4 +1,16 @@
 //! Tests that run the programs like a user.
+//!
+//! These are only compiled for Unix or Linux:
+//!
+//! | tests | what they need |
+//! | --- | --- |
+//! | `cookbook`, `habits`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
+//! | `files` | modes, owners, links and `ulimit` |
+//! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
+//! | `live`, `live_pid`, `live_ssh`, `recorder` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
+//! | one test in `help` | another name for the program, as `argv[0]` |
+//! | `packages` | the licenses in `crates`, which may be symbolic links |
+//! | `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
 #![cfg(test)]
 
 mod answers;
@@ -68,6 +80,7 @@ mod streams;
 mod summary;
 mod tables;
 mod topics;
+#[cfg(unix)]
 mod tui;
 mod value_contents;
 mod values;

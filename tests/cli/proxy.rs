@@ -19,7 +19,7 @@ use kafkascope::{decode_response, encode_request, encode_response};
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-use self::broker::{Authority, Broker, answer_probe};
+use self::broker::{Authority, Broker};
 use super::{frame, stderr_of_usage_error};
 
 /// Only keeps a failing test from hanging.
@@ -281,7 +281,7 @@ fn ignores_tls_errors_after_the_client_has_left() {
     let mut proxy = thread::scope(|scope| {
         scope.spawn(|| {
             let tls = rustls::ServerConnection::new(authority.server("localhost", 4000, false)).unwrap();
-            answer_probe(&mut rustls::StreamOwned::new(tls, listener.accept().unwrap().0));
+            broker::answer_probe(&mut rustls::StreamOwned::new(tls, listener.accept().unwrap().0));
         });
         Proxy::start(&[&address, "--client-config", path.to_str().unwrap()])
     });
@@ -304,7 +304,7 @@ fn ignores_tls_errors_after_the_client_has_left() {
     tls.write_tls(&mut socket).unwrap();
 
     assert_closed(&mut client);
-    proxy.stop();
+    proxy.stop(0);
     assert_eq!(proxy.notes.iter().find(|note| note.contains(&format!("{address}:"))), None);
 }
 

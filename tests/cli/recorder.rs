@@ -287,6 +287,8 @@ fn report_says_what_a_small_ring_has_lost() {
     let arguments = ["-w", "shop.pcap", "--ring-size", "200", "--ring-files", "2", "--keep-on", "warning"];
     let mut session = Session::start("", &arguments);
     session.send(&example("throttling"), 0);
+    // On a busy machine, the rules have used up their share of the time, and only run again for a later packet.
+    session.send(&healthy()[..1].to_vec(), 25);
     session.expect("Keeping incident");
     session.send(&healthy(), 30);
     session.end();

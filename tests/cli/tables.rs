@@ -283,7 +283,7 @@ fn rows_name_the_capture_they_come_from() {
     let rows_of = |path: &Path| {
         let rows =
             stdout(&["export", "-q", "--table", "messages", &keys, first.to_str().unwrap(), second.to_str().unwrap()]);
-        rows.lines().filter(|row| row.contains(&format!("\"source\":\"{}\"", path.display()))).count()
+        rows.lines().filter(|row| row.contains(&format!("\"source\":{}", serde_json::json!(path)))).count()
     };
     assert_eq!([rows_of(&first), rows_of(&second)], expected);
     assert_eq!(rows.len(), expected.iter().sum::<usize>());

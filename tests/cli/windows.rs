@@ -19,6 +19,7 @@ fn expands_wildcards_in_captures() {
     let relative = kafkascope(&["list", "?.pcap"]).current_dir(&inner).assert().success();
     assert_eq!(relative.get_output().stdout, both.as_bytes());
 
+    assert_eq!(stdout(&["diff", &path("*.pcap")]), stdout(&["diff", &path("a.pcap"), &path("b.PCAP")]));
     assert!(stderr_of_usage_error(&["list", &path("*.snoop")]).contains("no file matches"));
     assert!(
         stderr_of_usage_error(&["list", &path("*.pcap"), "-o", &path("a.pcap"), "--force"]).contains("is the input")
@@ -32,7 +33,9 @@ fn live_looks_for_dumpcap_where_wireshark_installs_it() {
     fs::copy(env!("CARGO_BIN_EXE_kafkascope"), &program).unwrap();
     let error = || {
         let mut command = assert_cmd::Command::new(&program);
-        command.args(["live", "Ethernet", "--list"]).env("PATH", "").env("ProgramFiles", folder.path());
+        command.args(["live", "Ethernet", "--list"]).env("PATH", "");
+        // A new process gets the second variable as the first.
+        command.env("ProgramFiles", folder.path()).env("ProgramW6432", folder.path());
         String::from_utf8(command.assert().code(2).get_output().stderr.clone()).unwrap()
     };
     assert!(error().contains("install Wireshark with Npcap"), "{}", error());

@@ -1,7 +1,7 @@
 //! The feature `analysis`, used as other crates use it.
 
 use std::collections::HashMap;
-use std::io::Cursor;
+use std::io::{Cursor, Read};
 
 use kafkascope::analysis::{Record, Role, Severity, check_exchange};
 use kafkascope::{Capture, CapturedMessage, Error, RecordSchemas, encode_request, encode_response, minimal_request};
@@ -69,6 +69,10 @@ fn misuse_is_an_error() {
     let error = open(TOUR).with_filter("unanswered").err().unwrap();
     assert!(error.to_string().contains("a property of exchanges"), "{error}");
 
+    let long = (0..40).map(|number| format!("size={number}")).collect::<Vec<_>>().join(" or ");
+    let error = open(TOUR).with_filter(&long).unwrap().with_filter(&long).err().unwrap();
+    assert!(error.to_string().contains("at most 60 conditions"), "{error}");
+
     let started = |mut capture: Capture| {
         capture.next().unwrap().unwrap();
         capture
@@ -106,14 +110,17 @@ fn consumer_gets_the_records_at_the_offsets_that_the_producer_got() {
 
 #[test]
 fn records_are_those_of_the_program() {
-    let (all, rows) = (records(open(TOUR)), printed(&["records", "--format", "ndjson", TOUR]));
+    let paths = ["captures/44-java-txn.pcap", "captures/coordinator-aborts.pcap.gz"];
+    let all = records(Capture::merge(paths).unwrap());
+    let rows = printed(&["records", "--format", "ndjson", paths[0], paths[1]]);
     assert_eq!(all.len(), rows.len());
     for (record, row) in all.iter().zip(&rows) {
         let ours = json!([record.topic, record.partition, record.offset, record.aborted, record.error]);
         assert_eq!(ours, json!([row["topic"], row["partition"], row["offset"], row["aborted"], row["error"]]));
         assert_eq!(record.is_control, !row["control"].is_null());
     }
-    assert!(all.iter().any(|it| it.aborted == Some(true)) && all.iter().any(|it| it.is_control));
+    assert!(all.iter().any(|it| it.aborted == Some(true)));
+    assert!(all.iter().any(|it| it.is_control));
 }
 
 #[test]
@@ -132,6 +139,46 @@ fn damage_is_reported() {
     assert!(matches!(errors[..], [Err(Error::Damaged(_))]), "{errors:?}");
     assert_eq!(records.len(), 120);
     assert!(cut().analyze().unwrap().is_damaged);
+}
+
+#[test]
+fn wrong_and_missing_records_are_marked() {
+    let mut bytes = std::fs::read(project_path("captures/44-java-none.pcap")).unwrap();
+    let key = bytes.windows(5).position(|it| it == b"key-3").unwrap();
+    bytes[key] = b'K';
+    let all = records(Capture::from_reader(Cursor::new(bytes)).unwrap());
+    let changed = all.iter().find(|it| it.key.as_ref().is_some_and(|key| key[0] == b'K')).unwrap();
+    assert!(changed.is_damaged);
+    assert!(all.iter().all(|it| !it.is_damaged || it.message == changed.message));
+
+    let missing = |path: &str| {
+        let mut records = open(path).records().unwrap();
+        assert_eq!(records.missing(), None);
+        records.by_ref().for_each(drop);
+        records.missing().unwrap().join(", ")
+    };
+    assert_eq!(missing("captures/44-java-none.pcap"), "");
+    assert!(missing("captures/44-snaplen96-java.pcap").contains("truncated messages"));
+    assert!(missing("captures/44-java-tls13-nokeys.pcap").contains("not decrypted"));
+}
+
+#[test]
+fn dropping_an_iterator_ends_the_reading() {
+    /// Empty packets without end. The channel closes when it is dropped.
+    struct Endless(#[allow(dead_code, reason = "it is only dropped")] std::sync::mpsc::Sender<()>);
+    impl Read for Endless {
+        fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+            std::io::repeat(0).read(buffer)
+        }
+    }
+    let (sender, closed) = std::sync::mpsc::channel();
+    let start = Cursor::new(std::fs::read(project_path("captures/44-java-none.pcap")).unwrap());
+    let capture = Capture::from_reader(start.chain(Endless(sender))).unwrap();
+    drop(capture.with_filter("topic=none").unwrap().records().unwrap());
+    assert_eq!(
+        closed.recv_timeout(std::time::Duration::from_mins(2)),
+        Err(std::sync::mpsc::RecvTimeoutError::Disconnected)
+    );
 }
 
 #[test]
@@ -201,6 +248,11 @@ fn names_what_is_wrong_with_an_exchange() {
     let other = encode_response("Produce", version, &other).unwrap();
     assert_eq!(violation(request.frame(), Some(&other)).0, ["mismatched-response"]);
 
+    let handshake = encode_request("SaslHandshake", 1, &json!({ "body": { "mechanism": "PLAIN" } })).unwrap();
+    let refusal = json!({ "body": { "errorCode": 33, "mechanisms": ["PLAIN"] } });
+    let refusal = encode_response("SaslHandshake", 1, &refusal).unwrap();
+    assert_eq!(violation(&handshake, Some(&refusal)).0, ["sasl-sequence"]);
+
     let mut unasked = response.frame().to_vec();
     unasked[7] ^= 0x40;
     assert!(violation(request.frame(), Some(&unasked)).1.contains("correlation id"));
@@ -208,8 +260,8 @@ fn names_what_is_wrong_with_an_exchange() {
 
 #[test]
 fn bytes_that_cannot_be_examined_dont_pass() {
-    let request = minimal_request("Metadata", 12).unwrap();
-    let response = kafkascope::minimal_response("Metadata", 12).unwrap();
+    let request = minimal_request("ListGroups", 4).unwrap();
+    let response = kafkascope::minimal_response("ListGroups", 4).unwrap();
     check_exchange(&request, Some(&response)).unwrap();
     for length in 0..request.len() {
         assert!(!violation(&request[..length], None).1.is_empty());

@@ -23,7 +23,7 @@ const BROKER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALH
 /// response answers the request.
 ///
 /// Each is one frame that starts with its size. Without a response, only the request is checked. Rules that need more of
-/// a connection, such as the order of SASL messages, don't apply: capture the traffic, and use
+/// a connection, such as those on sequence numbers, don't apply: capture the traffic, and use
 /// [`Capture::analyze`](crate::Capture::analyze) or `kafkascope proxy --only protocol`.
 ///
 /// ```
@@ -99,7 +99,7 @@ fn examine(request: &[u8], response: Option<&[u8]>) -> Result<Report, Error> {
     captures.add_stream("exchange", Cursor::new(capture), Reread::No)?;
     let options = Options { decode_as: vec![(Endpoint::from(BROKER.port()), true)], ..Options::default() };
     let question = Question { captures, options, keys: KeyLog::default(), schemas: RecordSchemas::new(), filter: None };
-    Report::new(question, &Only::of_one_exchange())
+    Report::new(question, &Only::protocol())
 }
 
 /// The message, if it has no faults and is all of the bytes.

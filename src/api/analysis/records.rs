@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use kafkascope_analysis::pipeline::{Renderer, Rows, Unit};
 use kafkascope_base::time::Time;
+use kafkascope_base::units::counted;
 use kafkascope_models::model;
 use kafkascope_models::records::{self, Decoding, Found};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
@@ -18,7 +19,8 @@ use super::{Error, Question};
 /// An iterator over records, in the order of their messages. [`Capture::records`](crate::Capture::records) returns it.
 ///
 /// The capture is read ahead on other threads, with bounded memory. Each damaged part of a file is reported once as
-/// [`Error::Damaged`], maybe before some records that precede it. Ignore the error to continue.
+/// [`Error::Damaged`], maybe before some records that precede it. Ignore the error to continue. Records in
+/// messages that are truncated, encrypted or unreadable can't be returned: [`Records::missing`] says whether there are any.
 pub struct Records(Stream<Record>);
 
 /// A record in a message. One that is produced and then fetched twice is seen three times.
@@ -60,7 +62,7 @@ pub struct Record {
     pub aborted: Option<bool>,
     /// It is a transaction marker or another control record, which applications never see.
     pub is_control: bool,
-    /// Some of its bytes are invalid, so the key, value or headers may be missing.
+    /// Its bytes or the checksum of its batch are invalid, so the key, value or headers may be wrong or missing.
     pub is_damaged: bool,
 }
 
@@ -79,6 +81,16 @@ pub enum Role {
 impl Records {
     pub(super) fn start(question: Question) -> Result<Self, Error> {
         Stream::start(question).map(Self)
+    }
+
+    /// Why records may be missing, such as `2 truncated messages`; empty if none can be. It is `None` until the iterator
+    /// has ended, so iterate with `for record in &mut records`.
+    pub fn missing(&self) -> Option<Vec<String>> {
+        let summary = self.0.summary.as_ref()?;
+        let undecoded = summary.faulty + summary.limited;
+        let undecoded =
+            (undecoded > 0).then(|| counted(undecoded, "message not fully decoded", "messages not fully decoded"));
+        Some(summary.missing().into_iter().chain(undecoded).collect())
     }
 }
 
@@ -150,7 +162,7 @@ impl<'p> Renderer<'p> for RecordReader<'p> {
                 error: batch.history.error.map(|code| code_name(self.0.catalog, "ErrorCode", code)),
                 aborted: batch.history.is_aborted,
                 is_control: record.control.is_some(),
-                is_damaged: record.faults > 0,
+                is_damaged: record.faults > 0 || batch.faults > 0,
             };
             let size = record.size();
             part.push(record, size);

@@ -1,10 +1,12 @@
 //! Turns the pipeline, which pushes its results, into an iterator.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
 use std::{io, mem, panic, vec};
 
-use kafkascope_analysis::pipeline::{self, Part, Renderer, Report, Unit};
+use kafkascope_analysis::pipeline::{self, Part, Renderer, Report, Summary, Unit};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::Damage;
 
@@ -48,30 +50,30 @@ impl<T: Send> Part for Items<T> {
     }
 }
 
-/// The results of a pipeline on another thread. When this is dropped, the thread ends at its next result.
+/// The results of a pipeline on another thread. When this is dropped, the thread ends at its next packet.
 pub(in crate::api) struct Stream<T> {
     parts: Receiver<Result<Vec<T>, Error>>,
     current: vec::IntoIter<T>,
-    thread: Option<JoinHandle<()>>,
+    thread: Option<JoinHandle<io::Result<Summary>>>,
+    is_dropped: Arc<AtomicBool>,
+    /// Set at the end.
+    pub(super) summary: Option<Summary>,
 }
 
 impl<T: Item> Stream<T> {
     pub(super) fn start(question: Question) -> Result<Self, Error> {
         let (sender, parts) = sync_channel(BACKLOG);
-        // Sending only fails if nobody wants the results any more.
+        let is_dropped = Arc::default();
+        let is_done = Arc::clone(&is_dropped);
         let read = move || {
             let errors = sender.clone();
+            // Sending only fails if nobody wants the results any more.
             let on_damage = move |damage: &Damage| drop(errors.send(Err(Error::Damaged(damage.to_string().into()))));
-            let outcome = question.ask(on_damage, |input, decoding| {
-                pipeline::run(input, &mut Sending { decoding, sender: &sender }).map(drop)
-            });
-            if let Err(source) = outcome {
-                drop(sender.send(Err(Error::System { source })));
-            }
+            question.ask(on_damage, |input, decoding| pipeline::run(input, &mut Sending { decoding, sender, is_done }))
         };
         let thread = thread::Builder::new().name("kafkascope".to_owned()).spawn(read);
-        let thread = thread.map_err(|source| Error::System { source })?;
-        Ok(Self { parts, current: Vec::new().into_iter(), thread: Some(thread) })
+        let thread = Some(thread.map_err(|source| Error::System { source })?);
+        Ok(Self { parts, current: Vec::new().into_iter(), thread, is_dropped, summary: None })
     }
 }
 
@@ -86,19 +88,29 @@ impl<T> Iterator for Stream<T> {
             match self.parts.recv() {
                 Ok(Ok(items)) => self.current = items.into_iter(),
                 Ok(Err(error)) => return Some(Err(error)),
-                // A panic must not look like the end of the capture.
-                Err(_) => return self.thread.take()?.join().err().map(|cause| panic::resume_unwind(cause)),
+                // A failure must not look like the end of the capture.
+                Err(_) => match self.thread.take()?.join().unwrap_or_else(|cause| panic::resume_unwind(cause)) {
+                    Ok(summary) => self.summary = Some(summary),
+                    Err(source) => return Some(Err(Error::System { source })),
+                },
             }
         }
     }
 }
 
-struct Sending<'s, 'p, T> {
-    decoding: DecodeOptions<'p>,
-    sender: &'s SyncSender<Result<Vec<T>, Error>>,
+impl<T> Drop for Stream<T> {
+    fn drop(&mut self) {
+        self.is_dropped.store(true, Ordering::Relaxed);
+    }
 }
 
-impl<'p, T: Item> Report<'p> for Sending<'_, 'p, T> {
+struct Sending<'p, T> {
+    decoding: DecodeOptions<'p>,
+    sender: SyncSender<Result<Vec<T>, Error>>,
+    is_done: Arc<AtomicBool>,
+}
+
+impl<'p, T: Item> Report<'p> for Sending<'p, T> {
     type Renderer = T::Reader<'p>;
 
     fn unit(&self) -> Unit {
@@ -107,6 +119,10 @@ impl<'p, T: Item> Report<'p> for Sending<'_, 'p, T> {
 
     fn renderer(&self) -> Self::Renderer {
         T::reader(self.decoding)
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_done.load(Ordering::Relaxed)
     }
 
     fn merge(&mut self, part: &mut Items<T>) -> io::Result<()> {

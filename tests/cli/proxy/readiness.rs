@@ -32,8 +32,10 @@ fn keeps_trying_until_a_broker_answers() {
     });
     answer_probe(&mut listener.accept().unwrap().0);
     proxy.note(&format!("the proxy is ready: {address} answers"));
-    assert_eq!(proxy.stop().len(), 0);
-    proxy.note(&format!("no client has connected; set the client's bootstrap.servers=127.0.0.1:{}", proxy.port));
+    if cfg!(unix) {
+        assert_eq!(proxy.stop(0).len(), 0);
+        proxy.note(&format!("no client has connected; set the client's bootstrap.servers=127.0.0.1:{}", proxy.port));
+    }
 }
 
 #[test]

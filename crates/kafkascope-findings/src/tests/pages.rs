@@ -11,7 +11,7 @@ use crate::{Area, Info, infos, page};
 const RULES: &str = "crates/kafkascope-findings/src/rules";
 const INTRODUCTION: &str = "# Findings
 
-What [`check`](diagnose.md) can report. Each page says why it matters, what to do, which thresholds it has, and what it
+What [`check`](diagnose.md#read-the-findings) can report. Each page says why it matters, what to do, which thresholds it has, and what it
 can follow from. `kafkascope check --explain NAME` prints its main parts. In advice, `{linger.ms}` stands for the name of
 that setting in the client's library, and `[KafkaJS]` limits a sentence to some libraries.
 ";

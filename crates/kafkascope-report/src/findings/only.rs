@@ -24,10 +24,9 @@ impl Only {
         Ok(Self(selected))
     }
 
-    /// The rules of the protocol that can judge a request and its response without the rest of their connection.
-    pub fn of_one_exchange() -> Self {
-        let infos = infos().iter().filter(|info| info.area == Area::Protocol && info.name != "sasl-sequence");
-        Self(infos.map(|info| info.name).collect())
+    /// The family `protocol`.
+    pub fn protocol() -> Self {
+        Self(vec![Area::Protocol.name()])
     }
 
     pub fn is_given(&self) -> bool {
