@@ -184,7 +184,7 @@ fn dropping_an_iterator_ends_the_reading() {
 #[test]
 fn report_has_the_findings_and_the_description_of_the_program() {
     let report = open(TOUR).analyze().unwrap();
-    assert_eq!([report.description.clone()], *printed(&["describe", "--format", "json", TOUR]));
+    assert_eq!(report.description, printed(&["describe", "--format", "json", TOUR])[0]);
     let findings = printed(&["check", "--format", "json", TOUR]).remove(0);
     let theirs = findings.as_array().unwrap().iter().map(|it| json!([it["name"], it["summary"], it["remedy"]]));
     let ours = report.findings.iter().map(|it| json!([it.name, it.summary, it.advice]));
