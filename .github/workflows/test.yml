@@ -72,6 +72,7 @@ jobs:
       - run: cargo clippy --locked --workspace --all-targets -- -D warnings
       - run: cargo clippy --locked -p kafkascope --no-default-features -- -D warnings
       - run: RUSTDOCFLAGS='-D warnings' cargo doc --locked --no-deps
+      - run: cargo package --locked
       - run: .ci/scripts "$RUNNER_TEMP/tools"
 
   real-broker:
