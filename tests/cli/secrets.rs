@@ -286,6 +286,42 @@ fn withholds_passwords_under_any_api_key_and_version() {
     assert!(leaks.is_empty() && checked > 1000, "{checked}: {leaks:?}");
 }
 
+/// A wrong length of a name moves the counts, lengths and numbers after it into the password.
+#[test]
+fn no_number_spells_a_part_of_a_password() {
+    let catalog = Catalog::builtin();
+    let configs = serde_json::json!([{ "name": "ssl.key.password", "value": PASSWORD }]);
+    let topics = serde_json::json!({ "body": { "topics": [{ "name": "first", "configs": configs }] } });
+    let resources = serde_json::json!({ "body": { "resources": [{ "resourceName": "first", "configs": configs }] } });
+    let mut frames = Vec::new();
+    for (api, body) in
+        [("CreateTopics", &topics), ("AlterConfigs", &resources), ("IncrementalAlterConfigs", &resources)]
+    {
+        let valid = kafkascope::encode_request(api, if api == "CreateTopics" { 4 } else { 0 }, body).unwrap();
+        let name = valid.windows(5).position(|bytes| bytes == b"first").unwrap();
+        for length in 6..valid.len() - name {
+            frames.push([&valid[..name - 1], &[length as u8], &valid[name..]].concat());
+        }
+    }
+    // A token without its length.
+    frames.push(crate::frame(&[b"\0\x24\0\x01\0\0\0\x02\0\x01c", PASSWORD.as_bytes()]));
+    let numbers = PASSWORD.as_bytes().windows(4).map(|part| i32::from_be_bytes(part.try_into().unwrap()).to_string());
+    let numbers: Vec<String> = numbers.collect();
+    let has_number = |text: String| numbers.iter().any(|number| text.contains(number));
+    let mut revealing = 0;
+    for frame in frames {
+        let [key, version] = [4, 6].map(|at| i16::from_be_bytes([frame[at], frame[at + 1]]));
+        let layout = dissect::fit_request(&catalog, ApiKey(key), version, &frame, true, 0).layout;
+        let mut mask = Mask(DecodeOptions::new(&catalog), frame.clone());
+        dissect::dissect(&layout, &frame, &mut mask);
+        let message = kafkascope::decode_request(&frame).unwrap();
+        assert!(!has_part_of_password(&mask.1) && !has_number(message.to_string()), "{message}");
+        revealing += usize::from(has_number(message.show_secrets().to_string()));
+    }
+    // Each API reads every part of the password as a number once.
+    assert!(revealing > 3 * numbers.len(), "{revealing}");
+}
+
 #[test]
 fn slices_have_no_part_of_a_mislabelled_password() {
     let folder = TempDir::new().unwrap();

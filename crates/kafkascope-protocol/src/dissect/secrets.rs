@@ -8,7 +8,8 @@
 //!
 //! - undecoded bytes are withheld;
 //! - if the bytes don't match the layout, lengths may be wrong and a name may include the password after it, so
-//!   everything except small numbers is withheld. Bytes missing from the capture don't count as a mismatch.
+//!   everything except small numbers is withheld, also in lengths and faults. Bytes missing from the capture don't
+//!   count as a mismatch.
 //!
 //! A message may hold secrets if
 //!
@@ -61,6 +62,9 @@ impl SecretPolicy {
 
 /// Size in bytes from which a number may reveal part of a secret.
 const MIN_SECRET_NUMBER: u32 = 8;
+
+/// Shorter numbers of a damaged message are shown if at most this many of their bytes aren't padding.
+const MAX_SIGNIFICANT_BYTES: usize = 2;
 
 /// Unexplained bytes of a request are shown up to this size. A stray int32 or tag buffer is a common fault of clients.
 const MAX_STRAY_BYTES: usize = 4;
@@ -197,9 +201,18 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             Value::Int(_) | Value::Uint(_) | Value::Float(_) if is_secret && span.len >= MIN_SECRET_NUMBER => {
                 Value::Withheld(span.len)
             }
+            Value::Int(number) if self.withholds_number(number) => Value::Withheld(span.len),
             _ if is_secret && value.len() > 0 => Value::Withheld(value.len()),
             _ => value,
         }
+    }
+
+    /// Whether a value, length or count may have been read from the middle of a secret, and would spell a part of it.
+    #[inline]
+    pub(super) fn withholds_number(&self, number: i64) -> bool {
+        self.secret_policy == SecretPolicy::HideAll
+            && !self.in_header
+            && number.to_be_bytes().into_iter().filter(|byte| !matches!(byte, 0 | 0xff)).count() > MAX_SIGNIFICANT_BYTES
     }
 
     /// Treats the rest of the message as one that may hold secrets.

@@ -127,7 +127,7 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) schemas: Option<TopicSchemas<'p>>,
     /// Set while a key or value is decoded with its schema.
     pub(super) values: Option<ValueBudget>,
-    in_header: bool,
+    pub(super) in_header: bool,
 }
 
 /// Limits the values in a key or value. In Avro, a few bytes can stand for any number of values that have no bytes.
@@ -435,9 +435,14 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         nullable: bool,
         compact: bool,
     ) -> Result<(), Halt> {
-        let start = input.offset();
+        let (start, before) = (input.offset(), *input);
         let length = |input| if compact { wire::length_compact(input) } else { wire::length32(input) };
         let count = self.read(input, length, member)?;
+        if count.is_some_and(|count| self.withholds_number(count.into()) && count as usize > input.len()) {
+            *input = before;
+            self.member_fault(member, self.rest_span(before), FaultKind::Wire(WireErrorKind::Other));
+            return Err(Halt);
+        }
         self.visitor.enter(Scope::Array(member, element, count), start);
         self.visitor.part(Part::ArrayLength { count, compact }, self.span(start, *input));
         if count.is_none() && !nullable {
@@ -740,6 +745,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             return;
         }
         let kind = match kind {
+            FaultKind::Wire(
+                WireErrorKind::LengthTooLarge { length, .. } | WireErrorKind::LengthNegative { length },
+            ) if self.withholds_number(length) => FaultKind::Wire(WireErrorKind::Other),
             _ if self.values.is_none() => kind,
             FaultKind::Wire(kind) => FaultKind::Value(ValueFault::Wire(kind)),
             FaultKind::FieldKey { key } => FaultKind::Value(ValueFault::FieldKey(key)),
