@@ -519,7 +519,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
         // Many messages start with a name.
         let is_probable = !is_inferred || score.is_exact || score.names > 1;
-        remarks.push(remarks::guess(&candidates, matches!(finding, Finding::Response(_)), is_probable));
+        remarks.push(remarks::guess(&candidates, hint, matches!(finding, Finding::Response(_)), is_probable));
     }
     Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None }
 }

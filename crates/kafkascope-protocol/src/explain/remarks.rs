@@ -40,14 +40,15 @@ impl Candidate {
 }
 
 /// Describes a guess: "probably" if the evidence is strong and nothing else is likely, otherwise "could be".
-pub(super) fn guess(candidates: &[Candidate], is_ambiguous: bool, is_probable: bool) -> String {
+pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, is_probable: bool) -> String {
     let name = |candidate: &Candidate| format!("{} ({})", candidate.name, candidate.option);
     let names = |candidates: &[Candidate]| candidates.iter().map(name).collect::<Vec<_>>().join(", ");
     match candidates {
         _ if is_ambiguous => format!("could be one of many responses, such as {}", names(candidates)),
         [best] => {
             let how = if is_probable { "probably" } else { "could be" };
-            format!("{how} {}; if not, use --response-of API[:VERSION], --request or --as NAME", best.name)
+            let advice = "; if not, use --response-of API[:VERSION], --request or --as NAME";
+            format!("{how} {}{}", best.name, if *hint == Hint::None { advice } else { "" })
         }
         [best, last] => format!("could be {} or {}", best.name, name(last)),
         [best, others @ .., last] => format!("could be {}, {} or {}", best.name, names(others), name(last)),
