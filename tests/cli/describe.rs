@@ -195,6 +195,18 @@ fn two_groups_with_one_client_id_are_two_readers() {
     }
 }
 
+/// Without the assignments, nothing tells whose fetches are whose. Each group has still read all 300 records.
+#[test]
+fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
+    let folder = tempfile::tempdir().unwrap();
+    let slice = folder.path().join("slice.pcapng");
+    let slice = slice.to_str().unwrap();
+    run(&["slice", "-f", "api in {Fetch, OffsetCommit}", "-o", slice], "two-groups");
+    let text = stdout(&["describe", "-q", slice]).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains("300 fetched, 300 again on other connections with the same client id"), "{text}");
+    assert!(!text.contains("none twice"), "{text}");
+}
+
 #[test]
 fn an_inferred_name_is_marked_and_not_exported() {
     let name = "fetch-by-id";

@@ -67,6 +67,8 @@ pub enum Origin {
 #[derive(Debug, Default)]
 pub struct Share {
     pub again: Again,
+    /// Records that another of its connections had fetched before. They may be for another consumer with its client id.
+    pub overlap: u64,
     /// The responses with which it went back, and those with which it jumped forward.
     pub rewinds: Tally,
     pub jumps: Tally,
@@ -255,6 +257,7 @@ impl Reader<'_> {
             let Some((earlier, (first, _))) =
                 previous.replace(session).zip(reading.responses).filter(|_| overlap > 0 && !are_mixed)
             else {
+                share.overlap += overlap;
                 continue;
             };
             let closed = models.connections.get(earlier.connection).and_then(|connection| connection.closed);
@@ -275,7 +278,10 @@ impl Reader<'_> {
                 // It has followed the partition to another broker, or lost its connection.
                 () if has_stopped && (closed.is_some() || earlier.peers != session.peers) => &mut share.again.seek,
                 // Unrelated consumers on one host often have their library's default id.
-                () => continue,
+                () => {
+                    share.overlap += overlap;
+                    continue;
+                }
             } += overlap;
             if let Some(span) = reading.covered.span().filter(|_| has_stopped && is_resumed) {
                 share.again.held += earlier.reading.held(span.start).min(overlap);

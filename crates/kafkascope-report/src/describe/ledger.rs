@@ -64,6 +64,7 @@ pub(super) struct Read {
     pub fetched: Option<u64>,
     aborted: u64,
     again: Again,
+    overlap: u64,
     skipped: Option<u64>,
     jumped: u64,
     /// Offsets after the committed ones, and after those that were fetched.
@@ -101,6 +102,7 @@ impl Read {
         self.aborted = self.aborted.saturating_add(share.map_or(reader.aborted, |share| share.aborted.len()));
         for share in share.into_iter().chain(reader.shares.values().take_while(|_| client.is_none())) {
             (self.again, self.jumped) = (self.again.plus(share.again), self.jumped.saturating_add(share.jumped));
+            self.overlap = self.overlap.saturating_add(share.overlap);
         }
         self.skipped = plus(self.skipped, reader.skipped);
         // The lag of a partition that a client has handed over is that of its successor.
@@ -151,7 +153,9 @@ impl Read {
         let count = format!("{} fetched{extent}", number(fetched));
         joined([
             Some(if let Some(gap) = self.gap { format!("at least {count} ({})", gap.text()) } else { count }),
-            counted(self.again.total(), &format!("again ({causes})")).or(is_exact.then(|| "none twice".to_owned())),
+            counted(self.again.total(), &format!("again ({causes})")),
+            counted(self.overlap, "again on other connections with the same client id"),
+            (is_exact && self.again.total() == 0 && self.overlap == 0).then(|| "none twice".to_owned()),
             counted(self.aborted, "more in aborted transactions"),
             (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
             self.skipped.and_then(|skipped| match skipped {
