@@ -362,12 +362,22 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
     terminal.expect_gone("? help");
 }
 
+/// A shell command that waits, and the function that ends it. A fixed time would be too short on a slow machine.
+fn gate(folder: &std::path::Path) -> (String, impl FnOnce()) {
+    let file = folder.join("closed");
+    std::fs::write(&file, "").unwrap();
+    (format!("while [ -e '{}' ]; do sleep 0.05; done", file.display()), move || std::fs::remove_file(file).unwrap())
+}
+
 #[test]
 fn shows_message_rate_of_live_input() {
-    let command = "(cat captures/tour.pcapng; sleep 3) | kafkascope -";
-    let Some(terminal) = Terminal::start("rate", (120, 40), command) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let (wait, end_input) = gate(folder.path());
+    let command = format!("(cat captures/tour.pcapng; {wait}) | kafkascope -");
+    let Some(terminal) = Terminal::start("rate", (120, 40), &command) else { return };
     terminal.expect(&["live", "msg/s", "B/s"]);
     terminal.expect(&["     0 msg/s      0 B/s"]);
+    end_input();
     terminal.expect_gone("msg/s");
     terminal.expect(&["341/341"]);
     terminal.quit();
@@ -452,14 +462,16 @@ fn decrypts_with_late_secrets() {
 
 #[test]
 fn starts_before_the_first_bytes() {
-    let Some(terminal) = Terminal::start("first", (120, 40), "sleep 2 | kafkascope -") else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let (wait, end_input) = gate(folder.path());
+    let Some(terminal) = Terminal::start("first", (120, 40), &format!("{wait} | kafkascope -")) else { return };
     terminal.expect(&["standard input", "waiting for input", "? help"]);
+    end_input();
     // The input was empty.
     terminal.expect(&["standard input", "no Kafka messages found"]);
     terminal.press(&["q"]);
     terminal.expect(&["ENDED 2"]);
     let command = "mkfifo \"$F\"; kafkascope \"$F\"";
-    let folder = tempfile::tempdir().unwrap();
     let command = format!("F={}/fifo; {command}", folder.path().display());
     let Some(terminal) = Terminal::start("fifo", (120, 40), &command) else { return };
     terminal.expect(&["waiting for input"]);
