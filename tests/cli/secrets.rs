@@ -316,6 +316,7 @@ fn no_number_spells_a_part_of_a_password() {
         dissect::dissect(&layout, &frame, &mut mask);
         let message = kafkascope::decode_request(&frame).unwrap();
         assert!(!has_part_of_password(&mask.1) && !has_number(message.to_string()), "{message}");
+        assert!(!message.to_string().contains("<withheld: 0 bytes>"), "{message}");
         revealing += usize::from(has_number(message.show_secrets().to_string()));
     }
     // Each API reads every part of the password as a number once.

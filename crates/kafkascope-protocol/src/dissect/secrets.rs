@@ -63,9 +63,6 @@ impl SecretPolicy {
 /// Size in bytes from which a number may reveal part of a secret.
 const MIN_SECRET_NUMBER: u32 = 8;
 
-/// Shorter numbers of a damaged message are shown if at most this many of their bytes aren't padding.
-const MAX_SIGNIFICANT_BYTES: usize = 2;
-
 /// Unexplained bytes of a request are shown up to this size. A stray int32 or tag buffer is a common fault of clients.
 const MAX_STRAY_BYTES: usize = 4;
 
@@ -210,9 +207,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Whether a value, length or count may have been read from the middle of a secret, and would spell a part of it.
     #[inline]
     pub(super) fn withholds_number(&self, number: i64) -> bool {
-        self.secret_policy == SecretPolicy::HideAll
-            && !self.in_header
-            && number.to_be_bytes().into_iter().filter(|byte| !matches!(byte, 0 | 0xff)).count() > MAX_SIGNIFICANT_BYTES
+        // Most real numbers have at most one byte that can occur in text.
+        let characters = || number.to_be_bytes().into_iter().filter(|byte| (b' '..0xff).contains(byte)).count();
+        self.secret_policy == SecretPolicy::HideAll && !self.in_header && characters() > 1
     }
 
     /// Treats the rest of the message as one that may hold secrets.

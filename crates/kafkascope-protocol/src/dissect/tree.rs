@@ -140,8 +140,11 @@ impl<'p> Tree<'p> {
     /// Decodes the value of a node. `None` if it has none.
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {
         let NodeKind::Value(member) = node.kind else { return None };
-        let value = value_of(member.ty(), self.bytes(frame, node.span))?;
-        Some(if node.is_withheld { Value::Withheld(value.len()) } else { value })
+        Some(match value_of(member.ty(), self.bytes(frame, node.span))? {
+            value if !node.is_withheld => value,
+            Value::Int(_) | Value::Uint(_) | Value::Float(_) => Value::Withheld(node.span.len),
+            value => Value::Withheld(value.len()),
+        })
     }
 
     /// Decompressed buffers, starting with number 1.
