@@ -375,7 +375,7 @@ fn shows_message_rate_of_live_input() {
     let (wait, end_input) = gate(folder.path());
     let command = format!("(cat captures/tour.pcapng; {wait}) | kafkascope -");
     let Some(terminal) = Terminal::start("rate", (120, 40), &command) else { return };
-    terminal.expect(&["live", "msg/s", "B/s"]);
+    terminal.expect(&["live", "msg/s", "B/s", "341/341"]);
     terminal.expect(&["     0 msg/s      0 B/s"]);
     end_input();
     terminal.expect_gone("msg/s");
