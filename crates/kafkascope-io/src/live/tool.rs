@@ -121,7 +121,8 @@ impl Tool {
     pub(super) fn command(&self, arguments: &[String]) -> Command {
         let mut words = self.words(arguments).into_iter();
         let mut command = Command::new(words.next().unwrap_or_default());
-        command.args(words).stdin(Stdio::null());
+        // A pipe without a writer is as empty as /dev/null, which a chroot may not have.
+        command.args(words).stdin(std::io::pipe().map_or_else(|_| Stdio::null(), |(reader, _)| reader.into()));
         command
     }
 
