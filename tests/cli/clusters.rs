@@ -34,6 +34,24 @@ fn each_cluster_has_its_own_brokers_topics_and_groups() {
 }
 
 #[test]
+fn rows_with_equal_names_say_which_cluster_they_are_in() {
+    // The long client ids leave no room for optional columns. Only the target, 10.90.0.2, states its cluster id.
+    let file = project_path("tests/data/clusters/mirror-middle.pcap.gz");
+    let text = crate::stdout(&["describe", "-q", "--topic", "heartbeats", file.to_str().unwrap()]);
+    for name in ["heartbeats", "heartbeats[0]"] {
+        let rows = text.lines().filter(|line| line.split_whitespace().next() == Some(name));
+        let mut found: Vec<_> = rows
+            .map(|row| (row.split_whitespace().nth(1).unwrap().starts_with("Cluster2"), row.contains("consumer")))
+            .collect();
+        found.sort_unstable();
+        // MirrorMaker only reads the topic of the source.
+        assert_eq!(found, [(false, true), (true, false)], "{text}");
+    }
+    // The values of heartbeats only start like a schema id.
+    assert_eq!(text.matches("schema id").count(), text.matches("schema id?").count(), "{text}");
+}
+
+#[test]
 fn filters_select_a_cluster_from_its_first_message_on() {
     let file = project_path("tests/data/clusters/two.pcap.gz");
     let list = |filter: &str| crate::stdout(&["list", "-q", "-f", filter, file.to_str().unwrap()]);

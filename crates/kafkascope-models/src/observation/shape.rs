@@ -41,7 +41,7 @@ const TRAITS: [(Facet, &str); 17] = [
     (Facet::Format, "2"),
     (Facet::Values, "JSON"),
     (Facet::Values, "text"),
-    (Facet::Values, "schema id"),
+    (Facet::Values, Shape::GUESSED_ID),
     (Facet::Values, "binary"),
     (Facet::Values, "empty"),
     (Facet::Values, "null"),
@@ -67,6 +67,9 @@ const MAX_RATIO: u32 = 64;
 const MAX_INFLATED: u32 = 4 << 20;
 
 impl Shape {
+    /// The name of values that start like a schema id. Other binary data can too, so a text must mark it as a guess.
+    pub const GUESSED_ID: &str = "schema id";
+
     /// A compressed batch is only decompressed if it `is_sampled`. Control batches have no shape.
     pub(super) fn of(info: BatchInfo, batch: &[u8], is_sampled: bool) -> Self {
         if info.is_control() {
@@ -181,6 +184,15 @@ mod tests {
         ] {
             assert_eq!(shape(&[value]).names(Facet::Values).collect::<Vec<_>>(), [expected], "{value:?}");
         }
+    }
+
+    #[test]
+    fn a_schema_id_is_only_a_guess() {
+        // A heartbeat of MirrorMaker, which has a version and a timestamp, but no schema id.
+        let heartbeat = Some(&b"\0\0\0\0\x01\xa2\x77\x10\x20\x30"[..]);
+        let phrase = |values: &[Option<&[u8]>]| shape(values).phrase(Facet::Values).unwrap();
+        assert_eq!(phrase(&[heartbeat]), "values that seem to start with a schema id");
+        assert_eq!(phrase(&[heartbeat, None]), "null values and values that seem to start with a schema id");
     }
 
     #[test]

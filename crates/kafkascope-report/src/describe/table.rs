@@ -5,7 +5,7 @@ use kafkascope_base::units::{self, brief};
 use kafkascope_formats::escape;
 
 use super::names::shorten;
-use super::{Scope, number, size};
+use super::{Ordered, Scope, number, size};
 
 /// Texts are escaped for terminals.
 #[derive(Debug, Clone)]
@@ -126,10 +126,25 @@ impl Table {
         (0..self.headings.len()).filter(is_filled).collect()
     }
 
+    /// The headings with their priorities for these rows. The second column, such as a cluster or a host, is never hidden
+    /// if it tells equal names in the first one apart.
+    pub fn ranked_headings(&self) -> Vec<Heading> {
+        let mut seen = Ordered::<String, String>::default();
+        let is_needed = self.rows.iter().any(|row| match &row.cells[..] {
+            [name, place, ..] => *seen.entry(name.text()).or_insert_with(|| place.text()) != place.text(),
+            _ => false,
+        });
+        let mut headings = self.headings.to_vec();
+        if let Some(second) = headings.get_mut(1).filter(|_| is_needed) {
+            second.2 = 0;
+        }
+        headings
+    }
+
     /// The headings, and then the lines of the rows, each with whether it is marked.
     pub(super) fn lines(&self, width: usize) -> Vec<(bool, String)> {
-        let mut shown = self.filled();
-        let heading = |at: &usize| self.headings.get(*at).copied().unwrap_or(Heading("", Align::Left, 0));
+        let (mut shown, headings) = (self.filled(), self.ranked_headings());
+        let heading = |at: &usize| headings.get(*at).copied().unwrap_or(Heading("", Align::Left, 0));
         let mut limit = *NAMES.end();
         let (texts, indent) = loop {
             let texts: Vec<Vec<String>> = shown.iter().map(|at| self.column(*at, limit)).collect();

@@ -25,6 +25,7 @@ const TOPICS: &[Heading] = &[
 ];
 const PARTITIONS: &[Heading] = &[
     Heading("Partition", Left, 0),
+    Heading("Cluster", Left, 6),
     Heading("Leader", Left, 4),
     Heading("Written/s", Right, 0),
     Heading("Share", Right, 5),
@@ -422,7 +423,8 @@ fn partition(
         in_sync.filter(|it| !it.in_sync.is_empty()).map(|it| format!("ISR {:?} of {:?}", it.in_sync, it.replicas));
     let (written, shape) = (inflow.and_then(|it| it.written), inflow.map(|it| it.shape).unwrap_or_default());
     let part = written.zip(total).map(|((count, _), total)| percent(count.saturating_add(total / 200), total));
-    let names = |facet| shape.names(facet).collect::<Vec<_>>().join(", ");
+    let marked = |name| if name == Shape::GUESSED_ID { "schema id?" } else { name };
+    let names = |facet| shape.names(facet).map(marked).collect::<Vec<_>>().join(", ");
     let format = shape.names(Facet::Format).find(|it| *it != "2").map(|it| format!("format {it}"));
     vec![
         if is_named {
@@ -430,6 +432,7 @@ fn partition(
         } else {
             Cell::ordered(place.1.to_string(), Some(place.1.unsigned_abs()))
         },
+        if is_named { facts.cluster_cell(facts.names.cluster(place.0)) } else { Cell::default() },
         joined([leader, in_sync]).into(),
         Cell::rate(written.map(|(_, rate)| rate)),
         part.map(|it| Cell::ordered(format!("{it} %"), Some(it))).unwrap_or_default(),

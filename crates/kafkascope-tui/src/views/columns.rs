@@ -49,7 +49,7 @@ pub(super) fn note_limit(sheet: &mut Sheet, count: usize, style: Style) {
 
 /// Adds a table of `describe`, with `shown` rows before the fold.
 pub(super) fn add_described(sheet: &mut Sheet, table: Table, shown: usize, faint: Style) {
-    let mut columns: Vec<Column> = table.headings.iter().map(|it| Column::new(it.0, it.1, it.2)).collect();
+    let mut columns: Vec<Column> = table.ranked_headings().iter().map(|it| Column::new(it.0, it.1, it.2)).collect();
     if let Some(last) = columns.last_mut() {
         *last = Column::wrapped(&last.title);
     }

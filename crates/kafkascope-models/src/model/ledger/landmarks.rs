@@ -107,7 +107,11 @@ impl Shape {
             Facet::Codec if names == "none" => "no compression".to_owned(),
             Facet::Codec => format!("the codec {names}"),
             Facet::Format => format!("message format {names}"),
-            Facet::Values if names == "schema id" => "values with a schema id".to_owned(),
+            Facet::Values if names.contains(Self::GUESSED_ID) => {
+                let others = self.names(facet).filter(|it| *it != Self::GUESSED_ID).collect::<Vec<_>>().join(" and ");
+                let others = if others.is_empty() { others } else { format!("{others} values and ") };
+                format!("{others}values that seem to start with a schema id")
+            }
             Facet::Values => format!("{names} values"),
             Facet::Keys => format!("{names} keys"),
             Facet::Compaction => "gaps from compaction".to_owned(),
