@@ -276,11 +276,11 @@ fn special_files_never_block() {
 fn live_capture_with_extreme_values() {
     let folder = Folder::new();
     fs::create_dir(folder.path("bin")).unwrap();
-    fs::write(folder.path("script"), "#!/bin/sh\ncat tour.pcapng\n").unwrap();
+    fs::write(folder.path("script"), "#!/bin/sh\ncommand -p cat tour.pcapng\n").unwrap();
     folder.install(&folder.path("script"), "bin/dumpcap");
-    // A copy doesn't find kafkascope-capture, which would require privileges.
+    // A copy with its own PATH finds no kafkascope-capture, built or installed. That would require privileges.
     folder.install(Path::new(env!("CARGO_BIN_EXE_kafkascope")), "bin/kafkascope");
-    let path = format!("{}:{}", folder.path("bin").display(), std::env::var("PATH").unwrap());
+    let path = folder.path("bin");
     let run = |arguments: &str| {
         let mut command = Command::new(folder.path("bin/kafkascope"));
         command.current_dir(folder.0.path()).env("PATH", &path).args(["live", "lo", "--list", "-o", "out"]);
