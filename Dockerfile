@@ -6,7 +6,8 @@ COPY . .
 RUN cargo build --release --locked
 
 FROM debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libpcap0.8 && rm -rf /var/lib/apt/lists/*
+# The root certificates are for schema registries with HTTPS, and brokers behind the proxy.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libpcap0.8 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /kafkascope/target/release/kafkascope /kafkascope/target/release/kafkascope-capture /usr/local/bin/
 ENTRYPOINT ["kafkascope"]
 CMD ["live", "any"]
