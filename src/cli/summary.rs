@@ -41,6 +41,8 @@ pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
     // Other counts would mislead if only a part of the capture was read.
     let mut notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
     notes.extend(merging_notes(summary));
+    let unsearched = "malformed message(s) not searched for a repair (`show -m` searches any one)";
+    notes.extend(counted(&[("", summary.unsearched, unsearched)]));
     notes.extend(summary.exceeded());
     (!notes.is_empty()).then(|| notes.join("; "))
 }

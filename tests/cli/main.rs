@@ -73,6 +73,7 @@ mod registry;
 mod schema_codes;
 mod schema_history;
 mod schemas;
+mod secret_twins;
 mod secrets;
 mod slice;
 mod stats;

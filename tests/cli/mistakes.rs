@@ -179,3 +179,30 @@ fn a_request_with_one_mistake_is_not_taken_for_a_response() {
     let text = run(&["explain"], "00000017000c000100000002000473686f70ffff0000000100016d");
     assert!(text.starts_with("HeartbeatRequest") && text.contains("groupId is null"), "{text}");
 }
+
+/// Brokers close the connection after a malformed request, so a broken client repeats its mistake on ever new ones.
+#[test]
+fn the_search_for_repairs_has_a_budget_for_the_whole_run() {
+    let folder = tempfile::TempDir::new().unwrap();
+    let path = folder.path().join("reconnects.pcapng");
+    let mut capture = crate::capture::Capture::new(&[]);
+    for generation in 0..100_u32 {
+        // Heartbeat v0, with an int32 as the length of its member id.
+        let body = [b"\0\x01g", &generation.to_be_bytes()[..], b"\0\0\0\x06member"].concat();
+        let request = crate::frame(&[b"\0\x0c\0\0\0\0\0\x01\0\x01c", &body]);
+        capture.push(kafkascope::protocol::Side::Request, &request, &[]);
+        capture.reconnect();
+    }
+    std::fs::write(&path, &capture.bytes).unwrap();
+    let run = |arguments: &[&str]| {
+        let output = crate::kafkascope(arguments).arg(&path).output().unwrap();
+        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+    };
+    let [trees, notes] = run(&["show", "--jobs", "1"]);
+    assert_eq!((trees.matches("fits exactly").count(), trees.matches("wasn't searched").count()), (16, 84));
+    assert!(notes.contains("84 malformed messages not searched for a repair"), "{notes}");
+    assert_eq!(run(&["show", "--jobs", "4"]), [trees, notes]);
+    assert!(run(&["show", "-m", "100"])[0].contains("fits exactly"));
+    assert!(run(&["check"])[0].contains("100 malformed"));
+    assert!(!run(&["export"])[1].contains("repair"));
+}

@@ -29,7 +29,8 @@ fn archives_have_only_files_that_belong_to_root() {
         _ = std::os::unix::fs::chown(file, Some(1001), Some(1001));
         fs::set_permissions(file, fs::Permissions::from_mode(mode)).unwrap();
     }
-    let pack = |files: &[&Path]| Command::new("python3").arg(project_path(".ci/pack.py")).arg(&archive).args(files).output();
+    let pack =
+        |files: &[&Path]| Command::new("python3").arg(project_path(".ci/pack.py")).arg(&archive).args(files).output();
     let Ok(packed) = pack(&[&program, &license]) else { return kafkascope_testing::skip("python3 is not installed") };
     assert!(packed.status.success());
 
@@ -38,7 +39,8 @@ fn archives_have_only_files_that_belong_to_root() {
     // The name, mode, user and group in each ustar header of a file or folder.
     let headers = unpacked.chunks(512).filter(|block| block[257..].starts_with(b"ustar") && block[156] != b'x');
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end_matches('\0').to_owned();
-    let entries = headers.map(|header| [0..100, 100..108, 108..116, 116..124].map(|field| text(&header[field])).join(" "));
+    let entries =
+        headers.map(|header| [0..100, 100..108, 108..116, 116..124].map(|field| text(&header[field])).join(" "));
     assert_eq!(entries.collect::<Vec<_>>(), ["kafkascope 0000755 0000000 0000000", "LICENSE 0000644 0000000 0000000"]);
     assert!(!pack(&[folder.path()]).unwrap().status.success());
 }

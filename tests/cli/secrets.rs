@@ -453,3 +453,91 @@ fn withholds_oauthbearer_extensions_unless_known_to_be_public() {
     let output = explain(&["--as", "sasl-oauthbearer"], token.as_bytes());
     assert!(output.contains("lkc-4711") && output.contains("apiKey") && !output.contains(PASSWORD), "{output}");
 }
+
+fn in_security_capture(command: &str, capture: &str) -> String {
+    let path = format!("{}/tests/data/security/{capture}.pcap", env!("CARGO_MANIFEST_DIR"));
+    stdout(&command.split(' ').chain([path.as_str()]).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_login_with_a_wrong_api_key_is_withheld_and_named() {
+    let list = in_security_capture("list", "wrong-key");
+    assert_eq!(list.matches("body withheld").count(), 2, "{list}");
+    assert!(!list.contains("Zq7") && !in_security_capture("export", "wrong-key").contains("Zq7"));
+    assert!(
+        in_security_capture("show", "wrong-key").contains("looks like a SASL token, which belongs in SaslAuthenticate")
+    );
+    assert!(in_security_capture("show --show-secrets", "wrong-key").contains("Zq7wXk9vRt2mYp4sLh6n"));
+}
+
+#[test]
+fn a_token_without_a_handshake_has_no_header() {
+    let token: Value = serde_json::from_str(in_security_capture("export -m 3", "bare-token").trim()).unwrap();
+    assert_eq!((&token["api"], &token["correlationId"]), (&"SaslToken".into(), &Value::Null));
+    assert_eq!(token["body"]["token"], "<withheld: 25 bytes>");
+    let findings = in_security_capture("check", "bare-token");
+    assert!(findings.contains("sasl-sequence") && findings.contains("SASL token"), "{findings}");
+}
+
+/// The captures differ in a password that the snap length has cut off.
+#[test]
+fn withholds_the_checksums_of_cut_packets() {
+    let [one, other] = ["snapped-a", "snapped-b"].map(|name| in_security_capture("show --packet 8", name));
+    assert_eq!(one, other);
+    let [one, other] =
+        ["snapped-a", "snapped-b"].map(|name| in_security_capture("show --show-secrets --packet 8", name));
+    assert_ne!(one, other);
+}
+
+#[test]
+fn names_the_mistake_in_a_login_without_reading_its_token() {
+    let valid = login(2, &format!("\0alice\0{PASSWORD}"));
+    let output = explain(&[], &crate::frame(&[&valid[4..valid.len() - 1]]));
+    assert!(output.contains("mistake: the body lacks the tagged-fields byte at its end"), "{output}");
+    assert!(!has_password(output.as_bytes()), "{output}");
+}
+
+#[test]
+fn a_malformed_configuration_needs_show_secrets_for_its_repair() {
+    let valid = alter_password(1);
+    let malformed = crate::frame(&[&valid[4..valid.len() - 1]]);
+    let output = explain(&[], &malformed);
+    assert!(output.contains("--show-secrets shows the mistake") && !has_password(output.as_bytes()), "{output}");
+    assert!(explain(&["--show-secrets"], &malformed).contains("fits exactly"));
+}
+
+/// Valid requests have no secret, even before the end of a login.
+#[test]
+fn shows_valid_requests_that_interrupt_a_login() {
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join("early.pcapng");
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &crate::frame(&[b"\0\x11\0\x01\0\0\0\x01\0\x01c\0\x05PLAIN"]), &[]);
+    capture.push(Side::Request, &crate::frame(&[b"\0\x11\0\x01\0\0\0\x02\0\x01c\0\x06GSSAPI"]), &[]);
+    capture.push(Side::Request, &crate::frame(&[b"\0\x03\0\x01\0\0\0\x03\0\x01c\0\0\0\x01\0\x06orders"]), &[]);
+    fs::write(&path, &capture.bytes).unwrap();
+    let list = stdout(&["list", path.to_str().unwrap()]);
+    assert!(list.contains("GSSAPI") && list.contains("orders") && !list.contains("withheld"), "{list}");
+}
+
+#[test]
+fn shows_client_ids_that_end_in_a_newline() {
+    assert!(in_security_capture("list", "newline-id").contains(r"billing\n"));
+    let findings = in_security_capture("check", "newline-id");
+    let filter = findings.split("(list -f '").nth(1).unwrap().split("')").next().unwrap();
+    let path = format!("{}/tests/data/security/newline-id.pcap", env!("CARGO_MANIFEST_DIR"));
+    assert!(stdout(&["export", "-f", filter, &path]).contains(r#""clientId":"billing\n""#), "{filter}");
+}
+
+#[test]
+fn withheld_client_ids_can_be_selected_and_shown() {
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join("odd.pcapng");
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &crate::frame(&[b"\0\x12\0\0\0\0\0\x01\0\x08bill\0ing"]), &[]);
+    capture.push(Side::Response, &crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"]), &[]);
+    fs::write(&path, &capture.bytes).unwrap();
+    let path = path.to_str().unwrap();
+    assert_eq!(stdout(&["export", "-f", r#"client_id="(withheld)""#, path]).lines().count(), 2);
+    assert!(!stdout(&["list", path]).contains("bill") && stdout(&["list", "--show-secrets", path]).contains("bill"));
+}

@@ -131,6 +131,9 @@ pub trait Renderer<'p>: Send {
     /// Rendered messages: text, rows or counts.
     type Part: Part;
 
+    /// Whether it searches malformed messages for repairs, as summaries and models do. These searches have a budget.
+    const SEARCHES_REPAIRS: bool = false;
+
     /// Appends a message to `part`, and returns its faults for the closing summary: `FaultSummary::default()` if the
     /// message wasn't decoded.
     ///
@@ -267,6 +270,8 @@ pub struct Summary {
     pub faulty: u64,
     /// Messages that were rendered in part because of a limit.
     pub limited: u64,
+    /// Malformed messages that weren't searched for a repair, because there were too many.
+    pub unsearched: u64,
     /// Connections by protocol that are not Kafka.
     pub other_protocols: Vec<(&'static str, u64)>,
     /// The captures were not read to their end, because all selected messages were found.

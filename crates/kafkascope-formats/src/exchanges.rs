@@ -135,7 +135,7 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
             Destination::Table(table) => Some(RowReader::new(Arc::clone(&table.layout), self.decoding)),
         };
         ExchangeRenderer {
-            rows: RowBuilder::new(self.decoding.catalog),
+            rows: RowBuilder::with_options(self.decoding),
             cells,
             links: LinkReader::new(true),
             filter: self.filter.as_ref().map(|(matcher, _)| matcher.for_thread()),
@@ -201,6 +201,8 @@ impl Part for Events {
 
 impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
     type Part = Events;
+
+    const SEARCHES_REPAIRS: bool = true;
 
     fn message(
         &mut self,

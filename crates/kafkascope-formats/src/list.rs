@@ -10,7 +10,7 @@ use kafkascope_analysis::pipeline::{self, Part, Renderer, Report};
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
-use kafkascope_protocol::dissect::FaultSummary;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_query::zone::Zone;
@@ -27,10 +27,9 @@ pub static FORMAT: Format = Format {
     about: "One line per message",
     has_exchanges: false,
     write: |input, options, out| {
-        let catalog = options.decoding.catalog;
-        let FormatOptions { width, color, time, .. } = *options;
+        let FormatOptions { decoding, width, color, time, .. } = *options;
         let options = ListOptions { width, color, time, zone: options.zone.clone() };
-        pipeline::run(input, &mut ListReport { catalog, writer: ListWriter::new(catalog, options), out })
+        pipeline::run(input, &mut ListReport { decoding, writer: ListWriter::new(decoding.catalog, options), out })
     },
 };
 
@@ -171,7 +170,7 @@ impl Table {
 /// the lines are drawn again.
 struct ListReport<'o, 'p> {
     out: &'o mut dyn Write,
-    catalog: &'p Catalog,
+    decoding: DecodeOptions<'p>,
     writer: ListWriter<'p>,
 }
 
@@ -183,7 +182,7 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
     }
 
     fn renderer(&self) -> ListRenderer<'p> {
-        ListRenderer { table: self.writer.table.clone(), rows: RowBuilder::new(self.catalog) }
+        ListRenderer { table: self.writer.table.clone(), rows: RowBuilder::with_options(self.decoding) }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
@@ -254,6 +253,8 @@ impl Part for Lines {
 
 impl<'p> Renderer<'p> for ListRenderer<'p> {
     type Part = Lines;
+
+    const SEARCHES_REPAIRS: bool = true;
 
     fn message(&mut self, message: &Message<'_, 'p>, part: &mut Lines, _: &mut dyn FnMut(&mut Lines)) -> FaultSummary {
         if part.used == part.rows.len() {

@@ -32,6 +32,8 @@ struct TreeRenderer<'s, 'p> {
 impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
     type Part = Vec<u8>;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

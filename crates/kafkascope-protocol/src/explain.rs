@@ -7,6 +7,7 @@ mod payload_hint;
 mod readings;
 mod remarks;
 mod score;
+mod secrets;
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -256,6 +257,9 @@ fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Exp
 
 fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
     let catalog = layouts.catalog();
+    if let Some(explained) = secrets::explain_secret(catalog, bytes, hint, framings) {
+        return explained;
+    }
     let known: Vec<Reading<'_>> = match hint {
         Hint::ResponseOf(key, version) => {
             framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()

@@ -2,13 +2,16 @@
 //!
 //! `slip` lists what encoders get wrong. `search` tries each slip at each place, and each other version. For each, `walk`
 //! reads the message as such an encoder would have written it, and adds up the `cost` of the values that it finds.
-//! `naming` and `wording` describe the cheapest. Batches have checks of their own.
+//! `naming` and `wording` describe the cheapest. Batches have checks of their own. `budget` limits the searches of a run,
+//! and `sealed` keeps secrets out of them.
 
+mod budget;
 mod cost;
 mod excerpt;
 mod framing;
 mod inspection;
 mod naming;
+mod sealed;
 mod search;
 mod slip;
 mod targets;
@@ -26,16 +29,17 @@ use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
 use serde_json::{Value, json};
 
+pub use self::budget::RepairBudget;
 use self::framing::{missing_size, size, wrong_size};
-use self::inspection::{Inspection, Problem};
+use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
 use self::targets::{in_message, in_payload};
 use self::walk::Target;
 use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor, dissect,
+    DecodeOptions, Fault, FaultKind, Marks, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor,
+    dissect,
 };
 use crate::protocol::{Catalog, Plan, SchemaKind, Side};
-use crate::wire::WireErrorKind;
 
 /// Further repairs that fit are only counted.
 const MAX_REPAIRS: usize = 3;
@@ -65,6 +69,8 @@ pub struct Diagnosis {
     pub has_withheld: bool,
     /// All small changes to the message were tried.
     is_searched: bool,
+    /// None were tried, because the run has had too many such messages.
+    is_over_budget: bool,
     /// What is known without a repair.
     symptom: Mistake,
     withheld: Vec<Range<u32>>,
@@ -181,31 +187,29 @@ impl Repairer {
         let Inspection { problem, withheld, records, body_start, .. } = Inspection::new(options, layout, frame);
         let problem = problem?;
         let kind = problem.fault.as_ref().map(|fault| fault.kind);
-        // The body of a request with a secret and a wrong API key is withheld as a whole.
-        let is_sealed = |body: &Plan| kind == Some(FaultKind::Wire(WireErrorKind::Other)) && !body.has_secrets();
-        let body = layout.body.filter(|body| body.kind != SchemaKind::Token && !is_sealed(body));
+        let has_sealed_fault = problem.fault.as_ref().is_some_and(Fault::is_sealed);
+        let is_sealed = has_sealed_fault || layout.marks.has(Marks::SEALED) && !options.show_secrets;
+        let layout = &sealed::unsealed(layout);
+        let body = layout.body.filter(|body| body.kind != SchemaKind::Token);
         let is_complete = layout.truncated == 0
             && (!layout.has_size || size(frame).is_some_and(|size| i64::try_from(frame.len()) == Ok(size + 4)));
-        let is_misfit = body.is_some() && !fits(layout, frame);
+        let is_misfit = body.is_some() && (is_sealed || !fits(layout, frame));
+        let is_over_budget = layout.marks.has(Marks::UNSEARCHED);
         let found = match (body, problem.payload.as_ref().filter(|_| !is_misfit && !problem.in_records)) {
             (Some(_), _) if is_misfit && !is_complete => {
                 Some(Vec::from_iter(wrong_size(layout, frame).or_else(|| missing_size(layout, frame))))
             }
-            (Some(body), payload) if is_misfit || payload.is_some() => {
-                let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
-                let target = Target { bytes: frame, start, header: layout.header, body, is_request };
-                let naming = Naming { target, steps: &[], path: "", withheld: &withheld, reason: "" };
-                self.remembered(naming, |fuel| match payload {
-                    Some(payload) => in_payload(options.catalog, payload, naming, fuel),
-                    None => in_message(options.catalog, layout, naming, fuel),
-                })
+            _ if is_over_budget => layout.marks.has(Marks::READABLE).then(Vec::new),
+            (Some(_), _) if is_sealed => Some(self.search_sealed(options.catalog, layout, frame, &withheld)),
+            (Some(_), payload) if is_misfit || payload.is_some() => {
+                self.search(options.catalog, layout, frame, payload, &withheld)
             }
             _ => Some(Vec::new()),
         };
         let misread_from = found
             .as_ref()
             .map_or(Some(body_start), |repairs| repairs.iter().filter_map(|repair| repair.misread_from(frame)).min());
-        let is_searched = is_misfit && is_complete && found.is_some();
+        let is_searched = is_misfit && is_complete && found.is_some() && !is_sealed && !is_over_budget;
         let mut repairs = found.unwrap_or_default();
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
@@ -216,15 +220,21 @@ impl Repairer {
             _ => Region::Message,
         };
         let body_size = (frame.len() as u32).checked_sub(body_start).filter(|_| is_complete && body_start > 0);
+        let mut symptom = symptom(&problem, body_size.zip(body));
+        if has_sealed_fault {
+            sealed::symptom(layout, frame).clone_into(&mut symptom.text);
+        }
         (!matches!(kind, Some(FaultKind::Truncated { .. })) || !repairs.is_empty()).then(|| Diagnosis {
-            symptom: symptom(&problem, body_size.zip(body)),
+            symptom,
             fault: problem.fault,
             repairs,
             more,
-            misread_from: misread_from.filter(|_| is_misfit),
+            // Nothing is read from a sealed body.
+            misread_from: misread_from.filter(|_| is_misfit && !is_sealed),
             region,
             has_withheld: !withheld.is_empty(),
             is_searched,
+            is_over_budget,
             withheld,
             records,
         })
@@ -242,6 +252,40 @@ impl Repairer {
         self.diagnose(tree.decode_options().filter(|_| is_suspect)?, layout, frame)
     }
 
+    /// Searches a message, or a payload in it. `None` if that takes too many steps.
+    fn search<'p>(
+        &mut self,
+        catalog: &'p Catalog,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+        payload: Option<&Payload<'p>>,
+        withheld: &[Range<u32>],
+    ) -> Option<Vec<Repair>> {
+        let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
+        let target = Target { bytes: frame, start, header: layout.header, body: layout.body?, is_request };
+        let naming = Naming { target, steps: &[], path: "", withheld, reason: "" };
+        self.remembered(naming, |fuel| match payload {
+            Some(payload) => in_payload(catalog, payload, naming, fuel),
+            None => in_message(catalog, layout, naming, fuel),
+        })
+    }
+
+    /// Searches a sealed request, if its secret can be left out of that.
+    fn search_sealed<'p>(
+        &mut self,
+        catalog: &'p Catalog,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+        withheld: &[Range<u32>],
+    ) -> Vec<Repair> {
+        let Some(blank) = sealed::with_blank_token(layout, frame) else { return Vec::new() };
+        let mut repairs = self.search(catalog, layout, &blank, None, withheld).unwrap_or_default();
+        // A repair may have read the asterisks as a length.
+        repairs
+            .retain(|repair| repair.apply(catalog, layout, frame).is_some_and(|(layout, frame)| fits(&layout, &frame)));
+        repairs
+    }
+
     /// Runs a search, unless its result is known.
     fn remembered(
         &mut self,
@@ -249,14 +293,13 @@ impl Repairer {
         search: impl FnOnce(&mut u64) -> Option<Vec<Repair>>,
     ) -> Option<Vec<Repair>> {
         let key = (target.bytes.len() <= MAX_KNOWN_SIZE && target.header.is_some()).then(|| {
-            let (mut bytes, id) = (target.bytes.to_vec(), target.start + if target.is_request { 4 } else { 0 });
-            bytes.iter_mut().skip(id).take(4).for_each(|byte| *byte = 0);
+            let bytes = without_correlation_id(target.bytes, target.start, target.is_request);
             (ptr::from_ref(target.body).addr(), bytes, withheld.to_vec())
         });
         if let Some(known) = key.as_ref().and_then(|key| self.known.get(key)) {
             return known.clone();
         }
-        let allowed = (FIRST_STEPS + STEPS_PER_BYTE * target.bytes.len() as u64).min(MAX_STEPS);
+        let allowed = allowed_steps(target.bytes.len());
         let mut fuel = allowed;
         let found = search(&mut fuel);
         work::add((allowed - fuel) as usize);
@@ -266,6 +309,18 @@ impl Repairer {
         self.known.extend(key.map(|key| (key, found.clone())));
         found
     }
+}
+
+/// The steps that the search in a message of this size may take.
+fn allowed_steps(size: usize) -> u64 {
+    (FIRST_STEPS + STEPS_PER_BYTE * size as u64).min(MAX_STEPS)
+}
+
+/// A copy of a frame whose header is at `start`, with 0 as its correlation id.
+fn without_correlation_id(frame: &[u8], start: usize, is_request: bool) -> Vec<u8> {
+    let mut bytes = frame.to_vec();
+    bytes.iter_mut().skip(start + if is_request { 4 } else { 0 }).take(4).for_each(|byte| *byte = 0);
+    bytes
 }
 
 /// Whether a frame fits, apart from the contents of its batches and payloads.
@@ -389,7 +444,8 @@ impl Diagnosis {
             lines.push(format!("{heading} {}", repair.text()));
             lines.extend(self.excerpt(Some(repair), (frame, false), true).iter().map(|line| format!("  {line}")));
         }
-        if self.is_unexplained() {
+        let is_sealed = self.repairs.is_empty() && self.fault.as_ref().is_some_and(Fault::is_sealed);
+        if self.is_unexplained() || is_sealed {
             lines.push(format!("mistake: {}", self.symptom.text));
         }
         lines.extend(self.conclusion());
@@ -400,6 +456,10 @@ impl Diagnosis {
     pub fn conclusion(&self) -> Option<String> {
         let what = if self.region == Region::Message { "the message" } else { "that part" };
         match self.repairs.len() {
+            0 if self.is_over_budget => Some(
+                "There are too many malformed messages, so this one wasn't searched for a repair; use show -m."
+                    .to_owned(),
+            ),
             0 => self.is_searched.then(|| "No small repair was found that makes the message fit.".to_owned()),
             1 => Some(format!("With that corrected, {what} fits exactly.")),
             _ => Some(format!("With any of these repairs, {what} fits exactly.")),

@@ -8,7 +8,7 @@ use itoa::Buffer;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
-use kafkascope_protocol::dissect::ClientId;
+use kafkascope_protocol::dissect::{ClientId, DecodeOptions};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{AnsweredRequest, MIN_WAIT, Message, MessageKind};
@@ -193,11 +193,18 @@ pub struct RowBuilder<'p> {
     endpoints: HashMap<ConnectionId, Endpoints>,
     /// Number of named hosts when the endpoints were cached.
     named_hosts: usize,
+    shows_secrets: bool,
 }
 
 impl<'p> RowBuilder<'p> {
     pub fn new(catalog: &'p Catalog) -> Self {
-        Self { catalog, summarizer: Summarizer::new(catalog), endpoints: HashMap::new(), named_hosts: 0 }
+        let summarizer = Summarizer::new(catalog);
+        Self { catalog, summarizer, endpoints: HashMap::new(), named_hosts: 0, shows_secrets: false }
+    }
+
+    /// A builder that shows implausible client ids if the options show secrets. Summaries never have secrets.
+    pub fn with_options(options: DecodeOptions<'p>) -> Self {
+        Self { shows_secrets: options.show_secrets, ..Self::new(options.catalog) }
     }
 
     /// Leaves the group and the member out of summaries.
@@ -292,7 +299,7 @@ impl<'p> RowBuilder<'p> {
         let endpoints = self.endpoints.entry(message.connection).or_insert_with(|| Endpoints::new(message));
         let id = message.client_id().unwrap_or_default();
         if ClientId::new(&endpoints.client_id) != id {
-            endpoints.set_client_id(id);
+            endpoints.set_client_id(id, self.shows_secrets);
         }
         endpoints
     }
@@ -322,10 +329,10 @@ impl Endpoints {
     }
 
     #[cold]
-    fn set_client_id(&mut self, id: ClientId<'_>) {
+    fn set_client_id(&mut self, id: ClientId<'_>, shows_secrets: bool) {
         id.for_storage().clone_into(&mut self.client_id);
         let mut text = String::new();
-        write_text(&mut text, id.get(false).unwrap_or(b"<withheld>"), MAX_CLIENT_ID);
+        write_text(&mut text, id.get(shows_secrets).unwrap_or(b"<withheld>"), MAX_CLIENT_ID);
         self.row.replace(Cell::ClientId, &text);
         self.row.address_start = if self.client_id.is_empty() { 0 } else { self.port_start };
     }

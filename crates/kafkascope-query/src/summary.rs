@@ -305,6 +305,7 @@ fn describe(out: &mut String, fault: &Fault) {
     };
     // Writing into a string can't fail.
     let _ = match fault.kind {
+        _ if fault.is_sealed() => write!(out, "body withheld, may hold a secret"),
         FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available }) => {
             write!(out, "{} needed, {available} left", byte_count(needed))
         }

@@ -25,7 +25,9 @@
 //! - **Opaque bytes** are decoded with facts from earlier messages on the connection
 //!   ([`DecodeContext`](kafkascope_protocol::dissect::DecodeContext)): the SASL mechanism, the request in an envelope,
 //!   a group's protocol type. After a gap among the requests this is forgotten.
-//! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request.
+//! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request. So
+//!   do frames without a request header that look like a token, or come where one is due.
+//! - **Secrets**: a request that may have one in an unknown place is sealed (see `connection::secrets`).
 
 mod assembler;
 mod buffers;

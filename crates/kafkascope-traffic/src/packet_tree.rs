@@ -135,6 +135,11 @@ impl PacketTree {
         self.find(TCP_PAYLOAD).map(|node| node.bytes.clone())
     }
 
+    /// Whether it is an ICMP error with the start of another packet.
+    pub fn has_quote(&self) -> bool {
+        self.nodes.iter().any(|node| node.name == QUOTED)
+    }
+
     /// The innermost protocol that was dissected, such as `DNS`, `ICMP` or `TLS`, and what it says in one line.
     pub fn summary(&self) -> Option<(&'static str, &str)> {
         self.nodes.iter().rev().find_map(|node| match node.name {

@@ -41,6 +41,8 @@ pub struct AnalysisRenderer<'p> {
 impl<'p> Renderer<'p> for AnalysisRenderer<'p> {
     type Part = AnalysisPart<'p>;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

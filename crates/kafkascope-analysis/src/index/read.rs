@@ -124,6 +124,7 @@ impl<'p> IndexedMessage<'p> {
         }
         let is_unsized = layout.marks.has(Marks::UNSIZED);
         let own_head = || match head_of(frame) {
+            _ if layout.header.is_none() => None,
             _ if is_unsized => RequestHead::read(frame),
             None if layout.body.is_some() => without_client_id(frame),
             head => head,

@@ -4,7 +4,9 @@ use std::io;
 
 use kafkascope_base::time::Time;
 use kafkascope_models::history::{Historian, History, Patience};
+use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::{Catalog, Plan};
+use kafkascope_protocol::repair::RepairBudget;
 use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
@@ -24,6 +26,7 @@ pub(super) struct Collector<'q, 'p> {
     pub(super) selection: Selection,
     filter: Option<Tracker<'p>>,
     historian: Option<Box<Historian<'p, Known>>>,
+    repairs: Option<RepairBudget<'p>>,
     batch: Batch<'p>,
     /// The buffer that the next frames may be in.
     buffer: Option<SharedBuffer>,
@@ -41,7 +44,10 @@ impl<'q, 'p> Collector<'q, 'p> {
     ) -> Self {
         let demands = destination.demands();
         let needs_history = matches!(demands.unit, Unit::Records | Unit::Partitions { needs_history: true });
+        // Filters can search the summaries of messages.
+        let searches_repairs = demands.searches_repairs || filter.is_some();
         Self {
+            repairs: searches_repairs.then(|| RepairBudget::new(catalog)),
             next_tick: None,
             destination,
             demands,
@@ -63,6 +69,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     pub(super) fn finish(&mut self) -> io::Result<Summary> {
         self.release(Patience::None);
         self.summary.limits.extend(self.historian.iter().flat_map(|historian| historian.limits()));
+        self.summary.unsearched = self.repairs.as_ref().map_or(0, RepairBudget::skipped);
         self.settle();
         self.destination.finish(&mut self.summary)?;
         Ok(std::mem::take(&mut self.summary))
@@ -164,6 +171,15 @@ impl<'q, 'p> Collector<'q, 'p> {
         known: Known,
         history: Option<Box<History>>,
     ) {
+        let mut unsearched;
+        let message = match self.refuse_repair(message) {
+            Some(marks) => {
+                unsearched = *message;
+                unsearched.envelope.layout.marks = marks;
+                &unsearched
+            }
+            None => message,
+        };
         if self.demands.has_workers {
             if message.frame.len() <= MAX_BATCHED {
                 self.batch.push_message(message, buffer.or(self.buffer.as_ref()), known, history);
@@ -175,6 +191,13 @@ impl<'q, 'p> Collector<'q, 'p> {
             self.settle();
         }
         self.destination.message(message, (&known, history.as_deref()));
+    }
+
+    /// Returns other marks for a malformed message if the budget has no search for it.
+    #[inline]
+    fn refuse_repair(&mut self, message: &Message<'_, 'p>) -> Option<Marks> {
+        let client_id = message.client_id().unwrap_or_default();
+        self.repairs.as_mut()?.refuse(&message.layout, message.frame, client_id, message.time)
     }
 
     /// Merges everything that has arrived so far.

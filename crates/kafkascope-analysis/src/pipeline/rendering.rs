@@ -43,6 +43,7 @@ pub(super) struct Demands {
     pub(super) bits: RowBits,
     pub(super) has_workers: bool,
     pub(super) needs_transports: bool,
+    pub(super) searches_repairs: bool,
     pub(super) period: Option<i64>,
 }
 
@@ -227,6 +228,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
             bits: self.worker.bits,
             has_workers: self.pool.workers() > 0,
             needs_transports: self.report.needs_transports(),
+            searches_repairs: <R::Renderer as Renderer<'p>>::SEARCHES_REPAIRS,
             period: self.report.period(),
         }
     }

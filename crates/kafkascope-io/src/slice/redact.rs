@@ -9,7 +9,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+    BatchInfo, DecodeOptions, Fault, FaultKind, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
+    dissect,
 };
 use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret};
 use kafkascope_traffic::conversation::Message;
@@ -131,7 +132,9 @@ impl<'p> Redactor<'p> {
         let may_have = |body: &Plan| body.has_secrets() || body.has_records();
         if message.layout.context.may_hold_secrets || message.layout.body.is_some_and(may_have) {
             let options = DecodeOptions { internal_only: true, ..self.decoding.with_topics(message.topics) };
-            Editor::new(self, options, true).run(&message.layout, message.frame);
+            // The secret of a sealed request is mostly still in its own field.
+            let layout = MessageLayout { marks: message.layout.marks.without(Marks::SEALED), ..message.layout };
+            Editor::new(self, options, true).run(&layout, message.frame);
         }
     }
 

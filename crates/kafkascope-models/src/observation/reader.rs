@@ -3,8 +3,8 @@
 use foldhash::HashMap;
 use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::{
-    BatchInfo, ClusterKey, Codec, DecodeOptions, Fault, FaultKind, Interest, Member, RecordsOverview, Span, Value,
-    Visitor, dissect, topic_name, uuid_text,
+    BatchInfo, ClusterKey, Codec, DecodeOptions, Fault, FaultKind, Interest, Marks, Member, RecordsOverview, Span,
+    Value, Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
 use kafkascope_protocol::repair::{Repairer, is_suspect};
@@ -145,6 +145,7 @@ impl<'p> ObservationReader<'p> {
         let Some(diagnosis) = self.repairer.diagnose(options, &message.layout, message.frame) else { return };
         // A size that is too high makes a complete message look incomplete.
         let is_certain = !observation.is_incomplete
+            || diagnosis.fault.as_ref().is_some_and(Fault::is_sealed) && !message.is_doubtful()
             || !diagnosis.repairs.is_empty() && !message.inferred && message.assumed_version.is_none();
         if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {
             let trusted = Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message };
@@ -170,10 +171,7 @@ impl<'p> ObservationReader<'p> {
         names: &mut Names,
         spare: Option<&mut Observation<'p>>,
     ) -> Observation<'p> {
-        let shown = message
-            .client_id()
-            .map(|id| id.get(self.show_secrets).unwrap_or(b"(withheld)"))
-            .filter(|id| !id.is_empty());
+        let shown = message.client_id().map(|id| id.name(self.show_secrets)).filter(|id| !id.is_empty());
         let (rows, facts, carried, batches, frame) = spare.map(Observation::take_buffers).unwrap_or_default();
         Observation {
             index: message.index,
@@ -189,6 +187,7 @@ impl<'p> ObservationReader<'p> {
             bytes: message.size(),
             is_removed: self.is_removed(message),
             is_incomplete: message.missing > 0
+                || message.layout.marks.has(Marks::SEALED)
                 || (message.inferred && (message.is_doubtful() || message.follows_gap()))
                 || message.assumed_version.is_some(),
             follows_gap: message.follows_gap(),

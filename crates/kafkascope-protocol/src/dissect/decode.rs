@@ -7,7 +7,7 @@ use super::context::DecodeContext;
 use super::primitive::integer;
 use super::state::SecretPolicy;
 use super::walk::{DecodeOutcome, MessageLayout, Walker};
-use super::{Interest, Member, Part, Scope, Span, Visitor};
+use super::{Interest, Marks, Member, Part, Scope, Span, Visitor};
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
 use crate::wire::Bytes;
@@ -75,6 +75,9 @@ pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart
 /// Reads integer fields at the top level of a message, without decoding what follows them. `names`
 /// must be in wire order.
 pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], names: [&str; N]) -> [Option<i64>; N] {
+    if layout.marks.has(Marks::SEALED) {
+        return [None; N];
+    }
     let mut visitor = Skipping;
     let mut walker = Walker::<dyn Visitor>::new(&mut visitor, layout.truncated, DecodeContext::default());
     let (_, mut input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });

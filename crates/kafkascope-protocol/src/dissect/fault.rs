@@ -184,9 +184,18 @@ impl FaultKind {
 }
 
 impl Fault {
+    /// The type in the one fault of a request whose body is withheld as a whole.
+    pub(super) const SEALED: &str = "withheld";
+
+    /// Whether it stands for all faults of a body that is withheld as a whole, because it may have a secret anywhere.
+    pub fn is_sealed(&self) -> bool {
+        self.kind == FaultKind::Wire(WireErrorKind::Other) && self.ty == Self::SEALED
+    }
+
     /// What the layout requires.
     pub fn expected(&self) -> String {
         match self.kind {
+            _ if self.is_sealed() => "the fields of this API and version".to_owned(),
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, .. }) => count(needed.into(), "byte"),
             FaultKind::Wire(WireErrorKind::VarintTooLong { limit }) => format!("a varint of at most {limit} bytes"),
             FaultKind::Wire(WireErrorKind::LengthTooLarge { available, .. }) => {
@@ -243,6 +252,7 @@ impl Fault {
     /// What the bytes contain instead.
     pub fn found(&self) -> String {
         match self.kind {
+            _ if self.is_sealed() => "other bytes, which may hold a secret".to_owned(),
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { available: 0, .. })
             | FaultKind::Token { available: 0, .. } => "the end of the data".to_owned(),
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { available, .. }) => count(available.into(), "byte"),
@@ -286,6 +296,7 @@ impl Fault {
     /// Likely causes.
     pub fn cause(&self) -> &'static str {
         match self.kind {
+            _ if self.is_sealed() => "the API key, the version or a length is wrong; --show-secrets shows the place",
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { .. }) => {
                 "the message is truncated, or an earlier length or the version is wrong"
             }

@@ -1,6 +1,6 @@
 //! What the rest of a connection shows about a message.
 
-/// A set of facts about a message that don't affect how it is decoded.
+/// A set of facts about a message that don't change its layout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Marks {
     flags: u16,
@@ -33,6 +33,13 @@ impl Marks {
     pub const MISFRAMED: Self = Self::of(1 << 9);
     /// It has none, so its header starts at its first byte.
     pub const UNSIZED: Self = Self::of(1 << 10);
+    /// A request that may have a secret anywhere, see [`screen_request`](super::screen_request). Its body is only decoded
+    /// for visitors that show secrets.
+    pub const SEALED: Self = Self::of(1 << 11);
+    /// A malformed message for which the [`RepairBudget`](crate::repair::RepairBudget) has no search left.
+    pub const UNSEARCHED: Self = Self::of(1 << 12);
+    /// It is like one whose mistake doesn't change the values that the decoder reads.
+    pub const READABLE: Self = Self::of(1 << 13);
 
     const fn of(flags: u16) -> Self {
         Self { flags, proxy_time: 0 }
@@ -49,6 +56,12 @@ impl Marks {
     #[must_use]
     pub fn with(self, marks: Self, condition: bool) -> Self {
         if condition { Self { flags: self.flags | marks.flags, ..self } } else { self }
+    }
+
+    /// Removes marks.
+    #[must_use]
+    pub fn without(self, marks: Self) -> Self {
+        Self { flags: self.flags & !marks.flags, ..self }
     }
 
     /// For a response that a proxy has passed on: the nanoseconds that the exchange spent in it.

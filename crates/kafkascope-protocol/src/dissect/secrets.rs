@@ -4,7 +4,8 @@
 //! instead of secret values and [`Visitor::withheld`] instead of [`Visitor::part`], so outputs can't leak them.
 //!
 //! A value is secret if its field is (`schemas/secrets.tsv`), or if the message marks it with `IsSensitive`. In a
-//! damaged message, secrets may be anywhere. Therefore, in a message that may hold secrets,
+//! damaged message, secrets may be anywhere. Requests that are known to be in that danger are [sealed](seal). In other
+//! messages that may hold secrets,
 //!
 //! - undecoded bytes are withheld;
 //! - if the bytes don't match the layout, lengths may be wrong and a name may include the password after it, so
@@ -25,15 +26,18 @@
 //! records of the metadata log.
 
 pub(super) mod garbled;
+pub(super) mod lookalike;
+pub(super) mod seal;
 
+use self::lookalike::find_token;
 use super::decode::{Skipping, dissect};
 use super::primitive::primitive;
 use super::skip::after_outline;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
-use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Scope, Span, Value, Visitor};
+use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct};
-use crate::wire::{Bytes, WireErrorKind};
+use crate::wire::Bytes;
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
@@ -54,10 +58,17 @@ impl SecretPolicy {
     /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
     fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
         let Some(options) = options.filter(|options| !options.show_secrets) else { return Self::ShowAll };
-        let mut probe = Probe { options: DecodeOptions { show_secrets: true, ..options }, is_mismatch: false };
+        let mut probe = Probe::new(options);
         decode(&mut probe);
         if probe.is_mismatch { Self::HideAll } else { Self::HideSecrets }
     }
+}
+
+/// Whether a message and its payloads match their layouts, as far as they were captured.
+fn matches_layout<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
+    let mut probe = Probe::new(options);
+    dissect::<dyn Visitor<'p>>(layout, frame, &mut probe);
+    !probe.is_mismatch
 }
 
 /// Size in bytes from which a number may reveal part of a secret.
@@ -77,7 +88,7 @@ fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &Message
             // Any single string matches this layout, so the token decides. Then the end may be wrong too.
             let token = plan.untagged(plan.top()).first().and_then(|field| primitive(field.ty, Bytes::new(body)).ok());
             return matches!(token, Some((rest, Value::Bytes(Some(token))))
-                if rest.len() <= MAX_STRAY_BYTES + usize::from(plan.flexible) && is_sasl_token(token));
+                if rest.len() <= MAX_STRAY_BYTES + usize::from(plan.flexible) && find_token(token).is_some());
         }
         if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
             return false;
@@ -88,18 +99,6 @@ fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &Message
         let mut search = SecretSearch { options, is_found: false };
         dissect::<dyn Visitor<'p>>(&other, message, &mut search).is_exact() && search.is_found
     })
-}
-
-/// Whether bytes look like what a client sends to log in.
-fn is_sasl_token(token: &[u8]) -> bool {
-    match token {
-        // SCRAM and OAUTHBEARER, the first and the wrapped tokens of GSSAPI, and the JSON of AWS_MSK_IAM.
-        [b'n' | b'y', b',', ..] | [b'p' | b'c', b'=', ..] | [0x60, 0x81 | 0x82, ..] | [5, 4, ..] | [b'{', b'"', ..] => {
-            true
-        }
-        // PLAIN.
-        _ => matches!(*token.splitn(4, |byte| *byte == 0).collect::<Vec<_>>(), [_, [_, ..], [_, ..]]),
-    }
 }
 
 /// Checks whether a message has a secret value. A few zeros match most layouts, but hold none.
@@ -134,6 +133,12 @@ fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> boo
 struct Probe<'p> {
     options: DecodeOptions<'p>,
     is_mismatch: bool,
+}
+
+impl<'p> Probe<'p> {
+    fn new(options: DecodeOptions<'p>) -> Self {
+        Self { options: DecodeOptions { show_secrets: true, ..options }, is_mismatch: false }
+    }
 }
 
 impl<'p> Visitor<'p> for Probe<'p> {
@@ -243,16 +248,6 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             None => !dissect::<dyn Visitor>(layout, frame, &mut Skipping).is_exact(),
         };
         self.is_doubtful && matches_request_with_secrets(options, layout, frame)
-    }
-
-    /// Withholds the body of a mislabelled request as a whole. Its numbers, lengths and faults would spell the secret.
-    #[cold]
-    pub(super) fn withhold_body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) {
-        self.secret_policy = SecretPolicy::HideAll;
-        self.visitor.enter(Scope::Body(plan), input.offset());
-        self.fault(&plan.name, "struct", self.rest_span(*input), FaultKind::Wire(WireErrorKind::Other));
-        self.emit_rest(input, Part::Undecoded);
-        self.visitor.leave(Scope::Body(plan), input.offset());
     }
 
     /// Runs `emit` for `length` bytes that belong to no known field. Those of a request may hold secrets.

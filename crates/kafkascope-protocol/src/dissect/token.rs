@@ -16,7 +16,7 @@ use crate::protocol::{Field, Plan};
 use crate::wire::Bytes;
 
 /// Longer tokens are not decoded. Brokers reject them (`sasl.server.max.receive.size`).
-pub(super) const MAX_TOKEN: usize = 512 << 10;
+pub const MAX_TOKEN: usize = 512 << 10;
 
 /// Separator between key-value pairs in OAUTHBEARER (RFC 7628).
 const PAIR_SEPARATOR: u8 = 1;
@@ -81,6 +81,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         reader: &mut TokenReader<'_>,
         [authorization, user, password]: [&'p Field; 3],
     ) -> Result<(), Halt> {
+        // In `user NUL password NUL`, the password would pass for the user.
+        if matches!(reader.remaining(), [1..=255, .., 0]) && reader.remaining().split(|byte| *byte == 0).count() == 3 {
+            return self.unexpected(reader, password, "a password after the second NUL");
+        }
         for field in [authorization, user] {
             let length = reader.peek_until(0).len();
             if reader.remaining().len() == length {
@@ -229,9 +233,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     fn pair(&mut self, reader: &mut TokenReader<'_>, list: StructArray<'p>) -> Result<(), Halt> {
         let pair = reader.peek_until(PAIR_SEPARATOR);
-        let Some(length) = pair.iter().position(|byte| *byte == b'=').filter(|length| *length > 0) else {
+        // Names have no spaces (RFC 7628). Otherwise, without the = after `auth`, the name would reach up to the token's padding.
+        let length = pair.iter().take_while(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(byte)).count();
+        if length == 0 || pair.get(length) != Some(&b'=') {
             return self.unexpected(reader, list.named("Name")?, "a name followed by =");
-        };
+        }
         let name = pair.get(..length).unwrap_or_default();
         let is_auth = name == b"auth";
         if let Some(options) = self.visitor.options() {

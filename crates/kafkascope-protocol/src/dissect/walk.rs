@@ -31,7 +31,7 @@ pub struct MessageLayout<'p> {
     pub truncated: u32,
     /// Facts from earlier messages.
     pub context: DecodeContext,
-    /// Facts that only matter to readers of the message.
+    /// What the rest of the connection shows about the message.
     pub marks: Marks,
 }
 
@@ -173,16 +173,10 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         if layout.has_size {
             result = self.size(&mut input, &mut beyond, layout.truncated);
         }
-        if let (Ok(()), Some(header)) = (&result, layout.header) {
-            result = self.header(&mut input, layout.side, header);
-        }
-        if let (Ok(()), Some(body)) = (&result, layout.body) {
-            if self.is_request && self.doubt_api(layout, frame, body, input) {
-                self.withhold_body(&mut input, body);
-            } else {
-                self.body(&mut input, body);
-            }
-            self.emit_trailing(&mut input);
+        match result {
+            Ok(()) if self.is_sealed(layout) => self.sealed_request(&mut input, layout),
+            Ok(()) => self.header_and_body(&mut input, layout, frame),
+            Err(Halt) => {}
         }
         self.emit_unexplained(&mut input, Part::Undecoded);
         self.emit_trailing(&mut beyond);
@@ -191,6 +185,20 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             self.fault("message", "bytes", Span { buffer: self.buffer, start: beyond.offset(), len: 0 }, kind);
         }
         self.visitor.leave(Scope::Message, beyond.offset());
+    }
+
+    #[inline(always)]
+    fn header_and_body(&mut self, input: &mut Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) {
+        if layout.header.is_some_and(|header| self.header(input, layout.side, header).is_err()) {
+            return;
+        }
+        let Some(body) = layout.body else { return };
+        if self.is_request && self.doubt_api(layout, frame, body, *input) {
+            self.withhold_body(input, body);
+        } else {
+            self.body(input, body);
+        }
+        self.emit_trailing(input);
     }
 
     /// Decodes a payload that isn't part of a frame, including its prefix.

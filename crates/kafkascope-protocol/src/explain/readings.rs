@@ -224,7 +224,7 @@ pub(super) fn requests<'p>(catalog: &'p Catalog, bytes: &[u8], framing: Framing)
 /// Whether a request of an unknown API or version has a plausible header. API key 0 is excluded: a response with a
 /// small correlation id may have a count and a topic name in the same place.
 pub(super) fn is_named(head: &RequestHead<'_>) -> bool {
-    let name = head.client_id.unwrap_or_default();
+    let name = head.client_id.unwrap_or_default().trim_ascii_end();
     let is_name = name.len() >= 3 && name.iter().all(|byte| matches!(byte, b' '..=b'~'));
     is_name && head.key.0 > 0 && head.version >= 0 && head.correlation >= 0
 }

@@ -67,9 +67,9 @@ impl<'b> RequestHead<'b> {
         Ok((input, Self { key, version, correlation, client_id }))
     }
 
-    /// Whether the client id is printable text. Nearly all are.
+    /// Whether the client id is printable text, maybe with a newline at its end. Nearly all are.
     pub fn has_text_client_id(&self) -> bool {
-        let is_text = |id| str::from_utf8(id).is_ok_and(|id| !id.contains(char::is_control));
+        let is_text = |id| str::from_utf8(id).is_ok_and(|id| !id.trim_ascii_end().contains(char::is_control));
         self.client_id.is_none_or(is_text)
     }
 }

@@ -74,7 +74,7 @@ impl<'p> Matcher<'p> {
             filter,
             decoding,
             programs: Default::default(),
-            rows: RowBuilder::new(decoding.catalog),
+            rows: RowBuilder::with_options(decoding),
             stages,
             findings: Arc::default(),
             added: (0, 0),
@@ -114,7 +114,8 @@ impl<'p> Matcher<'p> {
             Field::Address => condition.accepts_address(message.client) || condition.accepts_address(message.broker),
             Field::Cluster => message.cluster_id().is_some_and(|id| condition.accepts_text(&id)),
             Field::ClientId => message.client_id().is_some_and(|id| {
-                id.get(self.decoding.show_secrets).is_ok_and(|id| !id.is_empty() && condition.accepts_text(id))
+                let name = id.name(self.decoding.show_secrets);
+                !name.is_empty() && condition.accepts_text(name)
             }),
             // On its own, `waited` means that there was a wait.
             Field::Queued | Field::Waited | Field::Delay | Field::Transfer | Field::RoundTrip

@@ -4,6 +4,7 @@ mod learning;
 mod misframed;
 mod requests;
 mod responses;
+mod secrets;
 
 use std::collections::VecDeque;
 
@@ -41,6 +42,8 @@ pub(super) struct KafkaConnection {
     early: VecDeque<EarlyResponse>,
     /// Whether bare SASL tokens may follow.
     expects_tokens: bool,
+    /// The last request was sealed, or too short for a header. If its size was wrong, the next bytes may be its secret.
+    follows_sealed: bool,
     context: ConnectionContext,
     client_ids: ClientIds,
     attachment: Attachment,
@@ -196,6 +199,7 @@ impl KafkaConnection {
             in_flight: InFlightRequests::default(),
             early: VecDeque::new(),
             expects_tokens: false,
+            follows_sealed: false,
             context,
             client_ids: ClientIds::default(),
             attachment: Attachment::default(),
@@ -377,6 +381,9 @@ impl KafkaConnection {
     /// too, as brokers may have a raised `socket.request.max.bytes`.
     fn next_length<S: ?Sized>(&mut self, shared: &Shared<'_, S>, side: Side, bytes: &[u8]) -> Result<usize, Detection> {
         let Some(length) = frame_size(bytes) else { return Err(Detection::NeedMore(4)) };
+        if side == Side::Request {
+            self.rule_out_secret(bytes, length)?;
+        }
         let min = if self.expects_tokens { 0 } else { 4 };
         if (min..=shared.options.max_frame).contains(&length) {
             return Ok(length as usize + 4);

@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 
 use kafkascope_protocol::dissect::{
-    DecodeContext, Member, MessageLayout, NullVisitor, RequestHead, Scope, ShortName, Span, Value, Visitor, dissect,
-    leading_ints, short_name,
+    DecodeContext, Marks, Member, MessageLayout, NullVisitor, RequestHead, Scope, ShortName, Span, Value, Visitor,
+    dissect, leading_ints, short_name,
 };
 use kafkascope_protocol::protocol::ApiKey;
 
@@ -27,6 +27,10 @@ pub(super) struct ConnectionContext {
     may_authenticate: bool,
     /// The connection uses SASL, or may have started to in a gap.
     may_use_sasl: bool,
+    /// The tokens that the client still has to send after its handshake, at least.
+    tokens_due: u8,
+    /// The latest request that was sealed.
+    last_sealed: u64,
 }
 
 /// Facts about a request and its response, if nothing is known about the connection.
@@ -69,6 +73,13 @@ impl ConnectionContext {
         layout: &MessageLayout<'_>,
         frame: &[u8],
     ) -> (DecodeContext, Option<Wait>) {
+        if layout.marks.has(Marks::SEALED) {
+            self.last_sealed = index;
+            if key != ApiKey::SASL_AUTHENTICATE {
+                // It isn't what its API key says, or it can't be read.
+                return (DecodeContext { may_hold_secrets: true, ..DecodeContext::default() }, None);
+            }
+        }
         self.may_authenticate = match key {
             ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE => true,
             ApiKey::API_VERSIONS => self.may_authenticate,
@@ -81,8 +92,10 @@ impl ConnectionContext {
             ApiKey::SASL_HANDSHAKE => {
                 self.mechanism = short_name(Fields::read(layout, frame).mechanism.unwrap_or_default());
                 self.handshake = index;
+                // SCRAM sends its proof in the second token.
+                self.tokens_due = if self.mechanism.starts_with("SCRAM") { 2 } else { 1 };
             }
-            ApiKey::SASL_AUTHENTICATE => known = self.token(),
+            ApiKey::SASL_AUTHENTICATE => known = self.send_token(),
             ApiKey::JOIN_GROUP => {
                 let fields = Fields::read(layout, frame);
                 known.protocol_type = short_name(fields.protocol_type.unwrap_or_default());
@@ -128,13 +141,18 @@ impl ConnectionContext {
         layout: &MessageLayout<'_>,
         frame: &[u8],
     ) {
+        let has_failed = || Fields::read(layout, frame).error.is_some_and(|error| error != 0);
+        // Brokers serve no other requests until a login has succeeded.
+        let is_of_login = matches!(key, ApiKey::API_VERSIONS | ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE);
+        if !is_of_login && request > self.handshake.max(self.last_sealed) {
+            self.tokens_due = 0;
+        }
         match key {
-            ApiKey::SASL_HANDSHAKE => {
-                let has_failed = Fields::read(layout, frame).error.is_some_and(|error| error != 0);
-                if has_failed && self.handshake == request {
-                    self.mechanism = ShortName::default();
-                }
+            ApiKey::SASL_HANDSHAKE if self.handshake == request && has_failed() => {
+                self.mechanism = ShortName::default();
+                self.tokens_due = 0;
             }
+            ApiKey::SASL_AUTHENTICATE if has_failed() => self.tokens_due = self.tokens_due.max(1),
             ApiKey::JOIN_GROUP => {
                 if let Some(group) = self.groups.iter_mut().find(|group| group.joined == request) {
                     group.protocol_name = short_name(Fields::read(layout, frame).protocol_name.unwrap_or_default());
@@ -148,6 +166,24 @@ impl ConnectionContext {
     /// Facts for decoding a SASL token.
     pub(super) fn token(&self) -> DecodeContext {
         DecodeContext { mechanism: self.mechanism, may_hold_secrets: true, ..DecodeContext::default() }
+    }
+
+    /// Notes that the client sends a SASL token, and returns the facts for decoding it.
+    pub(super) fn send_token(&mut self) -> DecodeContext {
+        (self.may_authenticate, self.may_use_sasl) = (true, true);
+        self.tokens_due = self.tokens_due.saturating_sub(1);
+        self.token()
+    }
+
+    /// Whether the client is in the middle of a SASL login, so that its next request should be a token.
+    pub(super) fn is_token_due(&self) -> bool {
+        self.tokens_due > 0
+    }
+
+    /// Whether the last or the next request may be a SASL token.
+    #[inline]
+    pub(super) fn may_authenticate(&self) -> bool {
+        self.may_authenticate || self.is_token_due()
     }
 
     /// Whether a request of an unknown API may be a damaged SASL token.
@@ -252,7 +288,9 @@ impl<'p> Visitor<'p> for Fields<'_> {
             Value::String(Some(bytes)) | Value::Bytes(Some(bytes)) => bytes.len(),
             Value::Int(value) => {
                 match &*field.path {
-                    "SaslHandshakeResponse.ErrorCode" => self.error = Some(value),
+                    "SaslHandshakeResponse.ErrorCode" | "SaslAuthenticateResponse.ErrorCode" => {
+                        self.error = Some(value)
+                    }
                     // Version 0 has no timeout for rebalances.
                     "JoinGroupRequest.SessionTimeoutMs" | "JoinGroupRequest.RebalanceTimeoutMs" => {
                         self.join_timeout = u32::try_from(value).ok().or(self.join_timeout);

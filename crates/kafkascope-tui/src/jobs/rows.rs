@@ -42,8 +42,8 @@ pub(crate) struct Builder<'p> {
 
 impl<'p> Builder<'p> {
     pub(crate) fn new(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
-        let catalog = decoding.catalog;
-        Self { short: RowBuilder::new(catalog).with_short_members(), full: RowBuilder::new(catalog), decoding, zone }
+        let short = RowBuilder::with_options(decoding).with_short_members();
+        Self { short, full: RowBuilder::with_options(decoding), decoding, zone }
     }
 
     /// The row of a message, with the comments of the packets before it.

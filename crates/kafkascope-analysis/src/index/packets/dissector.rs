@@ -56,7 +56,9 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
             }
             tree.divide_payload(&parts);
         }
-        mark_hidden(&mut tree, &mut hidden);
+        // A checksum also covers the bytes that the snap length has cut off, or that an ICMP error doesn't quote.
+        let is_partial = read.packet.length < read.packet.original_length || tree.has_quote();
+        mark_hidden(&mut tree, &mut hidden, is_partial && !self.decoding.show_secrets);
         add_derived(&mut tree, &read.row);
         let mut withheld: Vec<Range<u32>> = Vec::new();
         for (at, (byte, _)) in (0..).zip(bytes.iter_mut().zip(hidden)).filter(|(_, (_, is_hidden))| *is_hidden) {
@@ -138,9 +140,9 @@ fn hide_payloads(tree: &PacketTree, hidden: &mut [bool]) {
     }
 }
 
-/// Hides the checksums of hidden bytes, and says in the tree what is hidden.
-fn mark_hidden(tree: &mut PacketTree, hidden: &mut [bool]) {
-    let mut is_covered = false;
+/// Hides the checksums of hidden bytes, or else all, and says in the tree what is hidden.
+fn mark_hidden(tree: &mut PacketTree, hidden: &mut [bool], hides_all_checksums: bool) {
+    let mut is_covered = hides_all_checksums;
     for node in tree.nodes.iter_mut().rev() {
         let own = hidden.get(node.bytes.start as usize..node.bytes.end as usize).unwrap_or_default();
         let count = || own.iter().filter(|is_hidden| **is_hidden).count() as u64;

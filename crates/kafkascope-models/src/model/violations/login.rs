@@ -20,6 +20,7 @@ const fn rule(variant: &'static str, is_tolerable: bool) -> Rule {
 
 const NO_HANDSHAKE: Rule = rule("", false);
 const WRAPPED: Rule = rule("wrapped", true);
+const UNANNOUNCED: Rule = rule("unannounced", true);
 const BARE: Rule = rule("bare", false);
 const EARLY: Rule = rule("early", false);
 const CHANGED: Rule = rule("changed", false);
@@ -149,8 +150,15 @@ impl Login {
                 if *version == 0 && !request.framing.is_token {
                     violations.add_at(WRAPPED, request, API_KEY);
                 }
+                if *version > 0 && request.framing.is_token {
+                    Charge::of_any_api(BARE, request).with("mechanism", mechanism.shown()).file(violations);
+                }
                 *tokens = tokens.saturating_add(1);
                 *tokens > tokens_of(&mechanism.bytes).1
+            }
+            State::Fresh if request.framing.is_token => {
+                violations.add(UNANNOUNCED, request, None);
+                false
             }
             State::Fresh => true,
             State::Unknown | State::Failed => false,

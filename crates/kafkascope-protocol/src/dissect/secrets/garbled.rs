@@ -3,13 +3,19 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use super::lookalike::contains_text_token;
 use crate::dissect::{Member, Value};
 use crate::protocol::Type;
 
 /// Whether a client id is plausible. With a wrong length, it may include parts of the message and thus a secret, but
-/// also lengths or counts, which contain control characters.
+/// also lengths or counts, which contain control characters, or the start of a SASL token. Ids that are read from files
+/// often end in a newline.
 pub fn is_client_id(text: &[u8]) -> bool {
-    !text.iter().any(u8::is_ascii_control)
+    let is_ordinary = |byte: &u8| !byte.is_ascii_control() && *byte != b',';
+    if text.iter().all(is_ordinary) {
+        return true;
+    }
+    !text.trim_ascii_end().iter().any(u8::is_ascii_control) && !contains_text_token(text)
 }
 
 /// A client id, which withholds its bytes unless it is [plausible](is_client_id).
@@ -31,6 +37,12 @@ impl<'a> ClientId<'a> {
     #[inline]
     pub fn get(self, show_secrets: bool) -> Result<&'a [u8], Withheld> {
         if show_secrets || is_client_id(self.0) { Ok(self.0) } else { Err(Withheld(self.0.len())) }
+    }
+
+    /// The bytes, or the name that reports and filters have for all withheld ids.
+    #[inline]
+    pub fn name(self, show_secrets: bool) -> &'a [u8] {
+        self.get(show_secrets).unwrap_or(b"(withheld)")
     }
 
     /// The bytes as text, or a placeholder.

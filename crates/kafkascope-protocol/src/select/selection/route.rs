@@ -5,7 +5,7 @@
 //! selected fields goes over the message first. `fuzz/src/route.rs` compares the results with the decoder's.
 
 use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
-use crate::dissect::{DecodeOptions, Interest, Member, MessageLayout, Skipper, Span, Value, primitive};
+use crate::dissect::{DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, primitive};
 use crate::protocol::{Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
 use crate::wire::{self, Bytes};
 
@@ -110,6 +110,7 @@ impl<'p> Route<'p, ()> {
         };
         if usize::try_from(i32::from_be_bytes(*size)) != Ok(message.len())
             || plan.kind == SchemaKind::Token
+            || layout.marks.has(Marks::SEALED)
             || options.is_some_and(needs_decoder)
         {
             return None;

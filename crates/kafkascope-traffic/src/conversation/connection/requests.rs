@@ -1,7 +1,7 @@
 //! Decodes requests, and remembers them for their responses.
 
 use kafkascope_protocol::answer::{Depth, Outline};
-use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, fit_request};
+use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, Screening, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::request_start;
 
@@ -19,6 +19,7 @@ use crate::conversation::topics::names_metadata_log;
 impl KafkaConnection {
     pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         let (catalog, missing) = (shared.catalog, frame.missing());
+        self.follows_sealed = false;
         if self.expects_tokens {
             let budget = &mut self.requests.buffered.budget;
             self.expects_tokens = shared.detector.request(frame.bytes, frame.gap > 0, budget) != Detection::Message;
@@ -30,17 +31,29 @@ impl KafkaConnection {
         let head = RequestHead::read(
             frame.bytes.get(if frame.marks.has(Marks::UNSIZED) { 0 } else { 4 }..).unwrap_or_default(),
         );
-        let Some(head) = head.or_else(|| without_client_id(catalog, &frame)) else {
+        let head = head.or_else(|| without_client_id(catalog, &frame));
+        let mut fit = match head {
+            Some(head) => fit_request(catalog, head.key, head.version, frame.bytes, true, missing),
+            None => header_only(catalog, Side::Request, &frame),
+        };
+        fit.layout.marks = frame.marks;
+        let screening = self.screen(catalog, &fit.layout, frame.bytes);
+        if screening == Screening::BareToken {
+            self.expects_tokens = true;
+            self.token_request(shared, frame);
+            return;
+        }
+        screening.apply(&mut fit.layout);
+        self.follows_sealed = screening != Screening::Harmless || head.is_none() && missing == 0;
+        let Some(head) = head.filter(|_| screening != Screening::Headless) else {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
-            let mut fit = header_only(catalog, Side::Request, &frame);
             fit.layout.flag_possible_secrets(catalog, None);
             self.complete_from =
                 self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(None) }, None);
             return;
         };
         let RequestHead { key, version, correlation, client_id } = head;
-        let mut fit = fit_request(catalog, key, version, frame.bytes, true, missing);
         let fetched = (key == ApiKey::FETCH).then(|| {
             let fetch = Fetch {
                 catalog,
@@ -58,7 +71,7 @@ impl KafkaConnection {
             self.resume(shared, &frame, &head, &fit.layout);
         }
         let (known, mut wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
-        (fit.layout.context, fit.layout.marks) = (known, frame.marks.with(Marks::REPLICATION, is_replication));
+        (fit.layout.context, fit.layout.marks) = (known, fit.layout.marks.with(Marks::REPLICATION, is_replication));
         let reads_metadata_log = match fetched {
             Some(fetched) => {
                 fit.layout.context.session_topics = fetched.list;
@@ -88,7 +101,7 @@ impl KafkaConnection {
         if acks == Some(Some(0)) {
             return;
         }
-        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0;
+        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0 && !self.follows_sealed;
         let tag = shared.await_response(self.connection.id, index);
         let is_compared = !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH)
             && !frame.resynced
@@ -156,7 +169,7 @@ impl KafkaConnection {
     }
 
     fn token_request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        let known = self.context.token();
+        let known = self.context.send_token();
         let index = self.token(shared, frame, Side::Request, known, None);
         let request = InFlightRequest {
             index,

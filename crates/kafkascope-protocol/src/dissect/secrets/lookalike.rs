@@ -1,0 +1,133 @@
+//! Recognizes the SASL tokens of clients by their bytes, wherever a mistake has put them.
+//!
+//! The result must not depend on the secret in a token, or it would tell something about it. So these functions only
+//! compare what comes before the secret, and otherwise only need it to be text.
+
+use memchr::memmem;
+
+/// A token is looked for after this many bytes at most: enough for a header's tagged fields and a length in any form.
+const MAX_PREFIX: usize = 6;
+/// Tagged fields, or a stray int32, may follow a token.
+const MAX_SUFFIX: usize = 4;
+/// Longer tokens are only examined this far.
+const MAX_EXAMINED: usize = 4096;
+/// The object identifier of Kerberos 5 in DER (RFC 1964, section 1).
+const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
+
+/// Finds a token near the start of some bytes. Returns an offset in it that comes before any secret.
+pub fn find_token(bytes: &[u8]) -> Option<usize> {
+    let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
+    let is_start = |offset: &usize| bytes.get(*offset..).is_some_and(starts_with_marker);
+    (0..=MAX_PREFIX).find(is_start).or_else(|| find_plain(bytes))
+}
+
+/// Whether a token that is text throughout starts anywhere in a string.
+pub(super) fn contains_text_token(text: &[u8]) -> bool {
+    let text = text.get(..MAX_EXAMINED).unwrap_or(text);
+    (0..text.len()).any(|offset| text.get(offset..).is_some_and(starts_with_scram_or_bearer))
+}
+
+/// Whether bytes start like a token of any mechanism but PLAIN, which has no fixed part.
+fn starts_with_marker(bytes: &[u8]) -> bool {
+    match bytes {
+        // The first token of GSSAPI (RFC 2743, section 3.1), and the wrapped ones after it (RFC 4121, section 4.2.6.2).
+        [0x60, 0x81, _, rest @ ..] | [0x60, 0x82, _, _, rest @ ..] => rest.starts_with(KERBEROS),
+        [5, 4, 0..=7, 0xff, ..] => true,
+        // AWS_MSK_IAM sends a signed request as JSON.
+        [b'{', b'"', rest @ ..] => memmem::find(rest, b"\"x-amz-").is_some(),
+        _ => starts_with_scram_or_bearer(bytes),
+    }
+}
+
+/// Both start with a GS2 header (RFC 5801), which the final message of SCRAM repeats in base64 (RFC 5802).
+#[inline]
+fn starts_with_scram_or_bearer(bytes: &[u8]) -> bool {
+    match bytes {
+        [b'n' | b'y', b',', rest @ ..] => rest.starts_with(b",") || rest.starts_with(b"a="),
+        [b'p', b'=', rest @ ..] => rest.starts_with(b"tls-"),
+        [b'c', b'=', rest @ ..] => {
+            [b"biw", b"bix", b"eSw", b"eSx", b"cD1"].iter().any(|start| rest.starts_with(*start))
+        }
+        _ => false,
+    }
+}
+
+/// Finds a token of PLAIN (RFC 4616) that the bytes end with: a user and a password, each after a NUL. Returns the
+/// offset of the NUL before the user.
+fn find_plain(bytes: &[u8]) -> Option<usize> {
+    /// A length that reads as a character, the authorization id, the user and the password.
+    const MAX_WORDS: usize = 4;
+    let is_text = |byte: &&u8| (b' '..0xff).contains(*byte);
+    let prefix = bytes.get(..MAX_PREFIX).unwrap_or(bytes);
+    let after_length = prefix.iter().rposition(|byte| (1..b' ').contains(byte)).map_or(0, |last| last + 1);
+    let zeros = bytes.iter().skip(after_length).take_while(|byte| **byte == 0).count();
+
+    let (mut user, mut password) = (None, None);
+    let mut start = after_length + zeros;
+    for _ in 0..MAX_WORDS {
+        let length = bytes.iter().skip(start).take_while(is_text).count();
+        if length == 0 {
+            break;
+        }
+        user = password.replace(start..start + length);
+        if bytes.get(start + length) != Some(&0) {
+            break;
+        }
+        start += length + 1;
+    }
+    let (user, password) = (user?, password?);
+
+    let separator = user.start.checked_sub(1).filter(|offset| bytes.get(*offset) == Some(&0))?;
+    // Two strings look the same if they are so long that their lengths, fixed or compact, are characters.
+    let first = usize::from(*bytes.get(user.start)?);
+    let starts_with_own_length = first + 1 == user.len() || first == user.len();
+    (!starts_with_own_length && bytes.len() - password.end <= MAX_SUFFIX).then_some(separator)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_tokens_after_any_length() {
+        let kerberos = [b"\x60\x82\x02\x9c", KERBEROS, b"\x01\0ticket"].concat();
+        let tokens: [(&[u8], usize); 9] = [
+            (b"\0alice\0open sesame", 0),
+            (b"\0a\0b", 0),
+            (b"alice\0alice\0open sesame", 5),
+            (b"n,,n=alice,r=fyko", 0),
+            (b"c=biws,r=fyko,p=v0X8", 0),
+            (b"n,a=alice,\x01auth=Bearer abc\x01\x01", 0),
+            (br#"{"version":"2020_10_22","x-amz-signature":"abc"}"#, 0),
+            (&kerberos, 0),
+            (b"\x05\x04\0\xff\0\x0c\0\0", 0),
+        ];
+        let prefixes: [&[u8]; 7] = [b"", b"\x1c", b"\0\x1c", b"\0A", b"\0\xa5\x01", b"\0\0\0\x1b", b"\0\0\0\0\x1b"];
+        for (token, offset) in tokens {
+            for prefix in prefixes {
+                for suffix in [&b""[..], b"\0", b"\0\0\0\0"] {
+                    let bytes = [prefix, token, suffix].concat();
+                    assert_eq!(find_token(&bytes), Some(prefix.len() + offset), "{}", bytes.escape_ascii());
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn ordinary_bodies_are_no_tokens() {
+        let long_names = [&[0, 32][..], &[b'g'; 32], &[0, 36], &[b'm'; 36]].concat();
+        let short_and_long = [&b"\0\x05group\0\x24"[..], &[b'm'; 36]].concat();
+        for body in [
+            &long_names[..],
+            &short_and_long,
+            b"",
+            b"\0\x07orders\0\0",
+            b"\0\0\0\x01\0\x06orders",
+            b"\0\x08{\"a\":1}\0",
+            b"\xff\xff\0\x01\0\0u0\0\0\0\0",
+            b"\0alice\0bob\0\0\0\x01\0\x02ab",
+        ] {
+            assert_eq!(find_token(body), None, "{}", body.escape_ascii());
+        }
+    }
+}
