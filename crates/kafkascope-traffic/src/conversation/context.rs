@@ -289,7 +289,7 @@ impl<'p> Visitor<'p> for Fields<'_> {
             Value::Int(value) => {
                 match &*field.path {
                     "SaslHandshakeResponse.ErrorCode" | "SaslAuthenticateResponse.ErrorCode" => {
-                        self.error = Some(value)
+                        self.error = Some(value);
                     }
                     // Version 0 has no timeout for rebalances.
                     "JoinGroupRequest.SessionTimeoutMs" | "JoinGroupRequest.RebalanceTimeoutMs" => {

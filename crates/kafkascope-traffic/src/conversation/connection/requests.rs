@@ -1,7 +1,7 @@
 //! Decodes requests, and remembers them for their responses.
 
 use kafkascope_protocol::answer::{Depth, Outline};
-use kafkascope_protocol::dissect::{Marks, MessageLayout, RequestHead, Screening, fit_request};
+use kafkascope_protocol::dissect::{LayoutMatch, Marks, MessageLayout, RequestHead, Screening, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::request_start;
 
@@ -53,6 +53,19 @@ impl KafkaConnection {
                 self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(None) }, None);
             return;
         };
+        self.api_request(shared, frame, head, &mut fit);
+    }
+
+    /// Passes on a request whose header was read, and remembers it for its response.
+    #[inline]
+    fn api_request<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        frame: Frame<'_>,
+        head: RequestHead<'_>,
+        fit: &mut LayoutMatch<'p>,
+    ) {
+        let catalog = shared.catalog;
         let RequestHead { key, version, correlation, client_id } = head;
         let fetched = (key == ApiKey::FETCH).then(|| {
             let fetch = Fetch {
@@ -91,8 +104,7 @@ impl KafkaConnection {
         let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
         fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
-        let index =
-            self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(client_id) }, None);
+        let index = self.message(shared, frame, &Identity { kind, fit, client_id: IdSource::Header(client_id) }, None);
         if frame.resynced {
             self.complete_from = index;
         }
