@@ -28,6 +28,9 @@ pub(super) const MAX_UPDATES: usize = 1024;
 pub(super) const FIRST_NUMBERS: u64 = 256;
 /// Key updates to try for these ciphers. They are rare, because ChaCha20 needs none (RFC 8446, section 5.5).
 pub(super) const TRIED_UPDATES: usize = 8;
+/// Sequence numbers that a sender may leave out in a row. Kafka encrypts a session ticket and then discards it if the client
+/// leaves during the handshake.
+const MAX_SKIPPED: u64 = 8;
 /// Maximum number of attempts in the deeper search, which covers two keys.
 const MAX_NUMBERS: u64 = 1 << 22;
 
@@ -139,7 +142,8 @@ impl Decryptor {
         successors(self.next.clone(), |secret| updated(self.protection.hash, secret))
     }
 
-    /// Decrypts a record after at most `lost` others. Returns the number of key changes among them, and its number.
+    /// Decrypts a record after at most `lost` others and those that were never sent. Returns the number of key changes among
+    /// them, and its number.
     #[cold]
     fn search(
         &self,
@@ -151,7 +155,8 @@ impl Decryptor {
         let is_direct = self.current.tells_numbers();
         let has_key_stream = self.current.key_stream(0, 0).is_some();
         let cost = if has_key_stream { KEY_STREAM_COST } else { MIN_COST.max(body.len() as u64) };
-        let end = 1 + if is_direct { lost } else { lost.min(MAX_NUMBERS).min(budget.left() / cost / 4) };
+        let missing = if is_direct { lost } else { lost.min(MAX_NUMBERS).min(budget.left() / cost / 4) };
+        let end = missing + MAX_SKIPPED + 1;
         let (mut numbers, most) =
             if is_direct { (0..end, MAX_UPDATES) } else { (0..end.min(FIRST_NUMBERS), TRIED_UPDATES) };
         let (mut keys, mut spent) = (1 + lost.min(most as u64) as usize, 0);

@@ -154,8 +154,9 @@ impl RecordReader {
                 continue;
             };
             (self.failures, self.has_authenticated) = (0, true);
-            // The plaintext starts here, as that of a connection without TLS does with its first packet.
-            let lost = if std::mem::take(&mut self.is_adrift) { Lost::Records(0) } else { lost };
+            // Without a gap, missing numbers were never sent. Without a start, the plaintext starts here, as that of a
+            // connection without TLS does with its first packet.
+            let lost = if std::mem::take(&mut self.is_adrift) || !is_lost { Lost::Records(0) } else { lost };
             let missing = match (lost, decryptor.overhead()) {
                 (Lost::Records(0), _) => Some(0),
                 (Lost::Records(count), Some(overhead)) => lost_bytes.checked_sub(count * overhead),
