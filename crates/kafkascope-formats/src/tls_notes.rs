@@ -17,6 +17,7 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
     let [old_before, old_incomplete] = tls.needing_handshake;
     // Without a key log, that is what is missing first.
     let [cut_before, cut_incomplete] = if has_keys { tls.without_records } else { [0; 2] };
+    let [skipped_before, skipped_incomplete] = tls.skipped_searches;
     let undecrypted = [
         (
             tls.without_secrets,
@@ -24,7 +25,7 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
         ),
         (tls.wrong_secrets, ": wrong secrets in the key log"),
         (
-            tls.without_handshake.saturating_sub(old_before + cut_before),
+            tls.without_handshake.saturating_sub(old_before + cut_before + skipped_before),
             advice(
                 ": opened before the capture, and no secret in the key log fits (log secrets from when they connect, \
                  or reconnect them while capturing)",
@@ -33,12 +34,17 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
         ),
         (old_before, ": opened before the capture, and TLS 1.2 needs its handshake (reconnect them while capturing)"),
         (
-            tls.incomplete_handshakes.saturating_sub(old_incomplete + cut_incomplete),
+            tls.incomplete_handshakes.saturating_sub(old_incomplete + cut_incomplete + skipped_incomplete),
             advice(": incomplete handshake, and no secret in the key log fits", ": incomplete handshake"),
         ),
         (old_incomplete, ": incomplete handshake, which TLS 1.2 needs (capture without loss)"),
         (cut_before, ": no whole record was captured (capture longer, with whole packets)"),
         (cut_incomplete, ": incomplete handshake"),
+        (
+            skipped_before + skipped_incomplete,
+            ": search of the key log cut short after too many failures (use a shorter key log, or a capture with fewer \
+             connections)",
+        ),
     ];
     let undecrypted = undecrypted.map(|(count, why)| (count, format!("{} not decrypted{why}", connections(count))));
     let unsupported = tls.unsupported.iter().map(|(Tls { version, suite }, count)| {

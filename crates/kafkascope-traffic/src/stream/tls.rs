@@ -14,6 +14,7 @@
 //!
 //! References: RFC 5246 (TLS 1.2), RFC 5288, RFC 7366, RFC 7905, RFC 8446 (TLS 1.3).
 
+mod allowance;
 mod certificate;
 mod cipher;
 mod connection;

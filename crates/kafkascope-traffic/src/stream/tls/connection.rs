@@ -55,6 +55,8 @@ struct Progress {
     has_dropped: bool,
     /// A search has failed that may have tried a record of the handshake.
     is_repeated: bool,
+    /// The last search didn't try all keys.
+    is_skipped: bool,
 }
 
 /// The time of the first data among some events.
@@ -255,11 +257,18 @@ impl TlsConnection {
 
     /// Notes that a search has failed. Returns whether it is worth repeating with later records.
     pub(super) fn miss<S: ?Sized>(&mut self, context: &mut Context<S>) -> bool {
+        self.progress.is_skipped = false;
         self.wait(context);
         let is_young = || self.connection.handshake || recognition::has_handshake(&self.queue);
         let is_doubtful = !self.progress.is_repeated && !self.progress.is_1_2 && is_young();
         self.progress.is_repeated = true;
         is_doubtful
+    }
+
+    /// Notes that a search has left it out.
+    pub(super) fn skip<S: ?Sized>(&mut self, context: &mut Context<S>) {
+        self.progress.is_skipped = true;
+        self.wait(context);
     }
 
     /// Counts it as not decrypted, until it is.
@@ -293,7 +302,8 @@ impl TlsConnection {
         }
         let Progress { is_1_2, has_records, .. } = self.progress;
         let lacks_records = !is_1_2 && has_records != Some(true);
-        Failure::WithoutHellos { has_start: self.connection.handshake, is_1_2, lacks_records }
+        let is_skipped = !is_1_2 && self.progress.is_skipped;
+        Failure::WithoutHellos { has_start: self.connection.handshake, is_1_2, lacks_records, is_skipped }
     }
 
     fn fail<S: ?Sized>(&mut self, context: &mut Context<S>, failure: Failure) {

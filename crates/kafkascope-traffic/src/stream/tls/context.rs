@@ -31,6 +31,8 @@ pub struct Counters {
     pub needing_handshake: [u64; 2],
     /// Likewise those without a whole record, on which secrets could be tried.
     pub without_records: [u64; 2],
+    /// Likewise those on which not all keys were tried, because too many searches had failed.
+    pub skipped_searches: [u64; 2],
     /// Connections with an unsupported version or cipher suite.
     pub unsupported: BTreeMap<Tls, u64>,
     /// Invalid lines in key logs.
@@ -57,6 +59,7 @@ pub(super) enum Failure {
         has_start: bool,
         is_1_2: bool,
         lacks_records: bool,
+        is_skipped: bool,
     },
     Unsupported(Tls),
 }
@@ -86,10 +89,12 @@ impl<S: ?Sized> Context<S> {
         let counter = match failure {
             Failure::WithoutSecrets => &mut counters.without_secrets,
             Failure::WrongSecrets => &mut counters.wrong_secrets,
-            Failure::WithoutHellos { has_start, is_1_2, lacks_records } => {
-                for (counts, applies) in
-                    [(&mut counters.needing_handshake, is_1_2), (&mut counters.without_records, lacks_records)]
-                {
+            Failure::WithoutHellos { has_start, is_1_2, lacks_records, is_skipped } => {
+                for (counts, applies) in [
+                    (&mut counters.needing_handshake, is_1_2),
+                    (&mut counters.without_records, lacks_records),
+                    (&mut counters.skipped_searches, is_skipped),
+                ] {
                     if let Some(counter) = counts.get_mut(usize::from(has_start)).filter(|_| applies) {
                         *counter = counter.saturating_add_signed(change);
                     }

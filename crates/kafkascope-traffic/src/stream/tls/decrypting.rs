@@ -170,6 +170,11 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         self.connections.is_empty() && self.closed.is_empty() && self.context.queued == 0
     }
 
+    #[cfg(test)]
+    pub(super) fn searcher(&mut self) -> &mut super::search::Searcher {
+        self.matching.searcher()
+    }
+
     /// Number of bytes decrypted without success.
     #[cfg(test)]
     pub(super) fn wasted_work(&self) -> u64 {

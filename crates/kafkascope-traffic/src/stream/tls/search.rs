@@ -1,7 +1,8 @@
 //! Finds the secret of a TLS 1.3 record among all that were logged.
 //!
-//! Each secret's first key of AES-GCM is always tried. Later keys and the numbers of ChaCha20 have no end, so those
+//! Each secret's first key of AES-GCM is tried first. Later keys and the numbers of ChaCha20 have no end, so those
 //! searches share an effort. It is counted in nanoseconds of a typical processor, so results don't depend on the clock.
+//! Once failures have used up the [`Allowance`], only the first keys of the newest secrets are tried.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
@@ -9,6 +10,10 @@ use std::ops::Range;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
+use foldhash::HashSet;
+use kafkascope_base::sort::ColdSort;
+
+use super::allowance::Allowance;
 use super::cipher::{HEADER, Header, RecordCipher};
 use super::keylog::{KeyLog, Label, MAX_TRAFFIC_SECRETS, Random, Secret};
 use super::keys::{FIRST_NUMBERS, MAX_UPDATES, TRIED_UPDATES, cipher_1_3, key_1_3, updated};
@@ -22,7 +27,10 @@ const EFFORT: u64 = 1 << 29;
 /// A search that finds nothing leaves a quarter of its effort to the next one, but at least this.
 const MIN_EFFORT: u64 = EFFORT / 64;
 const DERIVATION: u64 = 3000;
+const KEY_SETUP: u64 = 300;
 const KEY_STREAM: u64 = 250;
+/// This many secrets are tried on a new connection even if the allowance is used up.
+const NEWEST_SECRETS: u64 = 256;
 /// Threads take this many secrets at a time.
 const PORTION: usize = 2048;
 const MAX_THREADS: usize = 8;
@@ -35,6 +43,16 @@ pub(super) struct Wanted {
     pub(super) client: Direction,
     /// The number of the first secret that wasn't tried before.
     pub(super) from: u64,
+}
+
+/// The result of a search for one connection.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Outcome {
+    Found(Found),
+    /// No secret fits.
+    Missed,
+    /// Not all keys were tried, because the allowance was used up.
+    Skipped,
 }
 
 /// The connection of the key log that has encrypted a record.
@@ -64,9 +82,18 @@ pub(super) struct Searcher {
     /// Number of traffic secrets that were taken from the key log.
     pub(super) secrets: u64,
     pub(super) effort: u64,
+    pub(super) allowance: Allowance,
     /// A core stays free for reading packets.
     pub(super) is_live: bool,
     progress: Searches,
+}
+
+/// A connection in a search.
+struct Quest<'w> {
+    wanted: &'w Wanted,
+    /// The work of trying all first keys of AES-GCM in vain.
+    cost: u64,
+    found: OnceLock<Found>,
 }
 
 /// A record whose secret is wanted.
@@ -86,7 +113,14 @@ type Choice = fn(&Chain, &Open<'_>) -> bool;
 
 impl Default for Searcher {
     fn default() -> Self {
-        Self { chains: VecDeque::new(), secrets: 0, effort: EFFORT, is_live: false, progress: Searches::default() }
+        Self {
+            chains: VecDeque::new(),
+            secrets: 0,
+            effort: EFFORT,
+            allowance: Allowance::default(),
+            is_live: false,
+            progress: Searches::default(),
+        }
     }
 }
 
@@ -107,26 +141,99 @@ impl Searcher {
         (self.secrets, self.progress) = (keys.traffic_secrets(), keys.searches().clone());
     }
 
-    /// Returns what was found for each connection.
-    pub(super) fn search(&mut self, wanted: &[Wanted]) -> Vec<Option<Found>> {
-        let found: Vec<_> = wanted.iter().map(|_| OnceLock::new()).collect();
+    /// Returns the outcome for each connection.
+    pub(super) fn search(&mut self, wanted: &[Wanted]) -> Vec<Outcome> {
         self.progress.show(wanted.len());
-        let [first, second] = [0, 1].map(|which| Open::all(wanted, which, &found));
+        let quests: Vec<_> =
+            wanted.iter().map(|wanted| Quest { wanted, cost: self.cost_of(wanted), found: OnceLock::new() }).collect();
+        // In this order, the first ones are spread evenly, so the hosts that happen to come first don't decide for all.
+        let mut order: Vec<_> = quests.iter().enumerate().collect();
+        order.cold_sort_by_key(|(position, _)| position.reverse_bits());
+        let (positions, queue): (Vec<_>, Vec<_>) = order.into_iter().unzip();
+
+        let (tried, skipped) = queue.split_at(self.try_while_allowed(&queue));
+        self.try_later_keys(tried);
+        let new: Vec<_> = skipped.iter().copied().filter(|quest| quest.wanted.from == 0).collect();
+        self.try_all_first_keys(&new, self.secrets.saturating_sub(NEWEST_SECRETS));
+        self.reward(&new);
+        self.progress.show(0);
+
+        let unfinished: HashSet<_> = positions.into_iter().skip(tried.len()).collect();
+        let outcome = |(position, quest): (usize, &Quest<'_>)| match quest.found.get() {
+            Some(found) => Outcome::Found(*found),
+            None if unfinished.contains(&position) => Outcome::Skipped,
+            None => Outcome::Missed,
+        };
+        quests.iter().enumerate().map(outcome).collect()
+    }
+
+    /// The number of secrets from this one on.
+    fn secrets_from(&self, first: u64) -> u64 {
+        self.secrets.saturating_sub(first).min(self.chains.len() as u64)
+    }
+
+    fn cost_of(&self, wanted: &Wanted) -> u64 {
+        self.secrets_from(wanted.from) * wanted.records.first().map_or(0, |(_, record)| trial_cost(record))
+    }
+
+    /// Tries the first keys on as many connections at a time as the allowance covers if all fail. Returns how many were tried.
+    ///
+    /// The work is calculated and not measured, because it depends on which thread finds a secret first.
+    fn try_while_allowed(&mut self, queue: &[&Quest<'_>]) -> usize {
+        let mut rest = queue;
+        while !rest.is_empty() && self.allowance.left() > 0 {
+            let mut total = 0;
+            let affordable = rest.iter().take_while(|quest| {
+                total += quest.cost;
+                total <= self.allowance.left()
+            });
+            let (group, later) = rest.split_at(affordable.count().max(1));
+            self.try_all_first_keys(group, 0);
+            let failed = || group.iter().filter(|quest| quest.found.get().is_none());
+            let keys = failed().map(|quest| self.secrets_from(quest.wanted.from)).max().unwrap_or(0);
+            self.allowance.spend(keys * KEY_SETUP + failed().map(|quest| quest.cost).sum::<u64>());
+            self.reward(group);
+            rest = later;
+        }
+        queue.len() - rest.len()
+    }
+
+    /// Adds to the allowance for those that were found.
+    fn reward(&mut self, quests: &[&Quest<'_>]) {
+        for quest in quests.iter().filter(|quest| quest.found.get().is_some()) {
+            self.allowance.reward(quest.cost + self.secrets_from(quest.wanted.from) * KEY_SETUP);
+        }
+    }
+
+    /// Tries the first keys of AES-GCM, of the secrets from the number `from` on.
+    fn try_all_first_keys(&mut self, quests: &[&Quest<'_>], from: u64) {
+        let [first, second] = [0, 1].map(|which| Open::all(quests, which, from));
         self.try_first_keys(&first, |chain, it| chain.label == it.label);
         self.try_first_keys(&first, |chain, it| chain.label != it.label);
         self.try_first_keys(&second, |chain, _| chain.is_alone);
-        let mut open: Vec<_> = first.iter().filter(|it| it.is_open()).collect();
+    }
+
+    /// Tries ChaCha20 and the keys after key updates on those that weren't found so far.
+    fn try_later_keys(&mut self, quests: &[&Quest<'_>]) {
+        let quests: Vec<_> = quests.iter().copied().filter(|quest| quest.found.get().is_none()).collect();
+        let records = Open::all(&quests, 0, 0);
+        let mut open: Vec<_> = records.iter().collect();
         let (before, mut for_aes, mut for_chacha) = (open.len(), self.effort, 2 * self.effort);
+        let mut spent = 0;
         // Both go deeper in turns, so that a connection of one kind doesn't wait for the end of the other search.
         let (mut updates, mut numbers) = (1..4, 0..FIRST_NUMBERS);
         while !open.is_empty() && (for_aes > 0 || for_chacha > 0) {
+            let aes_before = for_aes;
             for update in updates.clone() {
                 try_aes(self.chains.make_contiguous(), update, &mut open, |_, _| true, &mut for_aes, &self.progress);
             }
+            spent += aes_before - for_aes;
             for update in 0..=if numbers.start == 0 { TRIED_UPDATES } else { 0 } {
                 // Later keys mustn't take the effort from the first ones.
-                let mut effort = if update == 0 { for_chacha } else { self.effort / 64 };
+                let granted = if update == 0 { for_chacha } else { self.effort / 64 };
+                let mut effort = granted;
                 self.try_chacha(update, &numbers, &mut open, &mut effort);
+                spent += granted - effort;
                 for_chacha = if update == 0 { effort } else { for_chacha };
             }
             updates = updates.end..(2 * updates.end).min(MAX_UPDATES + 1);
@@ -134,11 +241,14 @@ impl Searcher {
             for_aes *= u64::from(!updates.is_empty());
             for_chacha *= u64::from(numbers.start < EFFORT);
         }
-        if before > 0 && open.len() == before && open.iter().any(|it| it.from == 0) {
+        if open.len() < before {
+            self.reward(&quests);
+            return;
+        }
+        self.allowance.spend(spent);
+        if open.iter().any(|it| it.from == 0) {
             self.effort = (self.effort / 4).max(MIN_EFFORT);
         }
-        self.progress.show(0);
-        found.iter().map(|found| found.get().copied()).collect()
     }
 
     /// Tries the first keys of AES-GCM, on several threads if there are many.
@@ -194,6 +304,11 @@ impl Searcher {
     }
 }
 
+/// The work of trying a key of AES-GCM on a record.
+fn trial_cost(record: &[u8]) -> u64 {
+    100 + record.len() as u64 / 2
+}
+
 /// Tries the keys of AES-GCM after a number of key updates, the newest secret first.
 fn try_aes(
     chains: &mut [Chain],
@@ -204,7 +319,7 @@ fn try_aes(
     progress: &Searches,
 ) {
     let from = open.iter().map(|it| it.from).min();
-    let (cost, mut tried) = (DERIVATION + open.iter().map(|it| 100 + it.body.len() as u64 / 2).sum::<u64>(), 0);
+    let (cost, mut tried) = (DERIVATION + open.iter().map(|record| trial_cost(record.body)).sum::<u64>(), 0);
     for chain in chains.iter_mut().rev().take_while(|chain| Some(chain.number) >= from) {
         if open.is_empty() || *effort == 0 {
             break;
@@ -248,14 +363,15 @@ impl Chain {
 }
 
 impl<'w> Open<'w> {
-    /// The first or the second record of each connection.
-    fn all(wanted: &'w [Wanted], which: usize, found: &'w [OnceLock<Found>]) -> Vec<Self> {
-        let open = wanted.iter().zip(found).filter_map(|(Wanted { records, client, from }, found)| {
-            let (direction, record) = records.get(which)?;
+    /// The first or the second record of each connection, for the secrets from the number `from` on.
+    fn all(quests: &[&'w Quest<'_>], which: usize, from: u64) -> Vec<Self> {
+        let open = quests.iter().filter_map(|&Quest { wanted, found, .. }| {
+            let (direction, record) = wanted.records.get(which)?;
             let (header, body) = record.split_first_chunk::<HEADER>()?;
-            let label = if direction == client { Label::Client } else { Label::Server };
+            let label = if *direction == wanted.client { Label::Client } else { Label::Server };
             let sealed = Sealed::new(header, body)?;
-            Some(Self { direction: *direction, label, header: *header, body, sealed, from: *from, found })
+            let from = from.max(wanted.from);
+            Some(Self { direction: *direction, label, header: *header, body, sealed, from, found })
         });
         open.collect()
     }

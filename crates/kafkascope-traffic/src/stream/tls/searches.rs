@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use foldhash::HashMap;
 
-use super::search::{Found, Searcher, Wanted};
+use super::allowance::Allowance;
+use super::search::{Outcome, Searcher, Wanted};
 
 /// Further results aren't kept.
 const MAX_RESULTS: usize = 1 << 10;
@@ -25,8 +26,12 @@ struct Shared {
     keys: AtomicU64,
 }
 
-/// What was found, and the effort that was left for the next search.
-type Answer = (Vec<Option<Found>>, u64);
+/// What was found, and what was left for the next search.
+struct Answer {
+    outcomes: Vec<Outcome>,
+    effort: u64,
+    allowance: Allowance,
+}
 
 impl Searches {
     /// While a search is running: the number of its connections, and that of the keys that all searches have tried.
@@ -47,18 +52,20 @@ impl Searches {
     }
 
     /// Searches, unless another reader has done the same. If one is at it, waiting is faster than starting anew.
-    pub(super) fn run(&self, searcher: &mut Searcher, wanted: &[Wanted]) -> Vec<Option<Found>> {
+    pub(super) fn run(&self, searcher: &mut Searcher, wanted: &[Wanted]) -> Vec<Outcome> {
         let mut results = self.0.results.lock().unwrap_or_else(PoisonError::into_inner);
-        let question = results.hasher().hash_one((wanted, searcher.secrets, searcher.effort));
-        if let Some((found, effort)) = results.get(&question) {
-            searcher.effort = *effort;
-            return found.clone();
+        let question = results.hasher().hash_one((wanted, searcher.secrets, searcher.effort, searcher.allowance));
+        if let Some(answer) = results.get(&question) {
+            searcher.effort = answer.effort;
+            searcher.allowance = answer.allowance;
+            return answer.outcomes.clone();
         }
-        let found = searcher.search(wanted);
+        let outcomes = searcher.search(wanted);
         if results.len() < MAX_RESULTS {
-            results.insert(question, (found.clone(), searcher.effort));
+            let Searcher { effort, allowance, .. } = *searcher;
+            results.insert(question, Answer { outcomes: outcomes.clone(), effort, allowance });
         }
-        found
+        outcomes
     }
 }
 

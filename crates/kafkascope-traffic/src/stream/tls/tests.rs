@@ -7,6 +7,7 @@
 )]
 
 mod keys;
+mod limits;
 mod middle;
 mod recording;
 

@@ -10,7 +10,7 @@ use crate::stream::StreamSink;
 use crate::stream::tls::connection::TlsConnection;
 use crate::stream::tls::context::Context;
 use crate::stream::tls::matching::{Matching, Results};
-use crate::stream::tls::search::{Found, Wanted};
+use crate::stream::tls::search::{Outcome, Wanted};
 
 /// While no packets arrive, a live capture waits this long for a search.
 const PATIENCE: Duration = Duration::from_millis(50);
@@ -56,6 +56,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         }
         let Self { connections, closed, context, matching, .. } = self;
         context.keys.check_files(true);
+        matching.refill(context.budget.received, self.now);
         let (mut candidates, mut wanted) =
             (matching.candidates(context.keys.traffic_secrets(), retries), BTreeMap::new());
         let mut add = |tls: &mut TlsConnection, from: u64| match tls.needs_search().then(|| tls.specimens()) {
@@ -109,17 +110,21 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
 
 fn conclude<S: StreamSink + ?Sized>(
     tls: &mut TlsConnection,
-    (found, tried): (Option<Found>, u64),
+    (outcome, tried): (Outcome, u64),
     context: &mut Context<S>,
     matching: &mut Matching,
 ) {
     matching.remove(tls.id());
-    match found {
-        Some(found) => tls.adopt(context, found),
-        None if tls.needs_search() => {
+    match outcome {
+        Outcome::Found(found) => tls.adopt(context, found),
+        _ if !tls.needs_search() => {}
+        Outcome::Missed => {
             let is_repeated = tls.miss(context);
             matching.miss(tls.id(), if is_repeated { 0 } else { tried });
         }
-        None => {}
+        Outcome::Skipped => {
+            tls.skip(context);
+            matching.skip(tls.id(), tried);
+        }
     }
 }

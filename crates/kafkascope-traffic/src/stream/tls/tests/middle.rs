@@ -8,7 +8,7 @@ use rustls::SupportedCipherSuite;
 use rustls::crypto::ring;
 
 use super::super::cipher::RecordCipher;
-use super::super::search::{Searcher, Wanted};
+use super::super::search::{Outcome, Searcher, Wanted};
 use super::super::suite::Cipher;
 use super::*;
 
@@ -126,7 +126,8 @@ fn the_search_for_chacha20_ends_with_its_effort() {
         let mut searcher = Searcher::default();
         searcher.learn(&keys);
         searcher.effort = effort;
-        assert_eq!(searcher.search(&wanted)[0].map(|found| found.client), expected);
+        let client = if let Outcome::Found(found) = searcher.search(&wanted)[0] { Some(found.client) } else { None };
+        assert_eq!(client, expected);
     }
 }
 
