@@ -19,7 +19,10 @@
 //!   delivered together, in packet order.
 //! - **A segment more than 16 MiB away** from the expected sequence number is dropped. If the next one continues it,
 //!   more than a window was lost, and the stream continues there after a gap.
-//! - **A SYN with another sequence number** on known ports is a new connection, which closes the old one.
+//! - **A SYN with another sequence number** on known ports is a new connection, which closes the old one. Of two SYN-ACKs for
+//!   the same SYN, the one counts that the following segments continue.
+//! - **A SYN that is repeated after a RST** continues the attempt to connect, unless the last one was 4 s or more before.
+//!   If it is accepted, what came between the SYNs is forgotten.
 //! - **A RST** closes a connection 2 s of capture time or 32 packets later, since earlier data may still arrive. It
 //!   is ignored if its sequence number is too old (RFC 5961, section 3.2) or its sender continues.
 //! - **Closed connections** are remembered so that late retransmissions don't reopen them, as are connections with

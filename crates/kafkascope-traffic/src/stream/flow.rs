@@ -1,12 +1,15 @@
 //! One TCP connection: SYN, FIN, RST, and two streams.
 #![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
+mod attempt;
+
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 
+use self::attempt::Attempt;
 use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::spans::Witnesses;
@@ -18,8 +21,6 @@ use crate::capture::{Segment, StreamNumbers};
 
 /// A connection is closed this many packets after a RST.
 const RESET_PACKETS: u64 = 32;
-/// A SYN without an answer has failed after this time: by then it was sent again.
-const SYN_TIMEOUT: i64 = 2 * Time::SECOND;
 
 /// The endpoints of a connection, in an order that doesn't depend on the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -81,10 +82,7 @@ pub(super) struct Flow {
     halves: Halves,
     first_packet: u64,
     packets: u64,
-    /// SYNs of the initiator, until they are known to have failed.
-    syns: u64,
-    /// Time of the last one.
-    last_syn: Time,
+    attempt: Attempt,
     reset: Option<Reset>,
     is_waiting: bool,
     is_closed: bool,
@@ -171,8 +169,7 @@ impl Flow {
             halves: Halves::default(),
             first_packet: segment.packet,
             packets: 0,
-            syns: 0,
-            last_syn: segment.time,
+            attempt: Attempt::default(),
             witnesses: [u16::MAX; 2],
             reset: None,
             is_waiting: false,
@@ -197,7 +194,12 @@ impl Flow {
 
     /// Whether the connection was closed, or never had data.
     pub(super) fn is_idle(&self) -> bool {
-        self.is_closed || !(self.notifier.is_open() || self.is_waiting)
+        self.is_closed || !self.notifier.is_open() && (!self.is_waiting || self.is_empty_attempt())
+    }
+
+    /// Whether it is an attempt to connect without buffered data.
+    fn is_empty_attempt(&self) -> bool {
+        self.is_attempt() && !self.halves.are_waiting()
     }
 
     pub(super) fn id(&self) -> ConnectionId {
@@ -260,7 +262,7 @@ impl Flow {
 
     /// Gives a connection without SYN the endpoints of a segment from `side`, unless the sink knows it already.
     pub(super) fn rename(&mut self, side: Endpoint, segment: &Segment<'_>) {
-        if !self.notifier.is_open() && self.syns == 0 {
+        if !self.notifier.is_open() && self.attempt.syns == 0 {
             let (connection, Segment { source, destination, .. }) = (&mut self.notifier.connection, *segment);
             (connection.initiator, connection.responder) =
                 if side == self.initiator { (source, destination) } else { (destination, source) };
@@ -278,7 +280,7 @@ impl Flow {
             let half = std::mem::take(self.halves.of(side).0);
             undelivered.extend(half.into_undelivered(out.buffered_bytes).into_iter().map(|data| (side, data)));
         }
-        (self.syns, self.notifier.watch) = (0, None);
+        (self.attempt.syns, self.notifier.watch) = (0, None);
         self.close(Close::Reused, out);
         undelivered
     }
@@ -290,9 +292,12 @@ impl Flow {
             Endpoint::Low => (&self.halves.low, &self.halves.high),
             Endpoint::High => (&self.halves.high, &self.halves.low),
         };
+        if self.is_abandoned(segment.time) {
+            return !segment.rst && (segment.syn || segment.has_data());
+        }
         if segment.syn {
             if !half.is_started_by(segment.sequence.wrapping_add(1)) {
-                return true;
+                return !self.is_other_answer(side, segment);
             }
             return half.is_unknown()
                 && match segment.acknowledgment {
@@ -322,6 +327,13 @@ impl Flow {
         segment: &Segment<'_>,
         out: &mut Output<'_, S>,
     ) {
+        let of_handshake;
+        let segment = if segment.syn || !self.notifier.is_open() {
+            of_handshake = Segment { sequence: self.follow_handshake(side, segment), ..*segment };
+            &of_handshake
+        } else {
+            segment
+        };
         self.packets += 1;
         self.is_recent = true;
         if self.witnesses[0] != segment.place.capture {
@@ -417,6 +429,12 @@ impl Flow {
         self.is_waiting = self.halves.are_waiting() || self.reset.is_some();
         if self.halves.are_finished() {
             self.close(Close::Finished, out);
+        } else if self.reset.is_some() && self.is_empty_attempt() {
+            // The SYN may be repeated.
+            self.check_reachable(out);
+            if self.is_abandoned(out.time) {
+                self.close(Close::Reset, out);
+            }
         } else if let Some(reset) = self.reset {
             let is_due = self.packets.saturating_sub(reset.packets) >= RESET_PACKETS
                 || out.time.since(reset.time) >= GAP_TIMEOUT;
@@ -519,22 +537,6 @@ impl Flow {
         Some(FirstClose { by: self.direction(sender), time, is_reset })
     }
 
-    /// Reports the connection if nothing but SYNs was sent, and they were refused or not answered in time.
-    pub(super) fn check_reachable<S: StreamSink + ?Sized>(&mut self, out: &mut Output<'_, S>) {
-        if self.syns == 0 || self.notifier.is_open() {
-            return;
-        }
-        let is_refused = self.reset.is_some_and(|reset| {
-            reset.sender != self.initiator && [reset.packets, self.packets].contains(&(self.syns + 1))
-        });
-        let connection = &self.notifier.connection;
-        let is_overdue = self.packets == self.syns && out.time.since(connection.opened) >= SYN_TIMEOUT;
-        if is_refused || is_overdue {
-            self.syns = 0;
-            out.sink.unreachable(connection, is_refused);
-        }
-    }
-
     fn apply<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
         let mut sequence = segment.sequence;
         if segment.syn {
@@ -572,14 +574,17 @@ impl Flow {
             self.initiator = if is_answer { side.opposite() } else { side };
         }
         // If the SYN was sent again, it isn't known which one is answered. Copies in the capture come sooner.
-        let is_sent_once = self.syns > 0 && self.last_syn.since(self.notifier.connection.opened) < MIN_TIMEOUT;
-        if is_answer && is_sent_once && self.packets == self.syns + 1 {
+        let Attempt { syns, last_syn, .. } = self.attempt;
+        let is_sent_once = syns > 0 && last_syn.since(self.notifier.connection.opened) < MIN_TIMEOUT;
+        if is_answer && is_sent_once && self.packets == syns + 1 {
             let connection = &mut self.notifier.connection;
             // Generated handshakes take no time.
             connection.round_trip = Some(segment.time.since(connection.opened)).filter(|time| *time > 0);
         }
         if !is_answer && side == self.initiator {
-            (self.syns, self.last_syn) = (self.syns + 1, segment.time);
+            self.attempt.syns += 1;
+            self.attempt.last_syn = segment.time;
+            self.attempt.has_late_syn |= self.notifier.is_open();
             self.check_reachable(out);
         }
         let direction = self.direction(side);

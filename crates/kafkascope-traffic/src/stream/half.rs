@@ -263,6 +263,17 @@ impl HalfConnection {
         }
     }
 
+    /// Takes back all acknowledgments, because they were meant for another connection.
+    pub(super) fn forget_acknowledgments(&mut self) {
+        self.acknowledged = 0;
+    }
+
+    /// Makes a stream without data start at another sequence number.
+    pub(super) fn move_start(&mut self, sequence: u32) {
+        self.set_start(sequence, Start::Known);
+        self.forget_acknowledgments();
+    }
+
     /// Delivers a segment that continues the stream, see [`HalfConnection::is_next`].
     pub(super) fn deliver_next<S: StreamSink + ?Sized>(
         &mut self,

@@ -196,7 +196,7 @@ pub trait StreamSink {
         let _ = (connection, end);
     }
 
-    /// A SYN was refused or not answered. The connection has no number.
+    /// A SYN was refused or not answered. The connection has no number, unless a repeated SYN is accepted later.
     fn unreachable(&mut self, connection: &Connection, is_refused: bool) {
         let _ = (connection, is_refused);
     }

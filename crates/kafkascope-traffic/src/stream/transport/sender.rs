@@ -67,6 +67,8 @@ pub(super) struct Sender {
     spoke: Option<Time>,
     /// Its first and its last SYN.
     syns: Option<(Time, Mark)>,
+    /// Its SYNs that were repeated although they had arrived.
+    rejected_syns: u32,
 }
 
 impl Sender {
@@ -96,6 +98,24 @@ impl Sender {
         self.syns.take_if(|_| self.earlier.is_some());
         self.earlier = Some(Box::new(std::mem::replace(&mut self.sent, lasting)));
         (self.last_recovery, self.earlier_stall) = (0, None);
+    }
+
+    /// Forgets everything but its SYNs and the number of its packets.
+    pub(super) fn forget_interruption(&mut self) {
+        let Sent { packets, syns, max_segment_size, window_scale, .. } = self.sent;
+        let sent = Sent { packets, syns, max_segment_size, window_scale, ..Sent::default() };
+        let before = std::mem::replace(self, Self { sent, rejected_syns: syns, ..Self::default() });
+        // Without a SYN, its numbers and clock may be those of an earlier connection.
+        if syns > 0 {
+            self.origin = before.origin;
+            self.newest = before.newest;
+            self.newest_numbers = before.newest_numbers;
+            self.is_counting = before.is_counting;
+        }
+    }
+
+    pub(super) fn move_start(&mut self, sequence: u32) {
+        self.origin = Some(sequence);
     }
 
     fn position(&self, sequence: u32) -> Option<i64> {
@@ -383,7 +403,8 @@ impl Sender {
 
     /// Counts the SYNs that had to be repeated for a connection that was established in the end.
     pub(super) fn add_lost_syns(&self, sent: &mut Sent) {
-        if let (Some((first, last)), lost @ 1..) = (self.syns, u64::from(sent.syns.saturating_sub(1))) {
+        let lost = sent.syns.saturating_sub(self.rejected_syns).saturating_sub(1);
+        if let (Some((first, last)), lost @ 1..) = (self.syns, u64::from(lost)) {
             sent.retransmissions += lost;
             sent.losses += lost;
             sent.recovery = sent.recovery.saturating_add(last.time.since(first).max(0));

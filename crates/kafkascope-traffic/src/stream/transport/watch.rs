@@ -126,6 +126,18 @@ impl Watch {
         }
     }
 
+    /// Forgets what came between the SYNs, because it doesn't belong to the connection.
+    pub(in crate::stream) fn forget_interruption(&mut self) {
+        self.sides.iter_mut().for_each(Sender::forget_interruption);
+        self.askers = std::array::from_fn(|_| Asker::new(self.last, true));
+    }
+
+    /// Makes the stream of a side without data start at another sequence number.
+    pub(in crate::stream) fn move_start(&mut self, is_first_side: bool, sequence: u32) {
+        let [first, second] = &mut self.sides;
+        if is_first_side { first } else { second }.move_start(sequence);
+    }
+
     /// Adds the next bytes of a stream.
     #[inline]
     pub(in crate::stream) fn data(&mut self, direction: Direction, bytes: &[u8], origin: Origin) {
