@@ -9,7 +9,7 @@ use kafkascope_base::time::Time;
 use kafkascope_models::exchange::Outcome;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_traffic::capture::{CommentsAt, Names, Notice, PacketCounters, Source};
+use kafkascope_traffic::capture::{CommentsAt, Names, Notice, PacketCounters, Source, is_process_stamp};
 use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
 use kafkascope_traffic::stream::{self, ConnectionId};
 use kafkascope_traffic::stream::{Spans, Transport};
@@ -357,8 +357,8 @@ impl<'p> MessageIndex<'p> {
         read_comments(&found.sources, &places)
     }
 
-    /// Comments of the packets between the end of the previous message and the end of this one. They can contain any
-    /// characters, including control characters.
+    /// Comments of the packets between the end of the previous message and the end of this one, without those that
+    /// tools put on every packet. They can contain any characters, including control characters.
     ///
     /// # Errors
     /// As [`MessageIndex::message`].
@@ -369,7 +369,9 @@ impl<'p> MessageIndex<'p> {
             let of = state.comments.iter().skip(first).take_while(|comments| comments.before == index);
             (state.sources.clone(), of.map(|comments| comments.place).collect::<Vec<_>>())
         };
-        read_comments(&sources, &places)
+        let mut comments = read_comments(&sources, &places)?;
+        comments.retain(|comment| !is_process_stamp(comment));
+        Ok(comments)
     }
 
     /// Memory used by the index in bytes, without topic names.

@@ -8,6 +8,7 @@ use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::{Catalog, Plan};
 use kafkascope_protocol::repair::RepairBudget;
 use kafkascope_query::filter::{Known, Matcher};
+use kafkascope_traffic::capture::is_process_stamp;
 use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
 };
@@ -240,7 +241,7 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
 
     fn comment(&mut self, _: u64, text: &str) {
         // Comments on packets without matching messages would only distract.
-        if !self.wants_more() || self.filter.is_some() {
+        if !self.wants_more() || self.filter.is_some() || is_process_stamp(text) {
             return;
         }
         if self.demands.has_workers {

@@ -3,6 +3,7 @@
 use kafkascope_base::time::Time;
 
 use super::layers::{Content, LayerParser};
+use super::tcp_options::TcpOptions;
 use super::{LinkType, Packet, Segment};
 
 /// Generated captures start all connections with the same small sequence numbers. Real ones are random (RFC 6528).
@@ -58,7 +59,7 @@ impl Fingerprint {
             return None;
         }
         let options = ip.payload.get(20..ip.payload.len() - payload.len())?;
-        let mark = timestamps(options).map_or(Mark::Label(ip.label), Mark::Timestamps);
+        let mark = TcpOptions(options).timestamps().map_or(Mark::Label(ip.label), Mark::Timestamps);
         let data = std::array::from_fn(|at| payload.get(at).copied().unwrap_or(0));
         let viewpoint =
             Viewpoint { capture: packet.place.capture, time, device: device(packet), hop_limit: ip.hop_limit };
@@ -92,20 +93,6 @@ impl Fingerprint {
             Mark::Label(0 | 1) => is_routed,
             Mark::Label(_) => is_routed || is_bridged,
         }
-    }
-}
-
-/// Finds the timestamps among TCP options.
-fn timestamps(mut options: &[u8]) -> Option<[u8; 8]> {
-    const NO_OPERATION: u8 = 1;
-    const TIMESTAMPS: u8 = 8;
-    loop {
-        options = match options {
-            [NO_OPERATION, rest @ ..] => rest,
-            [TIMESTAMPS, 10, value @ ..] => return value.first_chunk().copied(),
-            [2..=255, length @ 2..=255, ..] => options.get(usize::from(*length)..)?,
-            _ => return None,
-        };
     }
 }
 

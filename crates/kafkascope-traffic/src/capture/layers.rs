@@ -133,6 +133,7 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
 
     fn link(&self, link: LinkType, frame: &'a [u8]) -> Parsed<'a, T> {
         match link {
+            LinkType::ETHERNET if is_bare_ip(frame, self.truncated) => self.ip(frame),
             LinkType::ETHERNET => self.ethernet(frame).map_err(|reason| {
                 if links::is_wifi(frame) { SkipReason::LinkType(LinkType::IEEE802_11.0) } else { reason }
             }),
@@ -421,6 +422,24 @@ fn ether_header(link: LinkType, frame: &[u8]) -> Option<(u16, &[u8])> {
     };
     let (header, payload) = frame.split_at_checked(length)?;
     Some((u16::from_be_bytes(*header.get(position..)?.first_chunk()?), payload))
+}
+
+/// Whether a frame that is labelled as Ethernet is an IP packet of exactly its length.
+fn is_bare_ip(frame: &[u8], truncated: u32) -> bool {
+    let length = frame.len().saturating_add(truncated as usize);
+    let has_ether_type = ether_header(LinkType::ETHERNET, frame).is_some_and(|(ether_type, _)| {
+        [ETHER_IPV4, ETHER_IPV6, ETHER_ARP, ETHER_PPPOE_SESSION].contains(&ether_type)
+            || ETHER_VLAN.contains(&ether_type)
+            || ETHER_MPLS.contains(&ether_type)
+    });
+    match *frame {
+        // As Ethernet, this would be a multicast address that no protocol uses. Before segmentation offload, the length is 0.
+        [0x45, _, high, low, ..] => [0, length].contains(&usize::from(u16::from_be_bytes([high, low]))),
+        _ if has_ether_type => false,
+        [0x46..=0x4f, _, high, low, ..] => usize::from(u16::from_be_bytes([high, low])) == length,
+        [0x60..=0x6f, _, _, _, high, low, ..] => usize::from(u16::from_be_bytes([high, low])) + 40 == length,
+        _ => false,
+    }
 }
 
 /// Verifies the checksum of a complete TCP segment (RFC 9293, section 3.1; RFC 8200, section 8.1).

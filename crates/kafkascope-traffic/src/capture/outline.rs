@@ -2,9 +2,8 @@
 
 use std::ops::Range;
 
-use etherparse::{TcpOptionElement, TcpOptionsIterator};
-
 use super::layers::{Content, LayerParser};
+use super::tcp_options::TcpOptions;
 use super::{GENERATED_OPTION, Packet, Segment};
 
 /// A segment with the rest of its header.
@@ -32,7 +31,7 @@ impl<'a> TcpOutline<'a> {
 
     /// The shift of windows that a SYN announces (RFC 7323).
     pub fn window_scale(&self) -> Option<u8> {
-        self.options().find_map(|it| if let TcpOptionElement::WindowScale(scale) = it { Some(scale) } else { None })
+        TcpOptions(self.options).window_scale()
     }
 
     /// Whether all options were captured.
@@ -42,15 +41,7 @@ impl<'a> TcpOutline<'a> {
 
     /// The sequence numbers that it acknowledges selectively (RFC 2018).
     pub fn selective(&self) -> impl Iterator<Item = Range<u32>> {
-        let blocks = self.options().flat_map(|option| match option {
-            TcpOptionElement::SelectiveAcknowledgement(first, [a, b, c]) => [Some(first), a, b, c],
-            _ => [None; 4],
-        });
-        blocks.flatten().map(|(start, end)| start..end)
-    }
-
-    fn options(&self) -> impl Iterator<Item = TcpOptionElement> {
-        TcpOptionsIterator::from_slice(self.options).map_while(Result::ok)
+        TcpOptions(self.options).selective()
     }
 }
 

@@ -1,8 +1,7 @@
 //! What a TCP header says about the state of its sender, beyond what reassembly needs.
 
-use etherparse::{TcpOptionElement, TcpOptionsIterator};
-
 use super::layers::{Content, LayerParser};
+use super::tcp_options::TcpOptions;
 use super::{GENERATED_OPTION, Packet, Segment};
 
 /// Window, options and identification of a segment.
@@ -47,19 +46,20 @@ impl Signals {
             return Self { timestamp: Some(u32::from_be_bytes([a, b, c, d])), ..signals };
         }
         signals.is_generated = options == GENERATED_OPTION;
-        let is_before = |one: u32, other: u32| one.wrapping_sub(other).cast_signed() < 0;
-        for option in TcpOptionsIterator::from_slice(options).map_while(Result::ok) {
-            match option {
-                TcpOptionElement::Timestamp(value, _) => signals.timestamp = Some(value),
-                TcpOptionElement::WindowScale(scale) => signals.window_scale = Some(scale),
-                TcpOptionElement::MaximumSegmentSize(size) => signals.max_segment_size = Some(size),
-                TcpOptionElement::SelectiveAcknowledgement((start, end), [second, ..]) => {
-                    signals.reports_duplicate = segment.acknowledgment.is_some_and(|all| is_before(start, all))
-                        || second.is_some_and(|(from, to)| !is_before(start, from) && !is_before(to, end));
-                    signals.reports_gap = !signals.reports_duplicate || second.is_some();
-                }
-                _ => {}
-            }
+        let options = TcpOptions(options);
+        signals.timestamp = options.timestamps().map(|[a, b, c, d, ..]| u32::from_be_bytes([a, b, c, d]));
+        signals.window_scale = options.window_scale();
+        signals.max_segment_size = options.max_segment_size();
+        let mut blocks = options.selective();
+        if let Some(first) = blocks.next() {
+            let second = blocks.next();
+            let is_before = |one: u32, other: u32| one.wrapping_sub(other).cast_signed() < 0;
+            let is_acknowledged = segment.acknowledgment.is_some_and(|all| is_before(first.start, all));
+            let is_within_second = second
+                .as_ref()
+                .is_some_and(|second| !is_before(first.start, second.start) && !is_before(second.end, first.end));
+            signals.reports_duplicate = is_acknowledged || is_within_second;
+            signals.reports_gap = !signals.reports_duplicate || second.is_some();
         }
         signals
     }

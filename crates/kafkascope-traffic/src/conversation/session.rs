@@ -9,6 +9,7 @@ use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
+    quoted_segment,
 };
 use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
@@ -285,8 +286,13 @@ impl DynamicReader<'_, '_> {
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
             self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
-        } else if self.is_watching && outcome == Err(SkipReason::NotTcp) {
-            self.notices.extend(Notice::of(packet).filter(|_| self.notices.len() < MAX_NOTICES));
+        } else if outcome == Err(SkipReason::NotTcp) {
+            if let Some(quoted) = quoted_segment(packet) {
+                self.reassembler.count_quoted(&quoted);
+            }
+            if self.is_watching && self.notices.len() < MAX_NOTICES {
+                self.notices.extend(Notice::of(packet));
+            }
         } else if let Err(SkipReason::LinkType(link)) = outcome {
             self.packets.first_unknown_link.get_or_insert(LinkType(link));
         }

@@ -147,6 +147,13 @@ impl Reassembler {
         }
     }
 
+    /// Counts the stream of a segment that an ICMP message quotes.
+    pub(crate) fn count_quoted(&mut self, segment: &Segment<'_>) {
+        if segment.syn || self.find(Key::of(segment).0).is_none() {
+            self.numbering.count_quoted(segment);
+        }
+    }
+
     pub(crate) fn has_starting_streams(&self) -> bool {
         !self.starting.is_empty()
     }

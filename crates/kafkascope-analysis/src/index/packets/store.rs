@@ -20,7 +20,8 @@ pub(in crate::index) struct PacketStore {
     /// For each capture, whether `slice` has written it.
     pub(in crate::index) are_generated: Vec<bool>,
     /// By Wireshark's number.
-    streams: Vec<Stream>,
+    /// A stream that only ICMP has quoted has a number, but no segments.
+    streams: Vec<Option<Stream>>,
     /// Segments from IP fragments: their last packet, and the columns of a [`Header`].
     reassembled: Log<5>,
     last_header: Header,
@@ -137,7 +138,7 @@ impl PacketStore {
                 self.reassembled.push([self.packets.len(), a, b, c, d]);
             }
             Traced::Anchor(anchor) => {
-                if let Some(stream) = self.streams.get_mut(anchor.stream as usize) {
+                if let Some(Some(stream)) = self.streams.get_mut(anchor.stream as usize) {
                     stream.set_anchor(anchor);
                 }
             }
@@ -156,10 +157,12 @@ impl PacketStore {
             if self.streams.len() == self.streams.capacity() {
                 self.streams.reserve_exact(self.streams.len() / 8 + 4);
             }
-            self.streams.push(Stream::new(segment, trace.is_from_first));
+            self.streams.push(None);
         }
         self.last_header = Header::new(segment, [0; 4]);
-        let placed = self.streams.get_mut(number).map(|stream| stream.add(packet, segment, trace));
+        let placed = self.streams.get_mut(number).map(|stream| {
+            stream.get_or_insert_with(|| Stream::new(segment, trace.is_from_first)).add(packet, segment, trace)
+        });
         self.push(packet, Some(trace.stream), placed);
     }
 
@@ -193,7 +196,7 @@ impl PacketStore {
     }
 
     pub(super) fn stream(&self, number: u32) -> Option<&Stream> {
-        self.streams.get(number as usize)
+        self.streams.get(number as usize)?.as_ref()
     }
 
     /// The stream that has the connection of a stream: itself, or the one on the other side of NAT.
@@ -235,10 +238,10 @@ impl PacketStore {
 
     pub(in crate::index) fn memory(&self) -> usize {
         let logs = self.marks.values().map(Log::memory).chain(self.records.values().flatten().map(Log::memory));
-        logs.chain(self.streams.iter().map(Stream::heap_memory)).sum::<usize>()
+        logs.chain(self.streams.iter().flatten().map(Stream::heap_memory)).sum::<usize>()
             + self.packets.memory()
             + self.reassembled.memory()
-            + self.streams.capacity() * size_of::<Stream>()
+            + self.streams.capacity() * size_of::<Option<Stream>>()
             + self.marks.capacity() * size_of::<((ConnectionId, Side), Log<2>)>()
             + self.records.capacity() * size_of::<(ConnectionId, [Log<3>; 2])>()
     }

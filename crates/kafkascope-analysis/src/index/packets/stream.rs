@@ -28,7 +28,6 @@ pub(super) struct Stream {
 pub(super) struct Sender {
     /// Relative sequence numbers count from this one.
     pub(super) base: Option<u32>,
-    has_syn: bool,
     syn: Syn,
     /// The end of what the receiver has acknowledged.
     acknowledged: Option<u32>,
@@ -71,8 +70,9 @@ impl Stream {
         }
         let [first, second] = &mut self.senders;
         let (sender, receiver) = if is_from_first { (first, second) } else { (second, first) };
-        // An ACK before it belongs to an earlier connection with the same ports (RFC 5961, section 4.2).
-        if segment.syn && !std::mem::replace(&mut sender.has_syn, true) {
+        // An ACK before it belongs to an earlier connection with the same ports (RFC 5961, section 4.2). Of two SYN-ACKs,
+        // the later one counts, as in Wireshark.
+        if segment.syn {
             sender.base = None;
         }
         sender.base.get_or_insert(segment.sequence.wrapping_sub((!segment.syn).into()));

@@ -138,6 +138,24 @@ fn finds_segment_in_all_link_layers() {
 }
 
 #[test]
+fn tells_raw_ip_from_ethernet() {
+    let outcome = |data: &[u8]| {
+        let packet = packet(LinkType::ETHERNET, data, data.len() as u32);
+        Segments::default().segment(&packet).map(|segment| segment.payload.len())
+    };
+    let segment = tcp(0x18, b"Kafka");
+    let version_6 = ipv6(segment.len(), 6, &segment);
+    for bare in [&ipv4(20 + segment.len(), 0, 6, &segment), &ipv4(0, 0, 6, &segment), &version_6] {
+        assert_eq!(outcome(bare), Ok(5));
+    }
+    // The destination address looks like the start of an IPv6 header with the right length.
+    let mut frame = ethernet(&[], 0x86dd, &version_6);
+    let length = frame.len() as u8 - 40;
+    frame[..6].copy_from_slice(&[0x62, 0, 0, 0, 0, length]);
+    assert_eq!(outcome(&frame), Ok(5));
+}
+
+#[test]
 fn uses_length_of_ip_header() {
     let tcp = tcp(0x11, b"kafka");
     let length = 20 + tcp.len();

@@ -35,22 +35,51 @@ impl Numbering {
     #[inline(never)]
     pub(super) fn count(&mut self, segment: &Segment<'_>) -> u32 {
         let (key, side) = Key::of(segment);
-        let oriented = |[low, high]: [Option<u32>; 2]| if side == Endpoint::Low { [low, high] } else { [high, low] };
-        let is_reused = |stream: &Stream| {
-            let [own, _] = oriented(stream.initial);
-            segment.syn && own.is_some_and(|initial| initial != segment.sequence)
-        };
-        let known = self.recent.get(&key).or_else(|| self.older.get(&key)).copied().filter(|it| !is_reused(it));
-        let Stream { number, initial } = known.unwrap_or(Stream { number: self.next, initial: [None; 2] });
-        self.next = self.next.saturating_add(known.is_none().into());
-        let [own, peer] = oriented(initial);
-        let own = own.or(Some(segment.sequence.wrapping_sub((!segment.syn).into())));
-        let peer = peer.or(segment.acknowledgment.map(|next| next.wrapping_sub(1)));
+        let mut stream = self.stream_of(key, side, segment);
+        let (own, peer) = stream.initial_numbers(side);
+        own.get_or_insert(segment.sequence.wrapping_sub((!segment.syn).into()));
+        *peer = peer.or(segment.acknowledgment.map(|next| next.wrapping_sub(1)));
+        self.remember(key, stream);
+        stream.number
+    }
+
+    /// The same for a segment that ICMP quotes. Wireshark doesn't take a stream's first sequence numbers from it.
+    pub(super) fn count_quoted(&mut self, segment: &Segment<'_>) {
+        let (key, side) = Key::of(segment);
+        let stream = self.stream_of(key, side, segment);
+        self.remember(key, stream);
+    }
+
+    /// On known ports, only a SYN without ACK starts a stream. A SYN-ACK with another sequence number corrects it.
+    fn stream_of(&mut self, key: Key, side: Endpoint, segment: &Segment<'_>) -> Stream {
+        if let Some(mut stream) = self.recent.get(&key).or_else(|| self.older.get(&key)).copied() {
+            let (own, _) = stream.initial_numbers(side);
+            if !segment.syn || own.is_none_or(|initial| initial == segment.sequence) {
+                return stream;
+            }
+            if segment.acknowledgment.is_some() {
+                *own = Some(segment.sequence);
+                return stream;
+            }
+        }
+        let number = self.next;
+        self.next = number.saturating_add(1);
+        Stream { number, initial: [None; 2] }
+    }
+
+    fn remember(&mut self, key: Key, stream: Stream) {
         if self.recent.len() >= REMEMBERED {
             std::mem::swap(&mut self.recent, &mut self.older);
             self.recent.clear();
         }
-        self.recent.insert(key, Stream { number, initial: oriented([own, peer]) });
-        number
+        self.recent.insert(key, stream);
+    }
+}
+
+impl Stream {
+    /// The initial sequence numbers of a sender and of its peer.
+    fn initial_numbers(&mut self, side: Endpoint) -> (&mut Option<u32>, &mut Option<u32>) {
+        let [low, high] = &mut self.initial;
+        if side == Endpoint::Low { (low, high) } else { (high, low) }
     }
 }
