@@ -76,6 +76,7 @@ mod schemas;
 mod secret_twins;
 mod secrets;
 mod slice;
+mod stacks;
 mod stats;
 mod streams;
 mod summary;
