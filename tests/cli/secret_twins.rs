@@ -121,7 +121,7 @@ fn administration() -> Vec<Twins> {
 
 impl Twins {
     fn splice(&mut self, range: Range<usize>, bytes: &[u8], what: &str) {
-        self.description += &format!(", {what} at {range:?}: {bytes:02x?}");
+        self.description = format!("{}, {what} at {range:?}: {bytes:02x?}", self.description);
         self.is_header_shifted |= (4..8).contains(&range.start) && range.len() != bytes.len();
         for frame in &mut self.frames {
             frame.splice(range.clone(), bytes.iter().copied());
@@ -300,7 +300,7 @@ fn explanation(catalog: &Catalog, bytes: &[u8]) -> String {
         text.extend(explained.remarks.concat().bytes());
         match explained.finding {
             Finding::Message { fit, .. } => {
-                write_pasted(&mut text, options, PastedMessage::default(), &fit.layout, frame)
+                write_pasted(&mut text, options, PastedMessage::default(), &fit.layout, frame);
             }
             Finding::Payload(plan) => text.extend(plan.name.bytes()),
             _ => {}
