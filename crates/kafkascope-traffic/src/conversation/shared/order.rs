@@ -46,7 +46,7 @@ pub(in crate::conversation) struct Order<'p> {
     newest: Time,
     /// By how much packets may be older than that, in nanoseconds.
     jitter: i64,
-    /// By time and arrival.
+    /// By time and arrival. No time is later than `newest`.
     held: BTreeMap<(Time, u64), Held<'p>>,
     /// What is in order, from the first message of a connection that may be the second leg of a proxy.
     undecided: VecDeque<(Time, Held<'p>, Option<Examined>)>,
@@ -177,6 +177,9 @@ impl<'p> Order<'p> {
             Side::Response => &mut moved.responses_until,
         };
         let position = earliest.max(*until).map_or(message.time, |earliest| earliest.max(message.time));
+        // Times from before the clock was set back lie ahead. There, the message would come after the end of its
+        // connection, when the numbers of its requests are forgotten.
+        let position = position.min(self.newest);
         *until = Some(position);
         self.last = Some(position);
         (position, Held::Message(Box::new(OwnedMessage::new(message, self.buffer.as_ref()))))
