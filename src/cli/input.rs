@@ -9,7 +9,6 @@ use std::thread::available_parallelism;
 
 use anyhow::{Context, bail};
 use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
-use kafkascope_base::time::Time;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tls_notes::searching;
 use kafkascope_io::live::RecordingError;
@@ -76,12 +75,6 @@ fn grows(options: &CaptureOptions) -> bool {
     options.follow || options.files.is_empty() || options.files.iter().any(|path| !path.is_file() && !path.is_dir())
 }
 
-/// Reads ahead to find out whether files have a packet at or after a time.
-fn reaches(options: &CaptureOptions, time: Time) -> Option<bool> {
-    let captures = (!grows(options)).then(|| open(options, Reread::No, Arc::default()))?.ok()?;
-    Some(captures.reaches(time))
-}
-
 /// Opens the captures. Setting `stop` ends those that are followed.
 pub(super) fn open(options: &CaptureOptions, again: Reread, stop: Arc<AtomicBool>) -> Result<Captures, OpenError> {
     let mut captures = if options.follow { Captures::following(stop) } else { Captures::new() };
@@ -142,7 +135,7 @@ fn process(
     let progress = if grows { None } else { common::progress(common, describe) };
     let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
     if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
-        filter.resolve_times(first, &|time| reaches(options, time));
+        filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
     }
     let topics = topics::known(topics::given(common, &keys)?, &captures);
     let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys);

@@ -53,6 +53,11 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         .with_topics(&topics)
         .run(&AtomicBool::new(false));
     is_indexed.store(true, Ordering::Relaxed);
+    let mut numbers = match filter {
+        Some(filter) => matching(&index, decoding, filter),
+        None => (1..=index.len()).collect(),
+    };
+    // Matching reads the files again, which can fail too.
     let errors = index.status().errors;
     for error in &errors {
         common::log(error);
@@ -61,10 +66,6 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         common::note(&note, common);
     }
 
-    let mut numbers = match filter {
-        Some(filter) => matching(&index, decoding, filter),
-        None => (1..=index.len()).collect(),
-    };
     numbers.truncate(options.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));
     if numbers.is_empty() {
         bail!("nothing written: no message matches");

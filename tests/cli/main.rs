@@ -5,7 +5,7 @@
 //! | tests | what they need |
 //! | --- | --- |
 //! | `cookbook`, `habits`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
-//! | `files` | modes, owners, links and `ulimit` |
+//! | `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
 //! | `live`, `live_pid`, `live_ssh`, `recorder` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
 //! | one test in `help` | another name for the program, as `argv[0]` |
@@ -36,6 +36,8 @@ mod fields;
 mod files;
 mod filter;
 mod flows;
+#[cfg(unix)]
+mod folders;
 #[cfg(unix)]
 mod follow;
 mod grouping;

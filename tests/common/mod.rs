@@ -4,6 +4,7 @@
 pub(crate) mod capture;
 pub(crate) mod compare;
 pub(crate) mod encapsulation;
+pub(crate) mod heartbeats;
 pub(crate) mod indexing;
 pub(crate) mod roundtrip;
 pub(crate) mod support;

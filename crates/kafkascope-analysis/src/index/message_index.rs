@@ -224,11 +224,15 @@ impl<'p> MessageIndex<'p> {
     /// If there is no such message, or the capture no longer contains it.
     pub fn message<'s>(&self, index: u64, buffer: &'s mut MessageBuffer) -> Result<Message<'s, 'p>, IndexError> {
         let found = self.find(index)?;
-        let sources = found.sources.clone();
+        let sources = found.own_sources();
         let message = found.read(buffer);
         if let Some(source) = sources.iter().find(|source| source.take_modified()) {
             let error = format!("{} has changed since it was opened; what is shown may be wrong", source.name());
             self.state_mut().status.errors.push(error);
+        }
+        // Searches skip the messages that they can't read.
+        if let Some((name, reason)) = sources.iter().find_map(|source| Some((source.name(), source.take_loss()?))) {
+            self.state_mut().status.errors.push(format!("cannot read {name}: {reason}"));
         }
         message
     }

@@ -190,6 +190,14 @@ impl<'p> IndexedMessage<'p> {
         })
     }
 
+    /// The sources that the message and its request are read from.
+    pub(super) fn own_sources(&self) -> Vec<Source> {
+        let request_chunks = self.request.iter().flat_map(|(_, chunks)| chunks);
+        let mut numbers: Vec<u16> = self.chunks.iter().chain(request_chunks).map(|chunk| chunk.place.source).collect();
+        numbers.dedup();
+        numbers.into_iter().filter_map(|number| self.sources.get(usize::from(number)).cloned()).collect()
+    }
+
     /// Reads the chunks after the first gap.
     pub(super) fn read_after_gap(&self) -> Result<Vec<u8>, IndexError> {
         let frame_chunks = self.record.frame_chunks(&self.chunks).len();

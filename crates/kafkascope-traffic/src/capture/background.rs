@@ -8,7 +8,7 @@ use super::container::Input;
 
 const CHUNK: usize = 128 << 10;
 const BACKLOG: usize = 8;
-/// Bytes that are read without a thread. Of the thousands of files of a ring, all are open, but one is being read.
+/// Bytes that are read without a thread. The small files of a ring aren't worth one each.
 const DIRECT: usize = 4 << 20;
 
 /// Lets a large file be decompressed while its packets are processed.

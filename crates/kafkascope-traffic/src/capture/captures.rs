@@ -1,5 +1,7 @@
 //! Merges several captures.
 
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -8,28 +10,47 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use kafkascope_base::time::Time;
 
+use self::input::Input;
 use super::arrival::Arrival;
-use super::background::ReadAhead;
 use super::backlog::Backlog;
-use super::clocks::{self, Alignment, Overlap};
-use super::container::{Filling, Input as BoxedReader, unpacked};
+use super::clocks::{self, Overlap};
+use super::container::{Input as BoxedReader, unpacked};
+use super::copies::Copies;
+use super::file::{CaptureFile, Descriptors, Lost};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, Location, Names, Packet};
 use crate::stream::OpenHellos;
 
+mod input;
 #[cfg(test)]
 mod tests;
 
 /// Memory for looking ahead in pipes. The captures have equal shares.
 const PREVIEW_BYTES: usize = 64 << 20;
+/// [`Location::source`] also has to number reassembled datagrams and decrypted data.
+const MAX_CAPTURES: usize = u16::MAX as usize - 2;
 
 /// Several captures read as one: packets are sorted by time and numbered consecutively. If captures have packets in
 /// common, their clocks are aligned first, see [`Captures::overlap`].
 ///
 /// The source of a packet's [`Location`] is the index of its capture.
+///
+/// At most 80 of the files that are added by path are open at a time. If one of the others is removed or replaced
+/// before it is needed, reading it fails.
 pub struct Captures {
     inputs: Vec<Input>,
+    /// The captures whose next packet has been found, the earliest first.
+    queue: BinaryHeap<Reverse<Next>>,
+    /// The other captures that haven't ended. Once reading has started, that is only the one with the last packet.
+    pending: VecDeque<u16>,
+    /// The sum of the offsets of all captures that aren't pending.
+    settled_offset: u64,
+    descriptors: Descriptors,
+    /// Created for the first compressed file that will be read again.
+    copies: Option<Copies>,
+    /// They repeat an earlier pass, whose numbers of packets and messages they must keep.
+    is_repetition: bool,
     packets: u64,
     /// Total length of all captures; None if one isn't a regular file or is compressed.
     length: Option<u64>,
@@ -61,22 +82,13 @@ pub enum Reread {
     Yes,
 }
 
-/// A capture and the time of its next packet.
-struct Input {
-    reader: CaptureReader<Previewable>,
-    alignment: Alignment,
-    next: Next,
-    arrival: Arrival,
-    source: Source,
-    /// The regular file that it is in, possibly compressed.
-    file: Option<Arc<File>>,
-}
-
-#[derive(Clone, Copy)]
-enum Next {
-    Unknown,
-    At(Time),
-    None,
+/// The next packet of a capture. The order of the fields is that in which packets are merged.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Next {
+    /// Its time, plus the delay of its capture.
+    due: Time,
+    capture: u16,
+    time: Time,
 }
 
 /// Why a capture can't be opened.
@@ -86,7 +98,7 @@ pub enum OpenError {
     #[error("standard input (-) can be read only once")]
     StandardInput,
     /// More captures than [`Location::source`] can number.
-    #[error("more than {} captures", u16::MAX)]
+    #[error("more than {MAX_CAPTURES} captures")]
     TooMany,
     /// The file can't be opened.
     #[error("cannot open {name}")]
@@ -124,11 +136,24 @@ pub struct Damage {
     pub error: CaptureError,
 }
 
+impl Damage {
+    /// Whether the file has vanished or changed, so that an earlier pass over it may have seen other packets.
+    pub(crate) fn is_lost_file(&self) -> bool {
+        matches!(&self.error, CaptureError::Io { source, .. } if Lost::is_cause_of(source))
+    }
+}
+
 impl Captures {
     /// Creates an empty set of captures.
     pub fn new() -> Self {
         Self {
             inputs: Vec::new(),
+            queue: BinaryHeap::new(),
+            pending: VecDeque::new(),
+            settled_offset: 0,
+            descriptors: Descriptors::default(),
+            copies: None,
+            is_repetition: false,
             meter: Arc::default(),
             packets: 0,
             length: Some(0),
@@ -156,19 +181,17 @@ impl Captures {
         Ok(captures)
     }
 
-    /// Opens the [sources](Captures::sources) of other captures again. Of pipes and compressed files, they have what
-    /// was read so far.
+    /// Opens the [sources](Captures::sources) of other captures again. Of pipes, they have what was read so far. They
+    /// end early if a file is removed or replaced, because later packets would get other numbers.
     ///
     /// # Errors
     /// If one needed [`Reread::Yes`], or is no capture any more.
     pub fn reopen(sources: &[Source]) -> Result<Self, OpenError> {
-        let mut captures = Self::new();
+        let mut captures = Self { is_repetition: true, ..Self::new() };
         for source in sources {
-            let error =
-                || OpenError::File { name: source.name().to_owned(), source: io::ErrorKind::NotSeekable.into() };
-            let file = source.file().ok_or_else(error)?;
-            let reader = Box::new(FileReader::new(Arc::clone(&file), None));
-            captures.add(source.clone(), Previewable::new(reader, Some(file)))?;
+            let file = source.file().map_err(cannot_open(source.name()))?;
+            let (reader, _) = captures.read_from_start(source.name(), &file)?;
+            captures.add(source.clone(), reader, Some(file))?;
         }
         Ok(captures)
     }
@@ -187,11 +210,11 @@ impl Captures {
     /// A function that opens the same captures again, for reading ahead. None unless all are complete regular files.
     pub fn opener(&self) -> Option<impl FnOnce() -> Option<Self> + Send + use<>> {
         let file = |input: &Input| input.file.clone().filter(|_| matches!(input.arrival, Arrival::File));
-        let files: Vec<Arc<File>> = self.inputs.iter().map(file).collect::<Option<_>>()?;
+        let files: Vec<Arc<CaptureFile>> = self.inputs.iter().map(file).collect::<Option<_>>()?;
         Some(move || {
             let mut captures = Self::new();
             for file in files {
-                captures.add_open_file("", file.try_clone().ok()?, Reread::No).ok()?;
+                captures.add_regular("", file, Reread::No).ok()?;
             }
             Some(captures)
         })
@@ -237,34 +260,57 @@ impl Captures {
     /// If it can't be opened or isn't a capture.
     pub fn add_file(&mut self, path: &Path, reread: Reread) -> Result<(), OpenError> {
         let name = path.display().to_string();
-        let file = File::open(path).map_err(|source| OpenError::File { name: name.clone(), source })?;
-        self.add_open_file(&name, file, reread)
+        let file = File::open(path).map_err(cannot_open(&name))?;
+        self.add_opened(&name, file, Some(path), reread)
     }
 
-    /// Like [`Captures::add_file`]. A regular file is read from its start.
+    /// Like [`Captures::add_file`]. A regular file is read from its start, and stays open.
     pub fn add_open_file(&mut self, name: &str, file: File, reread: Reread) -> Result<(), OpenError> {
-        let about = file
-            .metadata()
-            .and_then(|about| if about.is_dir() { Err(io::ErrorKind::IsADirectory.into()) } else { Ok(about) });
-        let about = about.map_err(|source| OpenError::File { name: name.to_owned(), source })?;
-        if !about.is_file() {
+        self.add_opened(name, file, None, reread)
+    }
+
+    fn add_opened(&mut self, name: &str, file: File, path: Option<&Path>, reread: Reread) -> Result<(), OpenError> {
+        let metadata = file.metadata().map_err(cannot_open(name))?;
+        if metadata.is_dir() {
+            return Err(cannot_open(name)(io::ErrorKind::IsADirectory.into()));
+        }
+        if !metadata.is_file() {
             let arrival = Arrival::pipe(&file);
             return self.add_arriving(name, file, arrival, reread);
         }
-        let file = Arc::new(file);
-        let reader = FileReader::new(file.clone(), self.stop_following.clone());
-        let (reader, was_compressed) = decompress(name, Box::new(reader))?;
-        if was_compressed {
-            let reader = if self.stop_following.is_none() {
-                Box::new(ReadAhead::new(Box::new(Filling::new(reader))))
-            } else {
-                reader
-            };
-            return self.add_once(name, reader, Some(file), reread);
+        let file = match path {
+            Some(path) => self.descriptors.adopt(file, path),
+            None => CaptureFile::kept(Arc::new(file)),
+        };
+        self.add_regular(name, Arc::new(file.map_err(cannot_open(name))?), reread)
+    }
+
+    fn add_regular(&mut self, name: &str, file: Arc<CaptureFile>, reread: Reread) -> Result<(), OpenError> {
+        let (reader, is_compressed) = self.read_from_start(name, &file)?;
+        let source = match (is_compressed, reread) {
+            (false, _) => Source::of_file(name, Arc::clone(&file)),
+            (true, Reread::No) => Source::without_storage(name),
+            (true, Reread::Yes) => {
+                let copies = match &mut self.copies {
+                    Some(copies) => copies,
+                    none => none.insert(Copies::new().map_err(cannot_spool(name))?),
+                };
+                Source::of_copy(name, copies.add(Arc::clone(&file)))
+            }
+        };
+        if is_compressed || self.stop_following.is_some() {
+            self.length = None;
         }
-        self.length =
-            self.length.filter(|_| self.stop_following.is_none()).map(|length| length.saturating_add(about.len()));
-        self.add(Source::new(name, Some(file.clone())).watched(), Previewable::new(reader, Some(file)))
+        self.length = self.length.map(|length| length.saturating_add(file.first_state().length));
+        self.add(source, reader, Some(file))
+    }
+
+    /// Returns the decompressed bytes of a file, and whether it is compressed.
+    fn read_from_start(&self, name: &str, file: &Arc<CaptureFile>) -> Result<(Previewable, bool), OpenError> {
+        file.verify().map_err(cannot_open(name))?;
+        let bytes = FileReader::new(Arc::clone(file), self.stop_following.clone());
+        let (reader, is_compressed) = decompress(name, Box::new(bytes))?;
+        Ok((Previewable::without_preview(reader), is_compressed))
     }
 
     /// Adds a capture from a pipe or another stream.
@@ -301,42 +347,35 @@ impl Captures {
         reread: Reread,
     ) -> Result<(), OpenError> {
         let (reader, _) = decompress(name, Box::new(reader))?;
-        self.add_once(name, reader, None, reread)?;
+        self.add_once(name, reader, reread)?;
         if let Some(input) = self.inputs.last_mut() {
             input.arrival = arrival;
         }
         Ok(())
     }
 
-    /// Adds a capture that can only be read from its start: a pipe, or a compressed `file`.
-    fn add_once(
-        &mut self,
-        name: &str,
-        reader: BoxedReader,
-        file: Option<Arc<File>>,
-        reread: Reread,
-    ) -> Result<(), OpenError> {
+    /// Adds a capture that can be read only once.
+    fn add_once(&mut self, name: &str, reader: BoxedReader, reread: Reread) -> Result<(), OpenError> {
         self.length = None;
         match reread {
-            Reread::No => self.add(Source::new(name, None), Previewable::new(reader, file)),
+            Reread::No => self.add(Source::without_storage(name), Previewable::new(reader), None),
             Reread::Yes => {
-                let spool = Spool::new().map_err(|source| OpenError::Spool { name: name.to_owned(), source })?;
-                self.add(spool.source(name), Previewable::new(Box::new(Spooled::new(reader, spool)), file))
+                let spool = Spool::new().map_err(cannot_spool(name))?;
+                self.add(spool.source(name), Previewable::new(Box::new(Spooled::new(reader, spool))), None)
             }
         }
     }
 
-    fn add(&mut self, source: Source, reader: Previewable) -> Result<(), OpenError> {
-        if self.inputs.len() >= usize::from(u16::MAX) {
+    /// `file` is what `reader` reads, unless that is a pipe.
+    fn add(&mut self, source: Source, reader: Previewable, file: Option<Arc<CaptureFile>>) -> Result<(), OpenError> {
+        if self.inputs.len() >= MAX_CAPTURES {
             return Err(OpenError::TooMany);
         }
-        let file = reader.file();
         let reader =
             CaptureReader::new(reader).map_err(|error| OpenError::Capture { name: source.name().to_owned(), error })?;
         let reader = reader.with_names(self.names.clone(), source.name());
-        let arrival = if self.stop_following.is_some() { Arrival::Live } else { Arrival::File };
-        let (alignment, next) = (Alignment::default(), Next::Unknown);
-        self.inputs.push(Input { reader, alignment, next, arrival, source, file });
+        self.pending.push_back(self.inputs.len() as u16);
+        self.inputs.push(Input::new(reader, source, file, self.stop_following.clone()));
         self.order = Order::Unknown;
         Ok(())
     }
@@ -359,7 +398,7 @@ impl Captures {
             return Order::Single;
         }
         let count = self.inputs.len();
-        let preview = |input: &mut Input| input.reader.input().preview(PREVIEW_BYTES / count);
+        let preview = |input: &mut Input| input.preview(PREVIEW_BYTES / count);
         let previews: Vec<_> = self.inputs.iter_mut().map(preview).collect();
         let open = |capture| previews.get(usize::from(capture))?.as_ref()?.open();
         let (alignments, overlap) = clocks::align(count as u16, open);
@@ -388,36 +427,15 @@ impl Captures {
         if self.packets.is_multiple_of(1024) {
             self.meter.store(self.offset(), Ordering::Relaxed);
         }
-        // The times of several captures must be compared first.
-        let number = if matches!(self.order, Order::Single) {
-            0
-        } else {
-            self.first()?.map_or(usize::MAX, |(number, _)| number)
-        };
-        let Some(input) = self.inputs.get_mut(number) else { return Ok(None) };
-        if matches!(input.next, Next::None) {
-            return Ok(None);
-        }
-        input.next = Next::Unknown;
-        match input.reader.next() {
-            Ok(Some(packet)) => {
-                self.packets += 1;
-                let place = Location { source: number as u16, capture: number as u16, ..packet.place };
-                Ok(Some(Packet {
-                    number: self.packets,
-                    time: packet.time.after(input.alignment.shift),
-                    place,
-                    ..packet
-                }))
-            }
-            Err(error) if !is_end(&error, self.stop_following.as_ref()) => {
-                Err(Damage { name: input.source.name().to_owned(), error })
-            }
-            Ok(None) | Err(_) => {
-                input.next = Next::None;
-                Ok(None)
-            }
-        }
+        // A single capture needs no queue once it has begun.
+        let is_direct = matches!(self.order, Order::Single) && self.packets > 0 && self.queue.is_empty();
+        let capture = if is_direct { Some(0) } else { self.take_first()? };
+        let Some(capture) = capture else { return Ok(None) };
+        let Some(input) = self.inputs.get_mut(usize::from(capture)) else { return Ok(None) };
+        let Some(packet) = input.next()? else { return Ok(None) };
+        self.packets += 1;
+        let place = Location { source: capture, capture, ..packet.place };
+        Ok(Some(Packet { number: self.packets, place, ..packet }))
     }
 
     /// Returns the time of the next packet, or None at the end.
@@ -425,12 +443,13 @@ impl Captures {
     /// # Errors
     /// As [`Captures::next`].
     pub fn peek_time(&mut self) -> Result<Option<Time>, Damage> {
-        Ok(self.first()?.map(|(_, time)| time))
+        self.fill_queue()?;
+        Ok(self.queue.peek().map(|Reverse(next)| next.time))
     }
 
     /// Whether [`Captures::next`] will return without waiting for input.
     pub fn is_ready(&self) -> bool {
-        self.inputs.iter().all(|input| !matches!(input.next, Next::Unknown) || input.reader.is_ready())
+        self.pending_inputs().all(Input::is_ready)
     }
 
     /// Whether reading may have to wait for another program.
@@ -465,9 +484,10 @@ impl Captures {
     /// Whether the next packet may take long, so that results shouldn't wait for it. `last_packet` is the time of the
     /// one before it.
     pub fn is_stalled(&mut self, last_packet: Time) -> bool {
-        let mut waiting =
-            self.inputs.iter_mut().filter(|input| matches!(input.next, Next::Unknown) && !input.reader.is_ready());
-        waiting.any(|input| input.arrival.is_stalled(last_packet))
+        self.pending.iter().any(|capture| {
+            let input = self.inputs.get_mut(usize::from(*capture));
+            input.is_some_and(|input| !input.is_ready() && input.arrival.is_stalled(last_packet))
+        })
     }
 
     /// Packets dropped during the captures, see [`CaptureReader::drops`].
@@ -487,7 +507,7 @@ impl Captures {
 
     /// Number of bytes processed, after decompression.
     pub fn offset(&self) -> u64 {
-        self.inputs.iter().map(|input| input.reader.offset()).sum()
+        self.settled_offset + self.pending_inputs().map(|input| input.reader.offset()).sum::<u64>()
     }
 
     /// A recent [offset](Captures::offset), for other threads.
@@ -500,33 +520,60 @@ impl Captures {
         self.length
     }
 
-    /// Index and time of the capture with the earliest packet.
-    fn first(&mut self) -> Result<Option<(usize, Time)>, Damage> {
+    fn pending_inputs(&self) -> impl Iterator<Item = &Input> {
+        self.pending.iter().filter_map(|capture| self.inputs.get(usize::from(*capture)))
+    }
+
+    /// Returns the capture with the earliest packet, which is then ready to be read.
+    fn take_first(&mut self) -> Result<Option<u16>, Damage> {
+        self.fill_queue()?;
+        let Some(Reverse(Next { capture, .. })) = self.queue.pop() else { return Ok(None) };
+        let Some(input) = self.inputs.get_mut(usize::from(capture)) else { return Ok(None) };
+        self.pending.push_back(capture);
+        self.settled_offset -= input.reader.offset();
+        input.begin().map_err(|error| self.damage(capture, error))?;
+        Ok(Some(capture))
+    }
+
+    /// Finds the next packet of each pending capture.
+    fn fill_queue(&mut self) -> Result<(), Damage> {
         self.overlap();
-        let mut first: Option<(usize, Time, Time)> = None;
-        for (number, input) in self.inputs.iter_mut().enumerate() {
-            if matches!(input.next, Next::Unknown) {
-                let time = match input.reader.peek_time() {
-                    Err(error) if is_end(&error, self.stop_following.as_ref()) => None,
-                    Err(error) => return Err(Damage { name: input.source.name().to_owned(), error }),
-                    Ok(time) => time,
-                };
-                input.next = time.map_or(Next::None, |time| Next::At(time.after(input.alignment.shift)));
+        while let Some(&capture) = self.pending.front()
+            && let Some(input) = self.inputs.get_mut(usize::from(capture))
+        {
+            match input.peek_time() {
+                Ok(Some(time)) => {
+                    self.queue.push(Reverse(Next { due: time.after(input.alignment.delay), capture, time }));
+                }
+                Ok(None) => {}
+                Err(error) => return Err(self.damage(capture, error)),
             }
-            if let Next::At(time) = input.next
-                && let due = time.after(input.alignment.delay)
-                && first.is_none_or(|(.., earliest)| due < earliest)
-            {
-                first = Some((number, time, due));
-            }
+            self.settled_offset += input.reader.offset();
+            self.pending.pop_front();
         }
-        Ok(first.map(|(number, time, _)| (number, time)))
+        Ok(())
+    }
+
+    /// Names the capture of an error, and ends a repetition that can't be faithful any more.
+    #[cold]
+    fn damage(&mut self, capture: u16, error: CaptureError) -> Damage {
+        let name = self.inputs.get(usize::from(capture)).map(|input| input.source.name());
+        let damage = Damage { name: name.unwrap_or_default().to_owned(), error };
+        if self.is_repetition && damage.is_lost_file() {
+            self.settled_offset = self.offset();
+            self.pending.clear();
+            self.queue.clear();
+        }
+        damage
     }
 }
 
-/// Whether an error is only due to the end of a file that was followed.
-fn is_end(error: &CaptureError, stop_following: Option<&Arc<AtomicBool>>) -> bool {
-    stop_following.is_some() && matches!(error, CaptureError::Truncated { .. })
+fn cannot_open(name: &str) -> impl FnOnce(io::Error) -> OpenError {
+    move |source| OpenError::File { name: name.to_owned(), source }
+}
+
+fn cannot_spool(name: &str) -> impl FnOnce(io::Error) -> OpenError {
+    move |source| OpenError::Spool { name: name.to_owned(), source }
 }
 
 /// Decompresses a capture if necessary, and returns whether it was compressed.

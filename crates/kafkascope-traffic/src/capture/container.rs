@@ -5,8 +5,12 @@
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-use flate2::bufread::MultiGzDecoder;
 use lz4_flex::frame::{Error as Lz4Error, FrameDecoder};
+
+use self::gzip::GzipMembers;
+use super::file::Lost;
+
+mod gzip;
 
 /// Maximum number of nested formats.
 const MAX_DEPTH: usize = 2;
@@ -56,7 +60,7 @@ impl Container {
     fn unpacked(self, reader: Input) -> io::Result<Input> {
         let reader = BufReader::new(reader);
         let unpacked: Input = match self {
-            Self::Gzip => Box::new(MultiGzDecoder::new(reader)),
+            Self::Gzip => Box::new(GzipMembers::new(Box::new(reader))),
             Self::Zstd => Box::new(zstd::Decoder::with_buffer(reader)?),
             Self::Lz4 => Box::new(Lz4Frames(Some(FrameDecoder::new(Watched { reader, ended: false })))),
         };
@@ -115,6 +119,7 @@ impl Read for Unpacked {
         let read = self.reader.read(buffer.get_mut(..length).unwrap_or_default());
         read.map_err(|error| match error.kind() {
             io::ErrorKind::Interrupted => error,
+            _ if Lost::is_cause_of(&error) => error,
             kind => {
                 let name = self.container.name();
                 let text = error.to_string();

@@ -1,10 +1,11 @@
 //! Reads capture files of all supported formats.
 #![allow(clippy::inline_always, reason = "a packet would be copied at each call")]
 
-use std::io::Read;
+use std::io::{self, Read};
 
 use kafkascope_base::time::Time;
 
+use super::file::Lost;
 use super::packet::PacketRange;
 use super::pcap::Pcap;
 use super::pcapng::PcapNg;
@@ -95,6 +96,35 @@ impl<R: Read> CaptureReader<R> {
 
     pub(super) fn input(&mut self) -> &mut R {
         self.window.input()
+    }
+
+    /// Frees the buffers, and replaces the input by `placeholder`. Call this before the first packet is returned, or
+    /// after the last one. What is known about the file stays available.
+    pub(super) fn suspend(&mut self, placeholder: R) {
+        self.window.release(placeholder);
+        if !self.is_finished {
+            self.secrets = Vec::new();
+        }
+    }
+
+    /// Continues after [`CaptureReader::suspend`], with the same input from its start.
+    pub(super) fn resume(&mut self, input: R) -> Result<(), CaptureError> {
+        // Another reader fills the buffers, so that names aren't added twice and damage isn't reported twice.
+        let mut again = Self::new(input)?;
+        while self.next.is_some()
+            && let Err(error) = again.peek_time()
+        {
+            if !error.is_recoverable() {
+                return Err(error);
+            }
+        }
+        let position = |reader: &Self| (reader.offset(), reader.next.as_ref().map(|next| (next.total, next.time)));
+        if position(&again) != position(self) {
+            return Err(CaptureError::Io { offset: self.offset(), source: io::Error::other(Lost::Changed) });
+        }
+        self.window = again.window;
+        self.secrets = again.secrets;
+        Ok(())
     }
 
     /// Returns the next packet, or None at the end.
@@ -224,7 +254,7 @@ impl<R: Read> CaptureReader<R> {
         Err(CaptureError::Explained { damage: Box::new(skipped), cause })
     }
 
-    fn cause_of_damage(&mut self) -> std::io::Result<Option<Alteration>> {
+    fn cause_of_damage(&mut self) -> io::Result<Option<Alteration>> {
         let bytes = self.window.fill(recover::LOOK_AHEAD)?;
         if self.packets == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
             return Ok(Some(Alteration::RecordHeaders));

@@ -3,41 +3,57 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use super::Location;
+use super::copies::FileCopy;
+use super::file::{CaptureFile, FileState};
 
 /// An input that several threads can read at any position.
 #[derive(Clone, Debug)]
 pub struct Source {
     name: Arc<str>,
-    /// None for inputs that can be read only once.
-    file: Option<Arc<File>>,
-    /// Set for files that others may modify.
-    watch: Option<Arc<Watch>>,
+    storage: Storage,
+}
+
+/// Where the bytes of a source are.
+#[derive(Clone, Debug)]
+enum Storage {
+    /// They can be read only once.
+    None,
+    Spool(Arc<File>),
+    /// In a file that others may modify.
+    File(Arc<Watch>),
+    /// In the copy of a compressed file.
+    Copy(Arc<FileCopy>),
 }
 
 /// Detects modifications of a file.
 #[derive(Debug)]
 struct Watch {
-    last: Mutex<(u64, SystemTime)>,
+    file: Arc<CaptureFile>,
+    last: Mutex<FileState>,
     has_changed: AtomicBool,
     is_reported: AtomicBool,
+    /// Why it couldn't be opened again.
+    loss: OnceLock<String>,
+    is_loss_reported: AtomicBool,
 }
 
 impl Watch {
-    /// Checks the file again. Growth isn't a modification.
-    fn check(&self, file: &File) {
+    /// Checks the file again. Appending isn't a modification.
+    fn check(&self, descriptor: &File) {
         if self.has_changed.load(Ordering::Relaxed) {
             return;
         }
         // Lock before reading the state, or an older one may be compared with a newer one.
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         // Reading will fail as well, and report it.
-        let Ok(now) = state(file) else { return };
-        if now.0 > last.0 {
+        let Ok(now) = FileState::of(descriptor) else { return };
+        // A ring may also have overwritten the file with a longer one.
+        if now.length > last.length && self.file.verify().is_ok() {
             *last = now;
         } else if now != *last {
             self.has_changed.store(true, Ordering::Relaxed);
@@ -45,28 +61,41 @@ impl Watch {
     }
 }
 
-/// Size and modification time.
-fn state(file: &File) -> io::Result<(u64, SystemTime)> {
-    let about = file.metadata()?;
-    Ok((about.len(), about.modified()?))
-}
-
 impl Source {
-    pub(super) fn new(name: &str, file: Option<Arc<File>>) -> Self {
-        Self { name: name.into(), file, watch: None }
+    /// An input that can be read only once.
+    pub(super) fn without_storage(name: &str) -> Self {
+        Self { name: name.into(), storage: Storage::None }
     }
 
-    /// Watches the file for modifications, see [`Source::take_modified`].
-    pub(super) fn watched(self) -> Self {
-        let state = self.file.as_ref().and_then(|file| state(file).ok());
-        let watch = |state| Watch { last: Mutex::new(state), has_changed: false.into(), is_reported: false.into() };
-        Self { watch: state.map(watch).map(Arc::new), ..self }
+    /// An uncompressed file. It is watched for modifications, see [`Source::take_modified`].
+    pub(super) fn of_file(name: &str, file: Arc<CaptureFile>) -> Self {
+        let watch = Watch {
+            last: Mutex::new(file.first_state()),
+            file,
+            has_changed: false.into(),
+            is_reported: false.into(),
+            loss: OnceLock::new(),
+            is_loss_reported: false.into(),
+        };
+        Self { name: name.into(), storage: Storage::File(Arc::new(watch)) }
+    }
+
+    /// A compressed file.
+    pub(super) fn of_copy(name: &str, copy: FileCopy) -> Self {
+        Self { name: name.into(), storage: Storage::Copy(Arc::new(copy)) }
     }
 
     /// Returns true once if the file was found to be modified, other than by appending, since it was opened.
     pub fn take_modified(&self) -> bool {
-        let watch = self.watch.as_ref().filter(|watch| watch.has_changed.load(Ordering::Relaxed));
-        watch.is_some_and(|watch| !watch.is_reported.swap(true, Ordering::Relaxed))
+        let Storage::File(watch) = &self.storage else { return false };
+        watch.has_changed.load(Ordering::Relaxed) && !watch.is_reported.swap(true, Ordering::Relaxed)
+    }
+
+    /// Returns the reason once if the file had been closed, and couldn't be opened again for reading.
+    pub fn take_loss(&self) -> Option<&str> {
+        let Storage::File(watch) = &self.storage else { return None };
+        let reason = watch.loss.get()?;
+        if watch.is_loss_reported.swap(true, Ordering::Relaxed) { None } else { Some(reason) }
     }
 
     /// The name for messages. It may contain any characters.
@@ -74,9 +103,19 @@ impl Source {
         &self.name
     }
 
-    /// None if it can be read only once.
-    pub(super) fn file(&self) -> Option<Arc<File>> {
-        self.file.clone()
+    /// The file from which the whole capture can be read again.
+    pub(super) fn file(&self) -> io::Result<Arc<CaptureFile>> {
+        match &self.storage {
+            Storage::None => Err(io::ErrorKind::NotSeekable.into()),
+            Storage::Spool(file) => CaptureFile::kept(Arc::clone(file)).map(Arc::new),
+            Storage::File(watch) => Ok(Arc::clone(&watch.file)),
+            Storage::Copy(copy) => Ok(Arc::clone(&copy.original)),
+        }
+    }
+
+    /// The copy that the readers of a compressed file have to fill.
+    pub(super) fn copy(&self) -> Option<&Arc<FileCopy>> {
+        if let Storage::Copy(copy) = &self.storage { Some(copy) } else { None }
     }
 
     /// Fills the buffer with the bytes at `offset`.
@@ -89,27 +128,39 @@ impl Source {
 
     /// Like [`Source::read_at`], but stops at the end of the input. Returns the number of bytes.
     pub fn read_up_to(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        let file = self.file.as_ref().ok_or(io::ErrorKind::NotSeekable)?;
-        if let Some(watch) = &self.watch {
-            watch.check(file);
-        }
-        let mut length = 0;
-        while let Some(rest @ [_, ..]) = buffer.get_mut(length..) {
-            match read_some_at(file, rest, offset + length as u64) {
-                Ok(0) => break,
-                Ok(count) => length += count,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
+        match &self.storage {
+            Storage::None => Err(io::ErrorKind::NotSeekable.into()),
+            Storage::Spool(file) => read_up_to(file, buffer, offset),
+            Storage::File(watch) => {
+                let descriptor = watch.file.descriptor().inspect_err(|error| {
+                    watch.loss.get_or_init(|| error.to_string());
+                })?;
+                watch.check(&descriptor);
+                read_up_to(&descriptor, buffer, offset)
             }
+            Storage::Copy(copy) => copy.read_up_to(buffer, offset),
         }
-        Ok(length)
     }
+}
+
+/// Fills the buffer with the bytes at `offset`, up to the end of the file. Returns their number.
+pub(super) fn read_up_to(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    let mut length = 0;
+    while let Some(rest @ [_, ..]) = buffer.get_mut(length..) {
+        match read_some_at(file, rest, offset + length as u64) {
+            Ok(0) => break,
+            Ok(count) => length += count,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(length)
 }
 
 /// Reads a file from the start without moving the shared file cursor.
 #[derive(Debug)]
 pub(super) struct FileReader {
-    file: Arc<File>,
+    file: Arc<CaptureFile>,
     offset: u64,
     /// If set, waits at the end of the file for more until this is true.
     stop_following: Option<Arc<AtomicBool>>,
@@ -119,7 +170,7 @@ pub(super) struct FileReader {
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl FileReader {
-    pub(super) fn new(file: Arc<File>, stop_following: Option<Arc<AtomicBool>>) -> Self {
+    pub(super) fn new(file: Arc<CaptureFile>, stop_following: Option<Arc<AtomicBool>>) -> Self {
         Self { file, offset: 0, stop_following }
     }
 }
@@ -129,7 +180,8 @@ impl Read for FileReader {
         loop {
             // Check first, so that everything written before the request to stop is read.
             let may_grow = self.stop_following.as_ref().is_some_and(|stop| !stop.load(Ordering::Relaxed));
-            let count = read_some_at(&self.file, buffer, self.offset)?;
+            let descriptor = self.file.descriptor()?;
+            let count = read_some_at(&descriptor, buffer, self.offset)?;
             self.offset += count as u64;
             if count > 0 || buffer.is_empty() || !may_grow {
                 return Ok(count);
@@ -143,7 +195,7 @@ impl Read for FileReader {
 impl FileReader {
     /// Fails when no more data can be expected.
     fn check(&self) -> io::Result<()> {
-        let metadata = self.file.metadata()?;
+        let metadata = self.file.descriptor()?.metadata()?;
         let text = match () {
             () if metadata.len() < self.offset => "it has become shorter; newer data isn't read",
             #[cfg(unix)]
@@ -215,7 +267,7 @@ impl Spool {
 
     /// Returns the spool as a source.
     pub fn source(&self, name: &str) -> Source {
-        Source::new(name, Some(self.file.clone()))
+        Source { name: name.into(), storage: Storage::Spool(Arc::clone(&self.file)) }
     }
 }
 

@@ -21,6 +21,11 @@ impl<R: Read> Window<R> {
         Self { reader, buffer: vec![0; DEFAULT_SIZE], start: 0, end: 0, offset: 0 }
     }
 
+    /// Frees the buffer, and replaces the input. The offset stays.
+    pub(super) fn release(&mut self, reader: R) {
+        *self = Self { reader, buffer: Vec::new(), start: 0, end: 0, offset: self.offset };
+    }
+
     pub(super) fn input(&mut self) -> &mut R {
         &mut self.reader
     }

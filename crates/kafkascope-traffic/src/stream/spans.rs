@@ -1,6 +1,7 @@
 //! Until when each connection was captured, if several captures are read as one.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use foldhash::{HashMap, HashSet};
@@ -88,8 +89,13 @@ impl Spans {
         let mut pairs: Vec<(u16, u16)> = seamless.map(|(pair, _)| *pair).collect();
         let (continued, continuing): (HashSet<u16>, HashSet<u16>) = pairs.iter().copied().unzip();
         let all = || (0..=u16::MAX).take(self.files.len());
+        let ends: BTreeSet<(Time, u16)> = all()
+            .filter(|file| !continued.contains(file))
+            .filter_map(|file| Some((self.file(file)?.1, file)))
+            .collect();
         for later in all().filter(|it| !continuing.contains(it)) {
-            let candidates = all().filter(|it| !continued.contains(it));
+            let Some((start, _)) = self.file(later) else { continue };
+            let candidates = nearest_ends(&ends, start, later).into_iter().flatten();
             let nearest = candidates.filter_map(|earlier| Some((pause((earlier, later))?.abs(), earlier))).min();
             pairs.extend(nearest.filter(|(pause, _)| *pause <= MAX_PAUSE).map(|(_, earlier)| (earlier, later)));
         }
@@ -101,4 +107,11 @@ impl Spans {
         }
         self.end = self.files.iter().flatten().map(|(_, last)| *last).max();
     }
+}
+
+/// The files that end last before `time` and first from then on, apart from one. Of equal ones, the first is taken.
+fn nearest_ends(ends: &BTreeSet<(Time, u16)>, time: Time, except: u16) -> [Option<u16>; 2] {
+    let first_from = |time| ends.range((time, 0)..).map(|(_, file)| *file).find(|file| *file != except);
+    let before = ends.range(..(time, 0)).next_back();
+    [before.and_then(|(end, _)| first_from(*end)), first_from(time)]
 }

@@ -89,6 +89,8 @@ pub(super) struct Settings {
 pub(super) struct NameReader {
     reading: Reading<'static, Progress>,
     is_finished: bool,
+    /// A file has vanished, which the main reader may still have read.
+    has_lost_file: bool,
 }
 
 /// A sink that discards messages.
@@ -116,7 +118,7 @@ impl NameReader {
         messages.only_learn_names();
         messages.use_topics(known);
         messages.use_keys(settings.keys);
-        Self { reading: Reading::new(captures, messages), is_finished: false }
+        Self { reading: Reading::new(captures, messages), is_finished: false, has_lost_file: false }
     }
 
     /// Reads on until the names are accepted, the captures end, or `limit` bytes of them are read.
@@ -128,15 +130,17 @@ impl NameReader {
                 break;
             }
             // The main reader reports damage.
-            self.is_finished = matches!(self.reading.step(), Step::End) || self.reading.captures.offset() > limit;
+            let step = self.reading.step();
+            self.has_lost_file |= matches!(&step, Step::Damage(damage) if damage.is_lost_file());
+            self.is_finished = matches!(step, Step::End) || self.reading.captures.offset() > limit;
         }
         self.reading.messages.topics().clone()
     }
 
-    /// `None` if it has stopped at [`MAX_AHEAD`].
+    /// `None` if it has stopped at [`MAX_AHEAD`], or may have numbered messages differently.
     fn history(&mut self) -> Option<NameHistory> {
         let Reading { captures, messages, .. } = &mut self.reading;
-        (captures.offset() <= MAX_AHEAD).then(|| NameHistory {
+        (captures.offset() <= MAX_AHEAD && !self.has_lost_file).then(|| NameHistory {
             names: messages.topics().clone(),
             versions: messages.sink().versions.as_slice().into(),
             messages: messages.counters().messages,

@@ -1,0 +1,158 @@
+//! One of several captures. A file only has buffers and a decompressor from its first packet to its last.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use kafkascope_base::time::Time;
+
+use super::Damage;
+use crate::capture::arrival::Arrival;
+use crate::capture::background::ReadAhead;
+use crate::capture::clocks::Alignment;
+use crate::capture::container::{Filling, Input as BoxedReader, unpacked};
+use crate::capture::copies::Copying;
+use crate::capture::file::CaptureFile;
+use crate::capture::preview::{Preview, Previewable};
+use crate::capture::source::{FileReader, Source};
+use crate::capture::{CaptureError, CaptureReader, Packet};
+
+/// A capture, and how far it has been read.
+pub(super) struct Input {
+    pub(super) reader: CaptureReader<Previewable>,
+    pub(super) alignment: Alignment,
+    pub(super) arrival: Arrival,
+    pub(super) source: Source,
+    /// The regular file that it is in, possibly compressed.
+    pub(super) file: Option<Arc<CaptureFile>>,
+    /// If set, the capture may grow until this is true.
+    stop_following: Option<Arc<AtomicBool>>,
+    stage: Stage,
+}
+
+/// Files go through all stages in this order, unless they have no packets. Pipes start with [`Stage::Reading`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// The file header has been read, and the reader is suspended.
+    Added,
+    /// The reader looks for the time of the first packet.
+    Probing,
+    /// The reader is suspended until the first packet is due.
+    Waiting,
+    Reading,
+    Ended,
+}
+
+impl Input {
+    /// `reader` has read the header of `file`, or of a pipe.
+    pub(super) fn new(
+        reader: CaptureReader<Previewable>,
+        source: Source,
+        file: Option<Arc<CaptureFile>>,
+        stop_following: Option<Arc<AtomicBool>>,
+    ) -> Self {
+        let arrival = if stop_following.is_some() { Arrival::Live } else { Arrival::File };
+        let alignment = Alignment::default();
+        let mut input = Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Reading };
+        if input.file.is_some() {
+            input.suspend(Stage::Added);
+        }
+        input
+    }
+
+    /// Returns the corrected time of the next packet, or None at the end. After an error, call it again.
+    pub(super) fn peek_time(&mut self) -> Result<Option<Time>, CaptureError> {
+        match self.stage {
+            Stage::Added => self.resume(Stage::Probing)?,
+            Stage::Ended => return Ok(None),
+            Stage::Probing | Stage::Waiting | Stage::Reading => {}
+        }
+        let time = match self.reader.peek_time() {
+            Err(error) if is_end(&error, self.stop_following.is_some()) => None,
+            result => result?,
+        };
+        if time.is_none() {
+            self.suspend(Stage::Ended);
+        } else if self.stage == Stage::Probing {
+            self.suspend(Stage::Waiting);
+        }
+        Ok(time.map(|time| time.after(self.alignment.shift)))
+    }
+
+    /// Prepares for [`Input::next`], after [`Input::peek_time`] has found a packet.
+    #[inline]
+    pub(super) fn begin(&mut self) -> Result<(), CaptureError> {
+        if self.stage == Stage::Waiting { self.resume(Stage::Reading) } else { Ok(()) }
+    }
+
+    /// Returns the next packet with its corrected time, or None at the end.
+    #[allow(clippy::inline_always, reason = "a packet would be copied at each call")]
+    #[inline(always)]
+    pub(super) fn next(&mut self) -> Result<Option<Packet<'_>>, Damage> {
+        if self.stage == Stage::Ended {
+            return Ok(None);
+        }
+        match self.reader.next() {
+            Ok(Some(packet)) => Ok(Some(Packet { time: packet.time.after(self.alignment.shift), ..packet })),
+            Err(error) if !is_end(&error, self.stop_following.is_some()) => {
+                Err(Damage { name: self.source.name().to_owned(), error })
+            }
+            Ok(None) | Err(_) => {
+                self.stage = Stage::Ended;
+                Ok(None)
+            }
+        }
+    }
+
+    /// Whether the next packet, or the end, can be found without reading more input.
+    pub(super) fn is_ready(&self) -> bool {
+        self.stage == Stage::Ended || self.reader.is_ready()
+    }
+
+    /// Of a pipe, the preview has about `limit` bytes at most, and can be taken only once.
+    pub(super) fn preview(&mut self, limit: usize) -> Option<Preview> {
+        match &self.file {
+            Some(file) => Some(Preview::File(Arc::clone(file))),
+            None => self.reader.input().preview(limit),
+        }
+    }
+
+    #[cold]
+    fn suspend(&mut self, stage: Stage) {
+        self.reader.suspend(Previewable::without_preview(Box::new(io::empty())));
+        self.stage = stage;
+    }
+
+    /// Goes on to `stage` or, after an error, to the end.
+    #[cold]
+    fn resume(&mut self, stage: Stage) -> Result<(), CaptureError> {
+        self.stage = Stage::Ended;
+        let input = self.open(stage).map_err(|source| CaptureError::Io { offset: self.reader.offset(), source })?;
+        self.reader.resume(Previewable::without_preview(input))?;
+        self.stage = stage;
+        Ok(())
+    }
+
+    /// Reads the file from its start. For probing, as little as possible is decompressed, and nothing is copied.
+    fn open(&self, stage: Stage) -> io::Result<BoxedReader> {
+        let file = self.file.as_ref().ok_or(io::ErrorKind::NotSeekable)?;
+        file.verify()?;
+        let bytes = FileReader::new(Arc::clone(file), self.stop_following.clone());
+        let (mut reader, is_compressed) = unpacked(Box::new(bytes))?;
+        if stage == Stage::Probing {
+            return Ok(reader);
+        }
+        if is_compressed && self.stop_following.is_none() {
+            reader = Box::new(ReadAhead::new(Box::new(Filling::new(reader))));
+        }
+        if let Some(copy) = self.source.copy() {
+            reader = Box::new(Copying::new(reader, Arc::clone(copy)));
+        }
+        Ok(reader)
+    }
+}
+
+/// Whether an error is only due to the end of a file that was followed.
+fn is_end(error: &CaptureError, is_followed: bool) -> bool {
+    is_followed && matches!(error, CaptureError::Truncated { .. })
+}
