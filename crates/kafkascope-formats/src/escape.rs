@@ -28,6 +28,14 @@ pub(crate) fn csv(out: &mut Vec<u8>, text: &str) {
     }
 }
 
+/// Escapes a cell of tab-separated text that is pasted into a spreadsheet.
+pub fn spreadsheet_cell(text: &str) -> String {
+    let visible = visible(text);
+    let cell = without_formula(&visible);
+    // A spreadsheet removes quotes around a cell, and then runs what is inside.
+    if cell.trim_start().starts_with('"') { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell.into_owned() }
+}
+
 /// Puts an apostrophe in front of text that a spreadsheet would run as a formula.
 pub(crate) fn without_formula(text: &str) -> Cow<'_, str> {
     let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) && text != "-";

@@ -93,6 +93,21 @@ fn csv_doubles_quotes_at_any_position() {
 }
 
 #[test]
+fn spreadsheet_cells_are_no_formulas() {
+    for (text, expected) in [
+        ("=1+1", "'=1+1"),
+        (" @SUM(A1)", "' @SUM(A1)"),
+        (r#""=1+1""#, r#""""=1+1""""#),
+        ("a\t=1\n=2", r"a\t=1\n=2"),
+        ("-1", "-1"),
+        ("-", "-"),
+        (r#"{"a": 1, "b": 2}"#, r#"{"a": 1, "b": 2}"#),
+    ] {
+        assert_eq!(super::spreadsheet_cell(text), expected);
+    }
+}
+
+#[test]
 fn negative_numbers_are_no_formulas() {
     for number in ["-1", "-0.50", "-1.5e-7", "-12345678901234567890123"] {
         assert_eq!(without_formula(number), number);

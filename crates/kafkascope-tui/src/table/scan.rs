@@ -8,6 +8,7 @@ use std::sync::Arc;
 use foldhash::HashSet;
 use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::Align;
+use kafkascope_formats::escape::spreadsheet_cell;
 use kafkascope_formats::rows::csv;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::sheet::CellRef;
@@ -225,7 +226,7 @@ impl Snapshot {
     }
 
     fn copy(&self, is_all: bool, reader: Reader<'_, '_>) -> Outcome {
-        let line = |row: &Row| self.texts(row).collect::<Vec<_>>().join("\t") + "\n";
+        let line = |row: &Row| self.texts(row).map(spreadsheet_cell).collect::<Vec<_>>().join("\t") + "\n";
         let (mut text, mut count) = (if is_all { line(&self.titles()) } else { String::new() }, 0);
         let ranks = if is_all { self.section.clone() } else { self.cursor..self.cursor + 1 };
         let too_long = self.find(ranks, reader, |_, row| {
