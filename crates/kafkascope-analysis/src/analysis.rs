@@ -7,6 +7,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use kafkascope_base::time::Time;
 use kafkascope_models::model::{Coverage, Follower, Models};
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::{Intervals, Statistics};
@@ -46,6 +47,12 @@ impl<'p> Analysis<'p> {
     #[must_use]
     pub fn with_statistics(self, intervals: Intervals) -> Self {
         Self { statistics: Statistics { intervals, ..self.statistics }, has_statistics: true, ..self }
+    }
+
+    /// For messages from an index that has forgotten those before `start`. Their absence is then no evidence.
+    #[must_use]
+    pub fn starting_at(self, start: Time) -> Self {
+        Self { follower: self.follower.successor(start), ..self }
     }
 
     /// For messages from an index, where the filter was applied before: the sorted numbers of those that match.

@@ -10,12 +10,15 @@
 //!
 //! Topic names are the ones known at the time of reading, so they can include names that were learned after the
 //! message.
+//!
+//! If the temporary copy of a capture has a limit, the index [forgets](Forgotten) its oldest messages and packets.
 
 mod checker;
 mod entry;
 mod error;
 mod events;
 mod find;
+mod forgetting;
 pub mod histogram;
 mod indexer;
 pub mod matching;
@@ -35,6 +38,7 @@ mod window;
 pub use entry::Entry;
 pub use error::IndexError;
 pub use find::Wanted;
+pub use forgetting::Forgotten;
 pub use indexer::Indexer;
 pub use message_index::{MessageIndex, Status, Step};
 pub use notifier::Notifier;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::AddAssign;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::MessageLayout;
+use kafkascope_protocol::dissect::{Marks, MessageLayout};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Chunk, Timing, Unanswered, Wait, chunks_before};
 use kafkascope_traffic::stream::{ConnectionId, Tls};
@@ -57,6 +57,14 @@ pub(super) struct MessageType<'p> {
 }
 
 impl MessageType<'_> {
+    /// The same type for a response whose request precedes the messages of the index.
+    pub(super) fn without_request(mut self) -> Self {
+        let marks = self.layout.marks.with(Marks::EARLIER_REQUEST, true).with(Marks::UNKNOWN_CLIENT, true);
+        // Only the request had a version that is newer than the schemas.
+        self.layout.marks = marks.with(Marks::UNKNOWN_VERSION, self.assumed.is_some());
+        self
+    }
+
     pub(super) fn key(&self) -> Option<ApiKey> {
         self.layout.body.and_then(|plan| plan.api_key).map(ApiKey)
     }
@@ -75,6 +83,8 @@ pub(super) struct Record {
     pub(super) proxy_time: Option<i64>,
     /// Where its chunks end among those of the page.
     pub(super) chunks_end: u32,
+    /// The index had the request of this response, but no longer does. Packed pages don't store this.
+    pub(super) is_request_forgotten: bool,
 }
 
 impl Record {

@@ -2,6 +2,8 @@
 
 use kafkascope_traffic::conversation::Event;
 
+use super::Forgotten;
+
 /// Events in capture order.
 #[derive(Debug, Default)]
 pub(super) struct EventLog {
@@ -27,6 +29,14 @@ impl EventLog {
     pub(super) fn get(&self, from: usize, last: u64) -> &[(u64, Event)] {
         let rest = self.events.get(from..).unwrap_or_default();
         rest.get(..rest.partition_point(|(before, _)| *before <= last.saturating_add(1))).unwrap_or_default()
+    }
+
+    /// Drops the events of forgotten requests and packets.
+    pub(super) fn forget(&mut self, forgotten: &Forgotten) {
+        self.events.retain(|(_, event)| match event {
+            Event::Unanswered(request, ..) => *request > forgotten.messages,
+            Event::Connection(event) => Some(event.time) > forgotten.until,
+        });
     }
 
     pub(super) fn is_limited(&self) -> bool {

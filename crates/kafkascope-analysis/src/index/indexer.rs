@@ -8,7 +8,7 @@ use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
-use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Spool};
+use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Source, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
@@ -19,6 +19,7 @@ use kafkascope_traffic::topic_sources;
 
 use super::checker::{CheckedPage, Checker, UncheckedPage};
 use super::entry::{Endpoints, Entry, MessageType, Record};
+use super::forgetting::{Boundary, Forgotten, Schedule};
 use super::message_index::{MessageIndex, PacketComments};
 use super::page::Page;
 use crate::pool::{Feeder, Pool};
@@ -26,6 +27,8 @@ use crate::pool::{Feeder, Pool};
 /// Reads captures and adds their messages to an index.
 pub struct Indexer<'i, 'p> {
     reading: Reading<'p, Writer<'i, 'p>>,
+    /// Set if only the latest packets can be read again.
+    schedule: Option<Schedule>,
 }
 
 impl<'i, 'p> Indexer<'i, 'p> {
@@ -37,10 +40,12 @@ impl<'i, 'p> Indexer<'i, 'p> {
         session.trace();
         index.packets_mut().are_generated = captures.have_comment(PacketBuilder::COMMENT);
         let mut sources = captures.sources();
+        let capacity = sources.iter().find_map(Source::capacity);
         let mut state = index.state_mut();
         state.captures = sources.len();
         // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
-        let mut add_spool = |name| match Spool::new() {
+        // It is smaller than its packets, so it lasts as long as they do with the same limit.
+        let mut add_spool = |name| match Spool::with_limit(capacity) {
             Ok(spool) => {
                 sources.push(spool.source(name));
                 Some((spool, sources.len() as u16 - 1))
@@ -62,7 +67,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.status.may_wait = captures.may_wait();
         state.status.opened = true;
         drop(state);
-        Self { reading: Reading::new(captures, session) }
+        Self { reading: Reading::new(captures, session), schedule: capacity.map(Schedule::new) }
     }
 
     /// Decrypts TLS connections with secrets from a key log, which may still be growing.
@@ -107,6 +112,9 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 self.reading.messages.sink().publish(is_waiting);
                 self.update_status(false);
             }
+            if self.schedule.as_ref().is_some_and(|schedule| schedule.is_due(self.reading.captures.offset())) {
+                self.end_part();
+            }
             packets += 1;
         }
         self.reading.finish();
@@ -114,6 +122,18 @@ impl<'i, 'p> Indexer<'i, 'p> {
         self.reading.messages.sink().index.state_mut().transports.spans = spans.into();
         self.reading.messages.sink().publish(true);
         self.update_status(true);
+    }
+
+    /// Notes how far the index has got, and forgets the oldest part of it.
+    #[cold]
+    fn end_part(&mut self) {
+        self.reading.messages.sink().publish(true);
+        self.update_status(false);
+        let writer = self.reading.messages.sink();
+        let boundary = writer.boundary();
+        if let Some(oldest) = self.schedule.as_mut().and_then(|schedule| schedule.add(boundary)) {
+            writer.forget(&oldest);
+        }
     }
 
     fn update_status(&mut self, finished: bool) {
@@ -159,8 +179,8 @@ struct Writer<'i, 'p> {
     /// Full pages, if there are other threads.
     pool: Option<Arc<PagePool>>,
     types: HashMap<TypeKey, u32>,
-    /// Connections that the index has.
-    connections: HashSet<ConnectionId>,
+    /// Connections that the index has, each with a message in the last page that has any of its messages.
+    connections: HashMap<ConnectionId, u64>,
     /// Streams with a message in the current page.
     marked: HashSet<(ConnectionId, Side)>,
     /// Packets whose comments wait for earlier messages.
@@ -171,7 +191,7 @@ impl<'i, 'p> Writer<'i, 'p> {
     fn new(index: &'i MessageIndex<'p>) -> Self {
         let mut current = UncheckedPage::default();
         current.restart(1);
-        let (types, connections) = (HashMap::new(), HashSet::new());
+        let (types, connections) = (HashMap::new(), HashMap::new());
         Self {
             index,
             current,
@@ -232,6 +252,26 @@ impl<'i, 'p> Writer<'i, 'p> {
         }
     }
 
+    /// The end of what was published.
+    fn boundary(&self) -> Boundary {
+        let messages = self.index.len();
+        let store = self.index.packets();
+        let until = store.last_time();
+        Boundary { forgotten: Forgotten { messages, packets: store.visible, until }, counts: store.counts() }
+    }
+
+    fn forget(&mut self, Boundary { forgotten, counts }: &Boundary) {
+        let mut state = self.index.state_mut();
+        state.forget(*forgotten);
+        let first_kept = state.pages.first().map_or(state.last_page.first(), |page| page.first);
+        self.connections.retain(|_, message| *message >= first_kept);
+        let is_kept = |connection: &ConnectionId| self.connections.contains_key(connection);
+        state.connections.retain(|connection, _| is_kept(connection));
+        state.client_ids.retain(|connection, _| is_kept(connection));
+        drop(state);
+        self.index.packets_mut().forget(forgotten, counts, is_kept);
+    }
+
     /// Returns true if another thread panicked, so that pages are missing.
     fn has_failed(&self) -> bool {
         self.pool.as_ref().is_some_and(|pool| pool.has_failed())
@@ -267,8 +307,8 @@ impl<'p> PacketSink<'p> for Writer<'_, 'p> {
 impl<'p> MessageSink<'p> for Writer<'_, 'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
         let Envelope { connection, client, broker, tls, .. } = message.envelope;
-        // The connection of an answered request is known.
-        if message.request.is_none() && self.connections.insert(connection) {
+        let is_first_in_page = self.marked.insert((connection, message.side()));
+        if is_first_in_page && self.connections.insert(connection, message.index).is_none() {
             self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
         }
         if message.request.is_none()
@@ -295,7 +335,7 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             has_faults: false,
             has_errors: false,
         };
-        if self.marked.insert((connection, entry.side)) {
+        if is_first_in_page {
             self.index.packets_mut().mark((connection, entry.side), message.stream_offset, message.index);
         }
         let message_type = self.message_type(message);
@@ -307,6 +347,7 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             frame_length,
             proxy_time,
             chunks_end: 0,
+            is_request_forgotten: false,
         };
         self.current.push(record, message, &mut self.checker);
         if self.current.page.is_full() {

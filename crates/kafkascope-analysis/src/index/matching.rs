@@ -76,7 +76,7 @@ fn find<'p>(
         let is_finished = index.status().finished;
         let (checked, count) = (report.matches.checked, index.len());
         if count > checked || is_finished {
-            let entries = index.entries(checked, Step::Forward).take((count - checked) as usize);
+            let entries = index.entries(checked, Step::Forward).take_while(|entry| entry.index <= count);
             let entries = entries.filter(|entry| !can_skip || !is_excluded(matcher.filter(), entry, needs_resends));
             let numbers = entries.map(|entry| entry.index);
             unreadable += scan(index, numbers, cancelled, &mut report, |_| {}).unreadable;

@@ -18,6 +18,7 @@ use super::entry::{Endpoints, Entry, MessageType, Problems};
 use super::error::IndexError;
 use super::events::EventLog;
 use super::find::Wanted;
+use super::forgetting::Forgotten;
 use super::notifier::Notifier;
 use super::packets::{MatchedConnections, PacketStore};
 use super::page::{PackedPage, Page};
@@ -67,6 +68,8 @@ pub(super) struct State<'p> {
     pub(super) captures: usize,
     pub(super) names: Names,
     pub(super) status: Status,
+    /// The first page may still contain some of these messages.
+    forgotten: Forgotten,
 }
 
 /// A packet with comments.
@@ -160,6 +163,7 @@ impl<'p> MessageIndex<'p> {
             captures: 0,
             names: Names::default(),
             status: Status::default(),
+            forgotten: Forgotten::default(),
         };
         let (packets, matched) = Default::default();
         Self { catalog, state: RwLock::new(state), packets, matched, notifier: Notifier::default(), jobs: None }
@@ -190,9 +194,19 @@ impl<'p> MessageIndex<'p> {
         &self.notifier
     }
 
-    /// Number of messages so far. They are numbered from 1.
+    /// Number of messages so far. They are numbered from 1. It includes those that were forgotten.
     pub fn len(&self) -> u64 {
         self.state().last_page.end() - 1
+    }
+
+    /// The oldest messages and packets, which it no longer has.
+    pub fn forgotten(&self) -> Forgotten {
+        self.state().forgotten
+    }
+
+    /// Whether data is missing because the folder for temporary files was full.
+    pub fn is_out_of_space(&self) -> bool {
+        self.state().sources.iter().any(Source::is_out_of_space)
     }
 
     /// Returns true if there are no messages yet.
@@ -247,7 +261,7 @@ impl<'p> MessageIndex<'p> {
 
     /// Returns the properties of a message that are available without reading it.
     pub fn entry(&self, index: u64) -> Option<Entry> {
-        let page = self.state().page(index)?;
+        let page = self.state().page_of_kept(index)?;
         page.get(index).map(|(record, _)| record.entry)
     }
 
@@ -261,6 +275,9 @@ impl<'p> MessageIndex<'p> {
         let state = self.state();
         match state.unanswered.get(request) {
             Some(reason) => Outcome::Unanswered(reason, Time::default()),
+            None if request <= state.forgotten.messages => {
+                Outcome::Unanswered(Unanswered::NotCaptured, Time::default())
+            }
             None if state.status.finished => Outcome::NotRequested,
             None => Outcome::Pending,
         }
@@ -271,7 +288,7 @@ impl<'p> MessageIndex<'p> {
         response.timing.delay(response.time.since(self.entry(response.request?)?.time))
     }
 
-    /// Iterates over the messages after or before a number, which doesn't need to exist.
+    /// Iterates over the messages after or before a number, which doesn't need to exist. Forgotten ones are left out.
     pub fn entries(&self, from: u64, step: Step) -> impl Iterator<Item = Entry> {
         let mut next = match step {
             Step::Forward => from.saturating_add(1),
@@ -279,9 +296,13 @@ impl<'p> MessageIndex<'p> {
         };
         // The lock is only held to get a page, so that indexing can continue.
         let mut page = Arc::new(Page::new(next));
+        let mut forgotten = 0;
         std::iter::from_fn(move || {
-            if !page.contains(next) {
-                page = self.state().page(next)?;
+            if !page.contains(next) || next <= forgotten {
+                let state = self.state();
+                forgotten = state.forgotten.messages;
+                next = state.skip_forgotten(next, step);
+                page = state.page_of_kept(next)?;
             }
             let (record, _) = page.get(next)?;
             match step {
@@ -293,7 +314,7 @@ impl<'p> MessageIndex<'p> {
     }
 
     /// Events from a position on, up to the first message after `last`, each with the number of the next message.
-    /// Returns also whether some are missing because there were too many.
+    /// Returns also whether some are missing because there were too many. Positions change when messages are forgotten.
     pub fn events(&self, from: usize, last: u64) -> (Vec<(u64, Event)>, bool) {
         let state = self.state();
         (state.events.get(from, last).to_vec(), state.events.is_limited())
@@ -425,6 +446,19 @@ impl<'p> State<'p> {
         let page = Arc::make_mut(&mut self.last_page);
         page.extend_from(newer);
         page.mark_unanswered(&self.unanswered);
+        page.forget_requests(self.forgotten.messages);
+    }
+
+    /// Drops what only these messages and packets need, apart from their connections.
+    pub(super) fn forget(&mut self, forgotten: Forgotten) {
+        self.forgotten = forgotten;
+        self.pages.retain(|page| page.end() > forgotten.messages + 1);
+        self.unpacked = Mutex::default();
+        Arc::make_mut(&mut self.last_page).forget_requests(forgotten.messages);
+        self.unanswered.forget(forgotten.messages);
+        self.events.forget(&forgotten);
+        self.transports.forget(&forgotten);
+        self.comments.retain(|comments| comments.packet > forgotten.packets);
     }
 
     pub(super) fn set_unanswered(&mut self, request: u64, reason: Unanswered) {
@@ -438,6 +472,19 @@ impl<'p> State<'p> {
                 record.entry.unanswered = Some(reason);
             }
         }
+    }
+
+    /// Where a search that has reached a number goes on.
+    fn skip_forgotten(&self, index: u64, step: Step) -> u64 {
+        if step == Step::Forward { index.max(self.forgotten.messages + 1) } else { index }
+    }
+
+    /// The page of a message, unless that is forgotten.
+    fn page_of_kept(&self, index: u64) -> Option<Arc<Page>> {
+        if index <= self.forgotten.messages {
+            return None;
+        }
+        self.page(index)
     }
 
     pub(super) fn page(&self, index: u64) -> Option<Arc<Page>> {
@@ -458,6 +505,7 @@ impl<'p> State<'p> {
         let after = self.pages.partition_point(|page| page.first <= index);
         let mut page = self.pages.get(after.checked_sub(1)?)?.unpack(&self.types);
         page.mark_unanswered(&self.unanswered);
+        page.forget_requests(self.forgotten.messages);
         let page = Arc::new(page);
         let mut unpacked = lock();
         unpacked.truncate(MAX_UNPACKED - 1);
@@ -466,7 +514,7 @@ impl<'p> State<'p> {
     }
 
     fn find(&self, index: u64) -> Option<IndexedMessage<'p>> {
-        let page = self.page(index)?;
+        let page = self.page_of_kept(index)?;
         let (record, chunks) = page.get(index)?;
         let request = match record.entry.request {
             Some(request) => {
@@ -476,11 +524,12 @@ impl<'p> State<'p> {
             }
             None => None,
         };
+        let message_type = *self.types.get(record.message_type as usize)?;
         Some(IndexedMessage {
             record: *record,
             chunks: chunks.to_vec(),
             request,
-            message_type: *self.types.get(record.message_type as usize)?,
+            message_type: if record.is_request_forgotten { message_type.without_request() } else { message_type },
             endpoints: *self.connections.get(&record.entry.connection)?,
             client_id: self.client_ids.get(&record.entry.connection).cloned(),
             sources: self.sources.clone(),
@@ -498,8 +547,9 @@ impl MessageIndex<'_> {
             Step::Backward => from.min(self.len() + 1).saturating_sub(1),
         };
         loop {
-            let page = {
+            let (page, forgotten) = {
                 let state = self.state();
+                next = state.skip_forgotten(next, step);
                 let after = state.pages.partition_point(|page| page.first <= next);
                 let packed = after.checked_sub(1).and_then(|at| state.pages.get(at)).filter(|page| next < page.end());
                 if let Some(packed) = packed.filter(|page| !page.contents.may_contain(wanted)) {
@@ -509,9 +559,9 @@ impl MessageIndex<'_> {
                     };
                     continue;
                 }
-                state.page(next).filter(|page| page.contains(next))?
+                (state.page_of_kept(next).filter(|page| page.contains(next))?, state.forgotten.messages)
             };
-            while let Some((record, _)) = page.get(next) {
+            while let Some((record, _)) = page.get(next).filter(|_| next > forgotten) {
                 if wanted.matches(&record.entry) && condition(&record.entry) {
                     return Some(next);
                 }

@@ -10,6 +10,7 @@ mod row;
 mod select;
 mod store;
 mod stream;
+mod streams;
 mod visible;
 
 use std::ops::Range;
@@ -22,7 +23,7 @@ use kafkascope_traffic::packet_tree::PacketTree;
 pub use self::dissector::PacketDissector;
 use self::read::PacketBuffer;
 pub(super) use self::select::MatchedConnections;
-pub(super) use self::store::PacketStore;
+pub(super) use self::store::{PacketStore, RecordCounts};
 use super::{IndexError, MessageIndex};
 
 /// Flags of TCP.

@@ -97,6 +97,19 @@ impl Page {
         }
     }
 
+    /// Separates responses from their requests, if these are among the first `forgotten` messages.
+    pub(super) fn forget_requests(&mut self, forgotten: u64) {
+        if forgotten == 0 {
+            return;
+        }
+        for Record { entry, is_request_forgotten, .. } in &mut self.records {
+            if entry.request.is_some_and(|request| request <= forgotten) {
+                *entry = Entry { request: None, wait: None, timing: Timing::NONE, is_out_of_order: false, ..*entry };
+                *is_request_forgotten = true;
+            }
+        }
+    }
+
     pub(super) fn memory(&self) -> usize {
         self.records.capacity() * size_of::<Record>() + self.chunks.capacity() * size_of::<Chunk>()
     }
@@ -196,6 +209,7 @@ const EMPTY_RECORD: Record = Record {
     frame_length: 0,
     proxy_time: None,
     chunks_end: 0,
+    is_request_forgotten: false,
 };
 
 const EMPTY_PIECE: Chunk = Chunk {

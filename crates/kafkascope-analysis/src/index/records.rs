@@ -45,7 +45,8 @@ pub const MAX_RUNS: usize = 1_000_000;
 /// Messages between two progress reports.
 const CHUNK: u64 = 1 << 13;
 
-/// Finds the records that `kafkascope records` prints for a filter, including those that arrive later.
+/// Finds the records that `kafkascope records` prints for a filter, including those that arrive later. It ends when the
+/// index forgets messages.
 pub fn follow<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
@@ -57,9 +58,10 @@ pub fn follow<'p>(
     let mut report = Runs { decoding, listener, count: 0 };
     // Only writing could fail.
     let _ = run_fed(&mut report, (index.catalog(), index.jobs()), filter, |feed| {
-        let (mut done, mut unreadable, mut events_seen) = (0, 0, 0);
+        let forgotten = index.forgotten();
+        let (mut done, mut unreadable, mut events_seen) = (forgotten.messages, 0, 0);
         let mut buffer = MessageBuffer::sequential();
-        while !cancelled.load(Ordering::Relaxed) {
+        while !cancelled.load(Ordering::Relaxed) && index.forgotten() == forgotten {
             // In this order, no message is missed.
             let status = index.status();
             let (total, before) = (index.len(), done);

@@ -38,6 +38,7 @@ pub fn scan<'p, R: Report<'p>>(
             for number in batch.drain(..).take_while(|_| !is_over()) {
                 match index.message(number, &mut buffer) {
                     Ok(message) => _ = renderer.message(&message, &mut part, &mut |_| {}),
+                    Err(_) if number <= index.forgotten().messages => {}
                     Err(_) => progress.unreadable += 1,
                 }
                 progress.done += 1;

@@ -120,7 +120,7 @@ proptest! {
             };
             let frame_length = chunks.first().map_or(0, |chunk| chunk.end - chunk.start);
             let message_type = u32::from(is_response);
-            page.push(Record { entry, message_type, stream_offset, frame_length, proxy_time: None, chunks_end: 0 }, &chunks);
+            page.push(Record { entry, message_type, stream_offset, frame_length, proxy_time: None, chunks_end: 0, is_request_forgotten: false }, &chunks);
         }
         let packed = Packer::new().pack(&mut page.clone());
         prop_assert_eq!(packed.unpack(&types()), page);
@@ -161,7 +161,15 @@ fn small_messages_take_few_bytes() {
         let chunk =
             Chunk { start, end, packet: 500 + index, time: entry.time, place, tls_record: 0, follows_gap: false };
         page.push(
-            Record { entry, message_type, stream_offset, frame_length: 90, proxy_time: None, chunks_end: 0 },
+            Record {
+                entry,
+                message_type,
+                stream_offset,
+                frame_length: 90,
+                proxy_time: None,
+                chunks_end: 0,
+                is_request_forgotten: false,
+            },
             &[chunk],
         );
         stream_offset += if is_response { 90 } else { 0 };

@@ -7,6 +7,8 @@ use foldhash::HashMap;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
+use super::Forgotten;
+
 const MAX_TRANSPORTS: usize = 1 << 17;
 
 #[derive(Debug, Default)]
@@ -43,6 +45,13 @@ impl TransportLog {
             self.updates.remove(&oldest.opened.packet);
             self.is_limited = true;
         }
+    }
+
+    /// Drops the notices in forgotten packets, and the connections that had no other packets.
+    pub(super) fn forget(&mut self, forgotten: &Forgotten) {
+        self.notices.retain(|notice| notice.packet > forgotten.packets);
+        self.latest.retain(|_, transport| Some(transport.last) > forgotten.until);
+        self.updates.retain(|_, update| self.latest.contains_key(update));
     }
 
     /// Those that are new since the call that set `seen`.

@@ -29,6 +29,11 @@ impl UnansweredRequests {
         *self.blocks.get(&(request / BLOCK_SIZE))?.get((request % BLOCK_SIZE) as usize)?
     }
 
+    /// Drops the blocks that only have messages up to this number.
+    pub(super) fn forget(&mut self, messages: u64) {
+        self.blocks.retain(|block, _| *block >= messages / BLOCK_SIZE);
+    }
+
     pub(super) fn memory(&self) -> usize {
         self.blocks.len() * size_of::<Block>() + self.blocks.capacity() * size_of::<(u64, Box<Block>)>()
     }

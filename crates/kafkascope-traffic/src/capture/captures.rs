@@ -61,6 +61,7 @@ pub struct Captures {
     meter: Arc<AtomicU64>,
     open_hellos: Option<OpenHellos>,
     system_buffer: Option<u64>,
+    spool_limit: Option<u64>,
 }
 
 /// How the next packet is chosen.
@@ -162,6 +163,7 @@ impl Captures {
             order: Order::Unknown,
             open_hellos: None,
             system_buffer: None,
+            spool_limit: None,
         }
     }
 
@@ -360,7 +362,7 @@ impl Captures {
         match reread {
             Reread::No => self.add(Source::without_storage(name), Previewable::new(reader), None),
             Reread::Yes => {
-                let spool = Spool::new().map_err(cannot_spool(name))?;
+                let spool = Spool::with_limit(self.spool_limit).map_err(cannot_spool(name))?;
                 self.add(spool.source(name), Previewable::new(Box::new(Spooled::new(reader, spool))), None)
             }
         }
@@ -466,6 +468,11 @@ impl Captures {
     /// happens, the reader gives up the busiest connections.
     pub fn use_system_buffer(&mut self, bytes: u64) {
         self.system_buffer = Some(bytes);
+    }
+
+    /// Limits the temporary copy of each capture that is added afterwards, see [`Spool::with_limit`].
+    pub fn limit_spools(&mut self, bytes: u64) {
+        self.spool_limit = Some(bytes);
     }
 
     pub(crate) fn backlog(&self) -> Option<Backlog> {

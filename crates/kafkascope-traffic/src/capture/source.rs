@@ -1,5 +1,7 @@
 //! Inputs that can be read again at any position.
 
+mod extent;
+
 use std::fs::File;
 use std::io::{self, Read};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,6 +9,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use self::extent::Extent;
 use super::Location;
 use super::copies::FileCopy;
 use super::file::{CaptureFile, FileState};
@@ -23,7 +26,7 @@ pub struct Source {
 enum Storage {
     /// They can be read only once.
     None,
-    Spool(Arc<File>),
+    Spool(Arc<File>, Arc<Extent>),
     /// In a file that others may modify.
     File(Arc<Watch>),
     /// In the copy of a compressed file.
@@ -130,7 +133,9 @@ impl Source {
     pub fn read_up_to(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         match &self.storage {
             Storage::None => Err(io::ErrorKind::NotSeekable.into()),
-            Storage::Spool(file) => read_up_to(file, buffer, offset),
+            Storage::Spool(file, extent) => {
+                extent.read(buffer, offset, |buffer, position| read_up_to(file, buffer, position))
+            }
             Storage::File(watch) => {
                 let descriptor = watch.file.descriptor().inspect_err(|error| {
                     watch.loss.get_or_init(|| error.to_string());
@@ -140,6 +145,20 @@ impl Source {
             }
             Storage::Copy(copy) => copy.read_up_to(buffer, offset),
         }
+    }
+
+    /// For a [spool with a limit](Spool::with_limit), how many of its latest bytes can be read.
+    pub fn capacity(&self) -> Option<u64> {
+        self.extent()?.capacity
+    }
+
+    /// Whether it is a spool that lacks bytes because the folder for temporary files was full.
+    pub fn is_out_of_space(&self) -> bool {
+        self.extent().is_some_and(|extent| extent.is_out_of_space.load(Ordering::Relaxed))
+    }
+
+    fn extent(&self) -> Option<&Extent> {
+        if let Storage::Spool(_, extent) = &self.storage { Some(extent) } else { None }
     }
 }
 
@@ -219,10 +238,13 @@ pub struct Spool {
     /// Length from which to check the free space again.
     next_check: u64,
     free_space: fn(&File) -> u64,
+    extent: Arc<Extent>,
 }
 
 /// Bytes between checks of the free space.
 const CHECK_EVERY: u64 = 16 << 20;
+/// A spool with a limit tries to hold this much, however little space there is.
+const MIN_CAPACITY: u64 = 64 << 10;
 
 impl Spool {
     /// Creates an empty spool in the folder for temporary files.
@@ -230,7 +252,19 @@ impl Spool {
     /// # Errors
     /// When the file can't be created.
     pub fn new() -> io::Result<Self> {
-        Ok(Self { file: Arc::new(tempfile::tempfile()?), length: 0, next_check: CHECK_EVERY, free_space })
+        Self::with_limit(None)
+    }
+
+    /// As [`Spool::new`]. With a limit, it only keeps that many of the latest bytes, and at most a quarter of the space
+    /// that is free now. Offsets keep counting.
+    ///
+    /// # Errors
+    /// When the file can't be created.
+    pub fn with_limit(limit: Option<u64>) -> io::Result<Self> {
+        let file = Arc::new(tempfile::tempfile()?);
+        let capacity = limit.map(|limit| limit.min(free_space(&file) / 4).max(MIN_CAPACITY));
+        let next_check = if capacity.is_some() { u64::MAX } else { CHECK_EVERY };
+        Ok(Self { file, length: 0, next_check, free_space, extent: Arc::new(Extent::new(capacity)) })
     }
 
     /// Appends bytes and returns their offset.
@@ -240,23 +274,35 @@ impl Spool {
     pub fn append(&mut self, bytes: &[u8]) -> io::Result<u64> {
         if self.length >= self.next_check {
             if (self.free_space)(&self.file) < self.length {
-                return Err(no_temporary_space());
+                return Err(self.run_out_of_space());
             }
             self.next_check = self.length + CHECK_EVERY;
         }
-        let (start, mut rest) = (self.length, bytes);
-        while !rest.is_empty() {
-            let written = write_some_at(&self.file, rest, start + (bytes.len() - rest.len()) as u64);
-            match written {
+        let start = self.length;
+        let end = start + bytes.len() as u64;
+        self.extent.write(start..end, || self.write_all_at(bytes, start))?;
+        self.length = end;
+        Ok(start)
+    }
+
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let mut done = 0;
+        while done < bytes.len() {
+            let (position, length) = self.extent.place(offset + done as u64, bytes.len() - done);
+            match write_some_at(&self.file, bytes.get(done..done + length).unwrap_or_default(), position) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(count) => rest = rest.get(count..).unwrap_or_default(),
+                Ok(count) => done += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(no_temporary_space()),
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(self.run_out_of_space()),
                 Err(error) => return Err(error),
             }
         }
-        self.length += bytes.len() as u64;
-        Ok(start)
+        Ok(())
+    }
+
+    fn run_out_of_space(&self) -> io::Error {
+        self.extent.is_out_of_space.store(true, Ordering::Relaxed);
+        no_temporary_space()
     }
 
     /// Appends bytes to a spool, if there is one, and returns their location. The number is that of its source.
@@ -267,7 +313,7 @@ impl Spool {
 
     /// Returns the spool as a source.
     pub fn source(&self, name: &str) -> Source {
-        Source { name: name.into(), storage: Storage::Spool(Arc::clone(&self.file)) }
+        Source { name: name.into(), storage: Storage::Spool(Arc::clone(&self.file), Arc::clone(&self.extent)) }
     }
 }
 
@@ -286,7 +332,9 @@ impl<R> Spooled<R> {
 
 impl<R: Read> Read for Spooled<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.reader.read(buffer)?;
+        // What is read ahead must not overwrite the packets that are still in use.
+        let most = self.spool.extent.capacity.map_or(u64::MAX, |capacity| capacity / 16).min(buffer.len() as u64);
+        let count = self.reader.read(buffer.get_mut(..most as usize).unwrap_or_default())?;
         self.spool.append(buffer.get(..count).unwrap_or_default())?;
         Ok(count)
     }
@@ -347,5 +395,23 @@ mod tests {
         // The space is checked every 16 MiB.
         assert_eq!(spool.length, 48 << 20);
         assert!(free_space(&spool.file) > 0);
+        assert!(spool.source("").is_out_of_space());
+    }
+
+    #[test]
+    fn spool_with_a_limit_has_only_its_latest_bytes() {
+        let mut spool = Spool::with_limit(Some(100_000)).unwrap();
+        let source = spool.source("");
+        let mut bytes = vec![0; 350_000];
+        fastrand::Rng::with_seed(1).fill(&mut bytes);
+        for (offset, chunk) in (0..).step_by(7000).zip(bytes.chunks(7000)) {
+            assert_eq!(spool.append(chunk).unwrap(), offset);
+        }
+        assert_eq!(spool.file.metadata().unwrap().len(), 100_000);
+        let mut buffer = vec![0; 120_000];
+        assert_eq!(source.read_up_to(&mut buffer, 250_000).unwrap(), 100_000);
+        assert!(buffer[..100_000] == bytes[250_000..]);
+        assert!(source.read_at(&mut [0], 249_999).is_err());
+        assert!(source.read_at(&mut [0], 350_000).is_err());
     }
 }

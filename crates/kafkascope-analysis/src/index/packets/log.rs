@@ -1,4 +1,4 @@
-//! A list of rows of numbers that only grows. A number that equals the one above it takes one bit.
+//! A list of rows of numbers that grows at its end. A number that equals the one above it takes one bit.
 
 use kafkascope_protocol::encode::varlong;
 use kafkascope_protocol::wire::{self, Bytes};
@@ -13,13 +13,15 @@ pub(super) struct Log<const N: usize> {
     bytes: Vec<u8>,
     /// The last row of each full block, and where it ends.
     checkpoints: Vec<([u64; N], usize)>,
+    /// The number of blocks that were dropped, and the last row of these.
+    forgotten: Option<Box<(usize, [u64; N])>>,
     last: [u64; N],
     len: u64,
 }
 
 impl<const N: usize> Default for Log<N> {
     fn default() -> Self {
-        Self { bytes: Vec::new(), checkpoints: Vec::new(), last: [0; N], len: 0 }
+        Self { bytes: Vec::new(), checkpoints: Vec::new(), forgotten: None, last: [0; N], len: 0 }
     }
 }
 
@@ -48,11 +50,16 @@ impl<const N: usize> Log<N> {
         (self.len > 0).then_some(self.last)
     }
 
-    /// The rows from the first one of a block on.
+    /// The rows from the first one of a block on. There are none if that block was dropped.
     pub(super) fn rows(&self, block: usize) -> impl Iterator<Item = [u64; N]> {
+        self.kept_rows(block.checked_sub(self.forgotten_blocks()).unwrap_or(usize::MAX))
+    }
+
+    /// Like [`Log::rows`], but blocks count from the first one that is kept.
+    fn kept_rows(&self, block: usize) -> impl Iterator<Item = [u64; N]> {
         let (mut row, start) = match block.checked_sub(1) {
             Some(before) => self.checkpoints.get(before).copied().unwrap_or((self.last, self.bytes.len())),
-            None => ([0; N], 0),
+            None => (self.last_forgotten().unwrap_or([0; N]), 0),
         };
         let mut rest = Bytes::new(self.bytes.get(start..).unwrap_or_default());
         std::iter::from_fn(move || {
@@ -69,11 +76,37 @@ impl<const N: usize> Log<N> {
     pub(super) fn seek(&self, is_before: impl Fn(&[u64; N]) -> bool) -> impl Iterator<Item = [u64; N]> {
         let block = self.checkpoints.partition_point(|(row, _)| is_before(row));
         let mut found = block.checked_sub(1).and_then(|before| self.checkpoints.get(before)).map(|(row, _)| *row);
-        let mut rows = self.rows(block).peekable();
+        found = found.or(self.last_forgotten());
+        let mut rows = self.kept_rows(block).peekable();
         while let Some(row) = rows.next_if(&is_before) {
             found = Some(row);
         }
         found.into_iter().chain(rows)
+    }
+
+    /// Drops the full blocks among the first rows.
+    pub(super) fn forget_first(&mut self, rows: u64) {
+        self.forget_blocks(((rows / BLOCK) as usize).saturating_sub(self.forgotten_blocks()));
+    }
+
+    /// Drops the full blocks whose rows are all old. `is_old` must accept the first rows and no others.
+    pub(super) fn forget_while(&mut self, is_old: impl Fn(&[u64; N]) -> bool) {
+        self.forget_blocks(self.checkpoints.partition_point(|(row, _)| is_old(row)));
+    }
+
+    fn forget_blocks(&mut self, count: usize) {
+        let Some(&(row, end)) = count.checked_sub(1).and_then(|last| self.checkpoints.get(last)) else { return };
+        self.forgotten = Some(Box::new((self.forgotten_blocks() + count, row)));
+        self.bytes = self.bytes.split_off(end);
+        self.checkpoints = self.checkpoints.iter().skip(count).map(|(row, at)| (*row, at - end)).collect();
+    }
+
+    fn forgotten_blocks(&self) -> usize {
+        self.forgotten.as_deref().map_or(0, |(blocks, _)| *blocks)
+    }
+
+    fn last_forgotten(&self) -> Option<[u64; N]> {
+        self.forgotten.as_deref().map(|(_, row)| *row)
     }
 
     pub(super) fn memory(&self) -> usize {
@@ -100,5 +133,11 @@ mod tests {
             let first = rows.iter().rposition(|row| row[0] <= wanted).unwrap_or(0);
             assert!(log.seek(|row| row[0] <= wanted).eq(rows[first..].iter().copied()));
         }
+        log.forget_first(BLOCK + 5);
+        assert_eq!(log.rows(0).count(), 0);
+        assert!(log.rows(1).eq(rows[128..].iter().copied()));
+        log.forget_while(|row| row[0] <= 3000);
+        assert!(log.rows(2).eq(rows[256..].iter().copied()));
+        assert!(log.seek(|row| row[0] <= 2565).eq(rows[255..].iter().copied()));
     }
 }

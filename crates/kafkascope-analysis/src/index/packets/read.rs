@@ -37,7 +37,7 @@ impl PacketBuffer {
             |block: &[Stored]| block.get(usize::try_from(number.checked_sub(block.first()?.number)?).ok()?).copied();
         find(&self.block).or_else(|| {
             let store = index.packets();
-            (1..=store.visible).contains(&number).then_some(())?;
+            (store.forgotten + 1..=store.visible).contains(&number).then_some(())?;
             self.block.clear();
             self.block.extend(store.block(number));
             find(&self.block)

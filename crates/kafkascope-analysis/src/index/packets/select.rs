@@ -40,7 +40,7 @@ impl MessageIndex<'_> {
     ///
     /// When a connection gets its first match, its packets in earlier ranges are selected too.
     pub fn select_packets(&self, selection: PacketSelection<'_>, within: Range<u64>) -> Vec<u64> {
-        let within = within.start.max(1)..within.end.min(self.packet_count() + 1);
+        let within = within.start.max(self.forgotten().packets + 1)..within.end.min(self.packet_count() + 1);
         let mut buffer = PacketBuffer::default();
         let packets = within.clone().filter_map(|number| buffer.stored(self, number));
         match selection {
@@ -71,10 +71,11 @@ impl MessageIndex<'_> {
         matched: &MatchedConnections,
     ) -> Vec<u64> {
         let mut filter = filter.clone();
-        let times = [1, self.packet_count()].map(|number| self.packets().get(number));
-        if let [Some(first), Some(last)] = times {
+        let first = self.state().status.first;
+        let last = self.packets().last_time();
+        if let (Some(first), Some(last)) = (first, last) {
             let is_complete = self.state().status.total.is_some();
-            filter.resolve_times(first.time, &|time| is_complete.then_some(last.time >= time));
+            filter.resolve_times(first, &|time| is_complete.then_some(last >= time));
         }
         let mut streams = HashMap::new();
         let is_selected = |packet: &Stored| {

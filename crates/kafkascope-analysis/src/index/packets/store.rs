@@ -1,6 +1,6 @@
 //! What the index remembers of packets: where their bytes are, and what these don't show.
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::capture::{LinkType, Location, Packet, Segment};
@@ -8,6 +8,8 @@ use kafkascope_traffic::stream::{Anchor, ConnectionId, Direction, Notes, TlsTrac
 
 use super::log::{BLOCK, Log};
 use super::stream::Stream;
+use super::streams::Streams;
+use crate::index::Forgotten;
 
 /// Bits of stream offsets that [`Placed::lap`] leaves out. Sequence numbers have them, and two more.
 pub(super) const LAP_BITS: u32 = 30;
@@ -19,9 +21,9 @@ pub(in crate::index) struct PacketStore {
     pub(in crate::index) visible: u64,
     /// For each capture, whether `slice` has written it.
     pub(in crate::index) are_generated: Vec<bool>,
-    /// By Wireshark's number.
-    /// A stream that only ICMP has quoted has a number, but no segments.
-    streams: Vec<Option<Stream>>,
+    /// The packets up to this number can't be read any more.
+    pub(super) forgotten: u64,
+    streams: Streams,
     /// Segments from IP fragments: their last packet, and the columns of a [`Header`].
     reassembled: Log<5>,
     last_header: Header,
@@ -31,6 +33,10 @@ pub(in crate::index) struct PacketStore {
     /// decrypted record, and its length.
     records: HashMap<ConnectionId, [Log<3>; 2]>,
 }
+
+/// The numbers of TLS records of each connection at some time, forward and backward.
+#[derive(Debug)]
+pub(in crate::index) struct RecordCounts(HashMap<ConnectionId, [u64; 2]>);
 
 /// A packet.
 #[derive(Debug, Clone, Copy)]
@@ -138,7 +144,7 @@ impl PacketStore {
                 self.reassembled.push([self.packets.len(), a, b, c, d]);
             }
             Traced::Anchor(anchor) => {
-                if let Some(Some(stream)) = self.streams.get_mut(anchor.stream as usize) {
+                if let Some(stream) = self.streams.get_mut(anchor.stream) {
                     stream.set_anchor(anchor);
                 }
             }
@@ -152,17 +158,9 @@ impl PacketStore {
     }
 
     fn add_segment(&mut self, packet: &Packet<'_>, segment: &Segment<'_>, trace: Trace) {
-        let number = trace.stream as usize;
-        while self.streams.len() <= number {
-            if self.streams.len() == self.streams.capacity() {
-                self.streams.reserve_exact(self.streams.len() / 8 + 4);
-            }
-            self.streams.push(None);
-        }
         self.last_header = Header::new(segment, [0; 4]);
-        let placed = self.streams.get_mut(number).map(|stream| {
-            stream.get_or_insert_with(|| Stream::new(segment, trace.is_from_first)).add(packet, segment, trace)
-        });
+        let stream = self.streams.get_or_create(trace.stream, || Stream::new(segment, trace.is_from_first));
+        let placed = stream.map(|stream| stream.add(packet, segment, trace));
         self.push(packet, Some(trace.stream), placed);
     }
 
@@ -184,11 +182,48 @@ impl PacketStore {
         self.visible = self.packets.len();
     }
 
+    /// The time of the last visible packet.
+    pub(in crate::index) fn last_time(&self) -> Option<Time> {
+        self.get(self.visible).map(|packet| packet.time)
+    }
+
+    /// What [`PacketStore::forget`] needs to forget the packets so far.
+    pub(in crate::index) fn counts(&self) -> RecordCounts {
+        RecordCounts(
+            self.records.iter().map(|(connection, logs)| (*connection, logs.each_ref().map(Log::len))).collect(),
+        )
+    }
+
+    /// Drops what only the forgotten packets need. `has_messages` says whether the index still has a connection.
+    pub(in crate::index) fn forget(
+        &mut self,
+        forgotten: &Forgotten,
+        RecordCounts(counts): &RecordCounts,
+        has_messages: impl Fn(&ConnectionId) -> bool,
+    ) {
+        self.forgotten = forgotten.packets;
+        self.packets.forget_first(forgotten.packets);
+        self.reassembled.forget_while(|[packet, ..]| *packet <= forgotten.packets);
+        self.streams.forget(forgotten.packets);
+        self.marks.retain(|(connection, _), _| has_messages(connection));
+        for marks in self.marks.values_mut() {
+            marks.forget_while(|[_, message]| *message <= forgotten.messages);
+        }
+        let connections: HashSet<ConnectionId> = self.streams.iter().flat_map(Stream::connections).collect();
+        self.records.retain(|connection, _| connections.contains(connection));
+        for (connection, logs) in &mut self.records {
+            for (log, count) in logs.iter_mut().zip(counts.get(connection).into_iter().flatten()) {
+                log.forget_first(*count);
+            }
+        }
+    }
+
     /// The visible packets of the block that has a number.
     pub(super) fn block(&self, number: u64) -> impl Iterator<Item = Stored> {
         let block = number.saturating_sub(1) / BLOCK;
         let numbers = (block * BLOCK + 1..=self.visible).take(BLOCK as usize);
-        numbers.zip(self.packets.rows(block as usize)).map(|(number, columns)| Stored::from_columns(number, columns))
+        let rows = numbers.zip(self.packets.rows(block as usize)).filter(|(number, _)| *number > self.forgotten);
+        rows.map(|(number, columns)| Stored::from_columns(number, columns))
     }
 
     pub(super) fn get(&self, number: u64) -> Option<Stored> {
@@ -196,7 +231,7 @@ impl PacketStore {
     }
 
     pub(super) fn stream(&self, number: u32) -> Option<&Stream> {
-        self.streams.get(number as usize)?.as_ref()
+        self.streams.get(number)
     }
 
     /// The stream that has the connection of a stream: itself, or the one on the other side of NAT.
@@ -238,10 +273,10 @@ impl PacketStore {
 
     pub(in crate::index) fn memory(&self) -> usize {
         let logs = self.marks.values().map(Log::memory).chain(self.records.values().flatten().map(Log::memory));
-        logs.chain(self.streams.iter().flatten().map(Stream::heap_memory)).sum::<usize>()
+        logs.sum::<usize>()
             + self.packets.memory()
             + self.reassembled.memory()
-            + self.streams.capacity() * size_of::<Option<Stream>>()
+            + self.streams.memory()
             + self.marks.capacity() * size_of::<((ConnectionId, Side), Log<2>)>()
             + self.records.capacity() * size_of::<(ConnectionId, [Log<3>; 2])>()
     }

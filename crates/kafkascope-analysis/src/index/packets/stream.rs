@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use kafkascope_traffic::capture::{Packet, Segment, TcpOutline};
-use kafkascope_traffic::stream::{Anchor, Notes, Trace, tls_record_length};
+use kafkascope_traffic::stream::{Anchor, ConnectionId, Notes, Trace, tls_record_length};
 
 use super::store::{Header, LAP_BITS, Placed};
 
@@ -22,6 +22,10 @@ pub(super) struct Stream {
     pub(super) is_client_first: Option<bool>,
     senders: [Sender; 2],
     anchors: Vec<Anchor>,
+    /// The number of its latest packet.
+    pub(super) last_packet: u64,
+    /// Whether each endpoint has sent a FIN, or either of them a RST.
+    has_closed: [bool; 2],
 }
 
 #[derive(Debug, Clone, Default)]
@@ -60,7 +64,15 @@ impl Stream {
     pub(super) fn new(segment: &Segment<'_>, is_from_first: bool) -> Self {
         let Segment { source, destination, .. } = *segment;
         let ends = if is_from_first { [source, destination] } else { [destination, source] };
-        Self { ends, original: None, is_client_first: None, senders: Default::default(), anchors: Vec::new() }
+        Self {
+            ends,
+            original: None,
+            is_client_first: None,
+            senders: Default::default(),
+            anchors: Vec::new(),
+            last_packet: 0,
+            has_closed: [false; 2],
+        }
     }
 
     pub(super) fn add(&mut self, packet: &Packet<'_>, segment: &Segment<'_>, trace: Trace) -> Placed {
@@ -68,6 +80,9 @@ impl Stream {
         if let Some((original, is_first_there)) = trace.original {
             self.original = Some((original, is_first_there != is_from_first));
         }
+        self.last_packet = packet.number;
+        self.has_closed[0] |= segment.rst || segment.fin && is_from_first;
+        self.has_closed[1] |= segment.rst || segment.fin && !is_from_first;
         let [first, second] = &mut self.senders;
         let (sender, receiver) = if is_from_first { (first, second) } else { (second, first) };
         // An ACK before it belongs to an earlier connection with the same ports (RFC 5961, section 4.2). Of two SYN-ACKs,
@@ -118,6 +133,20 @@ impl Stream {
     /// Its connection at the time of a packet.
     pub(super) fn anchor(&self, packet: u64) -> Option<Anchor> {
         self.anchors.get(self.anchors.partition_point(|anchor| anchor.since <= packet).saturating_sub(1)).copied()
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.has_closed == [true; 2]
+    }
+
+    /// Its connections, the oldest first.
+    pub(super) fn connections(&self) -> impl Iterator<Item = ConnectionId> {
+        self.anchors.iter().map(|anchor| anchor.connection)
+    }
+
+    /// Drops the connections that only have packets up to this number.
+    pub(super) fn forget(&mut self, packets: u64) {
+        self.anchors.drain(..self.anchors.partition_point(|anchor| anchor.since <= packets).saturating_sub(1));
     }
 
     /// The sender of a segment, and its receiver.
