@@ -27,8 +27,9 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         bytes: arguments.session.size,
     };
     let mut session = Session::prepare(&arguments.session, common)?;
+    session.buffer = (arguments.buffer as usize) << 20;
     // Packets from another host may be late because of the network.
-    session.system_buffer = arguments.ssh.is_none().then(|| u64::from(arguments.buffer) << 20);
+    session.may_give_up = arguments.ssh.is_none();
     let recording = session.recording();
     let (place, name) = Place::reach(arguments, &options, common)?;
     let start = || {

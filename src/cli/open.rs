@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_config::Config;
-use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_tui::{self as tui, ProxyInfo, Subject};
 
 use super::args::{Color, Common};
@@ -22,7 +22,7 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let stop = Arc::new(AtomicBool::new(false));
     let open = || {
         let captures = input::open(options, Reread::Yes, stop.clone())?;
-        Ok((captures, move || stop.store(true, Ordering::Relaxed)))
+        Ok(Opened { captures: Ok(captures), leave: move || stop.store(true, Ordering::Relaxed) })
     };
     let subject = Subject {
         name: name(&options.files),
@@ -33,12 +33,17 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     show(open, subject, options.follow, common)
 }
 
-/// Runs the terminal UI over captures.
-///
-/// `open` is called once the terminal is known to be usable. It returns the captures and a function that ends them,
-/// which is called when the user quits.
+/// A source of packets that has started.
+pub(super) struct Opened<L> {
+    /// With an error, the UI only shows that, and the source goes on until the user quits.
+    pub(super) captures: Result<Captures, OpenError>,
+    /// Ends the source. It is called when the user quits.
+    pub(super) leave: L,
+}
+
+/// Runs the terminal UI over captures. `open` is called once the terminal is known to be usable.
 pub(super) fn show<L: FnOnce() + Send>(
-    open: impl FnOnce() -> anyhow::Result<(Captures, L)> + Send,
+    open: impl FnOnce() -> anyhow::Result<Opened<L>> + Send,
     subject: Subject,
     follow: bool,
     common: &Common,
@@ -73,7 +78,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         let (opened, is_open) = channel();
         let (index, stop) = (&index, &stop);
         let indexing = scope.spawn(move || match open() {
-            Ok((captures, leave)) => {
+            Ok(Opened { captures: Ok(captures), leave }) => {
                 if options.names {
                     captures.names().use_host_names();
                 }
@@ -83,6 +88,10 @@ pub(super) fn show<L: FnOnce() + Send>(
                 // Without a receiver, the process is about to end.
                 let _ = opened.send(Ok(leave));
                 indexer.run(stop);
+            }
+            Ok(Opened { captures: Err(error), leave }) => {
+                index.fail(format!("{:#}", anyhow::Error::from(error)));
+                let _ = opened.send(Ok(leave));
             }
             Err(error) => {
                 index.fail(format!("{error:#}"));
@@ -106,7 +115,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         });
         let is_working = || workers.iter().any(|worker| !worker.is_finished());
         let since = Instant::now();
-        let timeout = if follow && index.status().opened { RECORDING_TIMEOUT } else { INDEXER_TIMEOUT };
+        let timeout = if follow && index.status().opened { PROGRAM_TIMEOUT } else { INDEXER_TIMEOUT };
         while (since.elapsed() < WORKER_TIMEOUT && is_working())
             || (since.elapsed() < timeout && !indexing.is_finished())
         {
@@ -128,8 +137,8 @@ const OPEN_TIMEOUT: Duration = Duration::from_millis(300);
 const START_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time to wait for the indexer after the user quits. It may be blocked by a pipe.
 const INDEXER_TIMEOUT: Duration = Duration::from_millis(100);
-/// The same for interfaces, where a recording may have to be completed.
-const RECORDING_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for interfaces, where the capturing program has to end.
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time to wait for the other threads, which may be decoding a large message.
 const WORKER_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -141,7 +150,8 @@ fn end(outcome: anyhow::Result<Option<i32>>, index: &MessageIndex<'_>, subject: 
         notes.history().iter().for_each(|note| common::log(note));
         common::check_recording(notes)?;
     }
-    let errors = index.status().errors;
+    let mut errors = index.status().errors;
+    errors.extend(subject.recording.as_ref().and_then(|recording| recording.relay.unseen_failure()));
     for error in &errors {
         common::log(error);
     }

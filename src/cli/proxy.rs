@@ -251,4 +251,8 @@ impl Control for Ending {
         // Without a receiver, the process is about to end.
         let _ = self.ended.send(());
     }
+
+    fn end_recording(&self) {
+        self.tap.end();
+    }
 }

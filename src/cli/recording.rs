@@ -3,6 +3,7 @@
 mod flight;
 mod incident;
 mod report;
+mod viewer;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -12,13 +13,14 @@ use anyhow::bail;
 use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_io::live::{Keeper, Recorder, Ring};
+use kafkascope_io::live::{Keeper, Recorder, Relay, Ring};
 use kafkascope_io::os::files::find_same;
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_traffic::stream::OpenHellos;
 
 use self::flight::Flight;
 use self::report::Reporter;
+pub(super) use self::viewer::DEFAULT_BACKLOG;
 use super::args::{Common, SessionArgs};
 use super::{common, destination};
 
@@ -34,7 +36,13 @@ pub(super) struct Recording {
     keeper: Arc<OnceLock<Keeper>>,
     /// What later files of a ring need of earlier ones. The reader of the packets has to fill it.
     pub(super) hellos: OpenHellos,
+    /// Reads the source that saves the packets, so that it never waits for their viewer.
+    pub(super) relay: Relay,
 }
+
+/// The terminal UI's copy of a ring is as large as the ring, within these limits.
+const MIN_COPY: u64 = 4 << 20;
+const MAX_COPY: u64 = 1 << 30;
 
 impl Recording {
     /// None without `-w`.
@@ -57,6 +65,7 @@ impl Recording {
             keep,
             keeper: Arc::default(),
             hellos: OpenHellos::default(),
+            relay: Relay::default(),
         }))
     }
 
@@ -66,6 +75,13 @@ impl Recording {
         recorder.repeat(self.hellos.clone());
         self.keeper.get_or_init(|| recorder.keeper());
         Ok(recorder)
+    }
+
+    /// The size of the terminal UI's copy of the packets. It has no limit without a ring.
+    pub(super) fn copy_limit(&self) -> Option<u64> {
+        let Ring { size, files } = self.ring?;
+        let total = files.map_or(u64::MAX, |files| size.saturating_mul(files.into()));
+        Some(total.clamp(MIN_COPY, MAX_COPY))
     }
 
     /// For messages to the user.

@@ -11,18 +11,20 @@ use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::{exchanges, list};
+use kafkascope_io::live::{Relay, RelayState};
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
-use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_tui::{self as tui, Subject};
+use kafkascope_tui::{self as tui, RecordingInfo, Subject};
 
 use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
-use super::recording::{self, Recording};
+use super::open::Opened;
+use super::recording::{self, DEFAULT_BACKLOG, Recording};
 use super::{check, open, topics, values};
 
 /// How often to check whether the session has to end.
@@ -35,8 +37,10 @@ pub(super) struct Session<'a> {
     recording: Option<Recording>,
     /// None for the terminal UI.
     printing: Option<Printing>,
-    /// Size of the buffer in which packets wait on this host, if it drops them when it is full.
-    pub(super) system_buffer: Option<u64>,
+    /// Bytes of packets that can wait to be shown.
+    pub(super) buffer: usize,
+    /// Whether the age of a packet shows how full that buffer is, so that busy connections can be given up in time.
+    pub(super) may_give_up: bool,
 }
 
 struct Printing {
@@ -53,6 +57,11 @@ pub(super) trait Control: Clone + Send + 'static {
 
     /// Ends it when nobody needs the last packets.
     fn stop(&self) {
+        self.drain();
+    }
+
+    /// Like [`Control::drain`], but only ends the packets, if the source does more than to capture them.
+    fn end_recording(&self) {
         self.drain();
     }
 
@@ -79,7 +88,14 @@ impl<'a> Session<'a> {
             filter::filter(common)?;
             // A source may start threads before the UI does.
             tui::prepare();
-            return Ok(Self { arguments, common, recording, printing: None, system_buffer: None });
+            return Ok(Self {
+                arguments,
+                common,
+                recording,
+                printing: None,
+                buffer: DEFAULT_BACKLOG,
+                may_give_up: false,
+            });
         }
         common::check_output(common)?;
         // A start that fails later has already pushed a file out of the ring. Opening a pipe would be noticed by its reader.
@@ -98,7 +114,7 @@ impl<'a> Session<'a> {
         let printing = Printing { watching, columns, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
-        Ok(Self { arguments, common, recording, printing: Some(printing), system_buffer: None })
+        Ok(Self { arguments, common, recording, printing: Some(printing), buffer: DEFAULT_BACKLOG, may_give_up: false })
     }
 
     /// Whether it runs in the terminal UI.
@@ -113,70 +129,154 @@ impl<'a> Session<'a> {
 
     /// Shows the capture that `start` returns.
     pub(super) fn run<F: Read + Send + 'static, C: Control>(
-        self,
+        mut self,
         subject: Subject,
         start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
     ) -> anyhow::Result<End> {
-        let Self { arguments, common, recording, printing, system_buffer } = self;
-        let name = subject.name.clone();
-        let hellos = recording.as_ref().map(|recording| recording.hellos.clone());
-        let open = |again, is_interrupted| {
-            let (feed, control) = start()?;
-            let mut captures = Captures::new();
-            captures.add_live(&name, feed, again)?;
-            if let Some(bytes) = system_buffer {
-                captures.use_system_buffer(bytes);
-            }
-            if let Some(hellos) = hellos {
-                captures.keep_hellos(hellos);
-            }
-            watch(control.clone(), arguments.duration, is_interrupted);
-            anyhow::Ok((captures, control))
-        };
-        if let Some(printing) = printing {
-            let (captures, control) = open(Reread::No, Some(Arc::clone(&printing.is_interrupted)))?;
-            let end = print(captures, printing, recording.as_ref(), arguments, common)?;
-            for note in control.notes() {
-                common::note(&note, common);
-            }
-            return Ok(end);
+        match self.printing.take() {
+            Some(printing) => self.run_printing(printing, &subject, start()?),
+            None => self.run_interactive(subject, start),
         }
-        let recording = recording.as_ref().map(Recording::name);
-        let is_transient = recording.is_none();
-        let open = || {
-            let (captures, control) = open(Reread::Yes, None)?;
-            Ok((captures, move || if is_transient { control.stop() } else { control.drain() }))
+    }
+
+    fn run_printing(
+        &self,
+        printing: Printing,
+        subject: &Subject,
+        (feed, control): (impl Read + Send + 'static, impl Control),
+    ) -> anyhow::Result<End> {
+        let Self { arguments, common, .. } = *self;
+        let end = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from).and_then(|captures| {
+            watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
+            self.print(captures, printing, subject)
+        });
+        let end = match &self.recording {
+            Some(recording) => end_recording(recording, &control, end)?,
+            None => end?,
         };
-        let inputs = common.inputs.iter().chain(&arguments.write).cloned().collect();
-        open::show(open, Subject { recording, is_transient, inputs, ..subject }, true, common)
+        for note in control.notes() {
+            common::note(&note, common);
+        }
+        Ok(end)
+    }
+
+    fn run_interactive<F: Read + Send + 'static, C: Control>(
+        &self,
+        subject: Subject,
+        start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
+    ) -> anyhow::Result<End> {
+        let Self { arguments, common, .. } = *self;
+        let name = subject.name.clone();
+        let relay = self.recording.as_ref().map(|recording| &recording.relay);
+        let open = || {
+            let (feed, control) = start()?;
+            let captures = self.open(&name, feed, Reread::Yes);
+            watch(control.clone(), arguments.duration, None);
+            let leave = move || match relay {
+                Some(relay) => complete(relay, &control),
+                None => control.stop(),
+            };
+            match captures {
+                // The recording doesn't need the temporary file.
+                Err(error) if !(is_read_error(&error) && relay.is_some_and(Relay::is_running)) => {
+                    leave();
+                    Err(error.into())
+                }
+                captures => Ok(Opened { captures, leave }),
+            }
+        };
+        let recording = self.recording.as_ref();
+        let subject = Subject {
+            recording: recording
+                .map(|recording| RecordingInfo { name: recording.name(), relay: recording.relay.clone() }),
+            is_transient: recording.is_none(),
+            inputs: common.inputs.iter().chain(&arguments.write).cloned().collect(),
+            ..subject
+        };
+        open::show(open, subject, true, common)
+    }
+
+    /// Starts to read a source. With a recording, it is read to its end even if this fails.
+    fn open(&self, name: &str, feed: impl Read + Send + 'static, again: Reread) -> Result<Captures, OpenError> {
+        let mut captures = Captures::new();
+        if self.may_give_up {
+            captures.use_system_buffer(self.buffer as u64);
+        }
+        let Some(recording) = &self.recording else {
+            captures.add_live(name, feed, again)?;
+            return Ok(captures);
+        };
+        captures.keep_hellos(recording.hellos.clone());
+        if let Some(bytes) = recording.copy_limit() {
+            captures.limit_spools(bytes);
+        }
+        let mut relayed = recording.relay.start(feed, self.buffer);
+        // The terminal UI has the number in its status.
+        if again == Reread::No {
+            relayed = Recording::report_first_skip(relayed, self.common);
+        }
+        captures.add_live(name, relayed, again)?;
+        Ok(captures)
+    }
+
+    /// Prints messages until the capture ends.
+    fn print(&self, captures: Captures, printing: Printing, subject: &Subject) -> anyhow::Result<End> {
+        let Self { arguments, common, .. } = *self;
+        let recording = self.recording.as_ref();
+        let Printing { watching, columns, keys, .. } = printing;
+        let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
+        let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
+        let describe: Write<'_> = &|input, options, out| describe::watch(input, &watching.thresholds, options, out);
+        let lines: Write<'_> = &|input, options, out| match &columns {
+            Some(columns) => list::fields::write(input, columns, options, out),
+            None => (lines(arguments).write)(input, options, out),
+        };
+        let format: Write<'_> = match (arguments.check, arguments.records) {
+            (true, _) => check,
+            (_, true) => records,
+            _ if arguments.describe => describe,
+            _ => lines,
+        };
+        let beside_recording: Write<'_> = &|input, options, out| {
+            let Some(recording) = recording else { return format(input, options, out) };
+            // A proxy goes on when its recording has failed.
+            let has_failed = || subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed());
+            let is_recording = || recording.relay.is_running() && !has_failed();
+            let mut summary = recording.outlast_output(out, &is_recording, |out| format(input, options, out))?;
+            recording.count_skipped(&mut summary, common);
+            Ok(summary)
+        };
+        // Packets are dropped while nothing reads them.
+        let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
+        input::write(captures, keys, (true, traits), &[], beside_recording, common)
     }
 }
 
-/// Prints messages until the capture ends.
-fn print(
-    captures: Captures,
-    printing: Printing,
-    recording: Option<&Recording>,
-    arguments: &SessionArgs,
-    common: &Common,
-) -> anyhow::Result<End> {
-    let Printing { watching, columns, keys, .. } = printing;
-    let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
-    let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
-    let describe: Write<'_> = &|input, options, out| describe::watch(input, &watching.thresholds, options, out);
-    let lines: Write<'_> = &|input, options, out| match &columns {
-        Some(columns) => list::fields::write(input, columns, options, out),
-        None => (lines(arguments).write)(input, options, out),
+/// Completes the recording of a session that prints, and returns how the session has ended.
+fn end_recording(recording: &Recording, control: &impl Control, printed: anyhow::Result<End>) -> anyhow::Result<End> {
+    let relay = &recording.relay;
+    complete(relay, control);
+    if let Some(failure) = relay.unseen_failure() {
+        common::log(&failure);
+    }
+    let end = match printed {
+        Err(error) if common::is_broken_pipe(&error) => End::Done,
+        printed => printed?,
     };
-    let format: Write<'_> = match (arguments.check, arguments.records) {
-        (true, _) => check,
-        (_, true) => records,
-        _ if arguments.describe => describe,
-        _ => lines,
-    };
-    // Packets are dropped while nothing reads them.
-    let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
-    input::write(captures, keys, (true, traits), &[], format, common)
+    Ok(if matches!(relay.state(), RelayState::Failed(_)) { End::Damaged } else { end })
+}
+
+/// Ends a source that is being recorded, and waits until all of its packets are saved.
+fn complete(relay: &Relay, control: &impl Control) {
+    if relay.is_running() {
+        control.end_recording();
+    }
+    relay.wait();
+}
+
+/// Whether the bytes of a capture couldn't be read or copied, as opposed to not being a capture.
+fn is_read_error(error: &OpenError) -> bool {
+    matches!(error, OpenError::Spool { .. } | OpenError::Capture { error: CaptureError::Io { .. }, .. })
 }
 
 /// The format of messages, unless findings or records are printed.

@@ -7,7 +7,7 @@
 //! | `cookbook`, `habits`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
 //! | `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
-//! | `live`, `live_pid`, `live_ssh`, `recorder` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
+//! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
 //! | one test in `help` | another name for the program, as `argv[0]` |
 //! | `packages` | the licenses in `crates`, which may be symbolic links |
 //! | `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
@@ -88,6 +88,8 @@ mod topics;
 mod tui;
 mod value_contents;
 mod values;
+#[cfg(unix)]
+mod viewers;
 #[cfg(windows)]
 mod windows;
 

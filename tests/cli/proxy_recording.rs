@@ -12,6 +12,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use super::live::wait_until;
 use super::{frame, stderr_of_usage_error, stdout};
 
 const PASSWORD: &str = "open-sesame";
@@ -199,16 +200,34 @@ fn prints_messages_without_waiting_for_more() {
 }
 
 #[test]
-fn blocked_output_costs_only_a_counted_gap() {
+fn blocked_output_costs_only_the_output_a_counted_gap() {
     let folder = tempfile::tempdir().unwrap();
+    let saved = folder.path().join("a.pcapng");
     let proxy = Proxy::start(&broker().to_string(), folder.path(), &["--export", "-j1", "-w", "a.pcapng"]);
     let mut client = proxy.client();
-    (0..2500).for_each(|_| client.metadata(30_000));
+    for hundreds in 1..=20 {
+        (0..100).for_each(|_| client.metadata(30_000));
+        // The proxy doesn't wait for its disk, so the client has to.
+        wait_until("the recording", || fs::metadata(&saved).unwrap().len() >= (hundreds - 1) * 3_000_000);
+    }
     let (printed, log) = proxy.interrupt(0);
-    assert!(log.contains("packets dropped during capture") && log.contains("gaps"), "{log}");
-    let saved = folder.path().join("a.pcapng");
-    assert_eq!(stdout(&["list", saved.to_str().unwrap()]).lines().skip(1).count(), printed.lines().count());
-    assert!(stdout(&["check", saved.to_str().unwrap()]).contains("dropped during capture"));
+    assert!(printed.lines().count() < 4000);
+    assert!(log.contains("packets dropped during capture") && log.contains("the output couldn't keep up"), "{log}");
+    assert_eq!(stdout(&["list", saved.to_str().unwrap()]).lines().skip(1).count(), 4000);
+}
+
+#[test]
+fn closed_output_ends_neither_forwarding_nor_the_recording() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut proxy = Proxy::start(&broker().to_string(), folder.path(), &["--list", "-w", "a.pcapng"]);
+    drop(proxy.child.stdout.take());
+    let mut client = proxy.client();
+    client.metadata(5);
+    proxy.wait_for("the output was closed; the recording to a.pcapng goes on");
+    (0..10).for_each(|_| client.metadata(5));
+    let (_, log) = proxy.interrupt(0);
+    assert!(!log.contains("the proxy ends"), "{log}");
+    assert_eq!(stdout(&["list", folder.path().join("a.pcapng").to_str().unwrap()]).lines().skip(1).count(), 22);
 }
 
 #[test]

@@ -59,7 +59,7 @@ impl Terminal {
     }
 
     #[track_caller]
-    fn wait(&self, problem: &str, is_done: impl Fn(&str) -> bool) -> String {
+    pub(crate) fn wait(&self, problem: &str, is_done: impl Fn(&str) -> bool) -> String {
         let since = Instant::now();
         loop {
             let screen = self.screen();

@@ -4,12 +4,14 @@
 //! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
 //! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
 //! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
-//! host.
+//! host. A [`Relay`] keeps a recording independent of whatever shows its packets.
 
+mod blocks;
 mod error;
 mod process;
 mod program;
 mod recorder;
+mod relay;
 mod remote;
 mod tool;
 
@@ -24,6 +26,7 @@ pub use error::{LiveError, RecordingError, is_other_source};
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
+pub use relay::{Relay, RelayState, Relayed};
 pub use remote::Remote;
 use tool::Tool;
 

@@ -6,7 +6,7 @@ use std::thread::{Scope, ScopedJoinHandle};
 use std::time::Duration;
 
 use kafkascope_analysis::index::matching::Matches as FilterReply;
-use kafkascope_analysis::index::{MessageIndex, Status, Step};
+use kafkascope_analysis::index::{Forgotten, MessageIndex, Status, Step};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
@@ -44,6 +44,7 @@ use kafkascope_formats::tables::TableFormat;
 use kafkascope_formats::time_format::TimeFormat;
 use leaving::Leaving;
 use reading::Reading;
+use recording::Recording;
 use renaming::Renaming;
 use tabling::Scans;
 use typeahead::Typeahead;
@@ -54,12 +55,14 @@ mod drilling;
 mod emptiness;
 mod export;
 mod filtering;
+mod forgetting;
 mod leaving;
 mod mouse;
 mod navigation;
 mod packet_panes;
 pub(crate) mod rate;
 mod reading;
+mod recording;
 mod renaming;
 mod repairing;
 mod searching;
@@ -104,6 +107,7 @@ pub(super) struct App<'b, 'p> {
     pub(super) request: Option<Request>,
     pub(super) has_mouse: bool,
     leaving: Leaving,
+    recording: Recording,
     renaming: Renaming,
     /// Keys in the bottom line: their columns and actions.
     hints: Vec<(Range<u16>, Action)>,
@@ -114,6 +118,10 @@ pub(super) struct App<'b, 'p> {
 pub(super) struct CaptureState {
     /// The status that is shown. It doesn't change while paused.
     status: Status,
+    /// Nothing more is read. Unlike the status, this is also current while paused.
+    has_ended: bool,
+    /// What the index no longer has, as far as the UI has dropped it too.
+    forgotten: Forgotten,
     /// For input of unknown length.
     rate: Option<Rate>,
     pub(super) piped: PipedInput,
@@ -294,6 +302,7 @@ impl<'b, 'p> App<'b, 'p> {
             request: None,
             has_mouse: config.mouse,
             leaving: Leaving::default(),
+            recording: Recording::default(),
             renaming: Renaming::default(),
             hints: Vec::new(),
         };
@@ -368,6 +377,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     fn act(&mut self, action: Action) {
+        self.recording.has_warned &= action == Action::Suspend;
         if self.act_while_reading(action) || self.act_on_view(action) || self.act_on_packet(action) {
             return;
         }
@@ -450,7 +460,7 @@ impl<'b, 'p> App<'b, 'p> {
             }
             Action::Help => self.mode = Mode::Help(Help::default()),
             Action::Redraw => self.request = Some(Request::Redraw),
-            Action::Suspend => self.request = Some(Request::Suspend),
+            Action::Suspend => self.suspend(),
             Action::Cancel if self.cancel() => {}
             Action::Cancel | Action::Quit => self.leave(),
             Action::Search => self.ask(Question::Search, ""),
@@ -582,7 +592,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     fn toggle_follow(&mut self) {
-        let follow = !self.capture.follow || self.capture.paused;
+        let follow = !self.capture.follow || self.capture.paused || self.capture.has_ended;
         if follow {
             self.capture.paused = false;
             self.update_status();
@@ -590,8 +600,9 @@ impl<'b, 'p> App<'b, 'p> {
         } else {
             self.capture.follow = false;
         }
-        self.notify(match (follow, self.capture.follow) {
+        self.notify(match (follow, self.capture.follow && !self.capture.has_ended) {
             (true, true) => "following the newest message",
+            (true, false) if self.is_recording() => "end of what the display has read",
             (true, false) => "end of the capture",
             (false, _) => "not following",
         });

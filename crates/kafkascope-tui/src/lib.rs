@@ -10,6 +10,7 @@
 use std::path::PathBuf;
 
 use kafkascope_config::Config;
+use kafkascope_io::live::Relay;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -40,8 +41,8 @@ pub struct Subject {
     pub has_keys: bool,
     /// How far the searches of that key log have got.
     pub searches: kafkascope_traffic::stream::Searches,
-    /// Name of the file that live packets are saved to.
-    pub recording: Option<String>,
+    /// Set if live packets are saved.
+    pub recording: Option<RecordingInfo>,
     /// The input can't be read again, so the messages are lost when the UI ends.
     pub is_transient: bool,
     /// Files that the user can't save to because they are in use.
@@ -50,6 +51,15 @@ pub struct Subject {
     pub is_forced: bool,
     /// Set if the packets are those of a proxy. Saved files are then private.
     pub proxy: Option<ProxyInfo>,
+}
+
+/// The recording of `-w`, which doesn't depend on the UI.
+#[derive(Debug, Clone)]
+pub struct RecordingInfo {
+    /// Name of its file or ring.
+    pub name: String,
+    /// Says whether it is running, and how many of its packets the UI has missed.
+    pub relay: Relay,
 }
 
 /// Options of the UI.

@@ -37,6 +37,7 @@ mod bytes;
 mod columns;
 mod export;
 mod filter;
+mod forgetting;
 mod input;
 mod navigation;
 mod panes;

@@ -19,7 +19,7 @@ mod traffic;
 use std::ops::Range;
 use std::time::Instant;
 
-use kafkascope_analysis::index::{MessageIndex, Status};
+use kafkascope_analysis::index::{Forgotten, MessageIndex, Status};
 pub(super) use kafkascope_config::action::ViewKind;
 use kafkascope_config::action::{Action, Motion};
 
@@ -59,6 +59,9 @@ pub(super) trait View {
 
     /// Topics have got new names.
     fn rename(&mut self) {}
+
+    /// The index has forgotten its oldest messages and packets. The view must drop all that it has of them.
+    fn forget(&mut self, forgotten: Forgotten);
 
     /// Runs an action that has a meaning of its own in this view. Returns what to tell the user, which may be empty.
     fn act(&mut self, _: Action, _: &mut Context<'_, '_>) -> Option<String> {
@@ -101,6 +104,7 @@ pub(super) struct Context<'a, 'p> {
     pub(super) filter: &'a ActiveFilter,
     /// It doesn't change while the display is paused.
     pub(super) status: &'a Status,
+    pub(super) forgotten: Forgotten,
     pub(super) is_paused: bool,
     /// The newest row is always selected.
     pub(super) follow: &'a mut bool,
@@ -211,6 +215,14 @@ impl Views {
     /// Topics have got new names.
     pub(super) fn rename(&mut self) {
         self.all().into_iter().for_each(View::rename);
+    }
+
+    /// The index has forgotten its oldest messages and packets.
+    pub(super) fn forget(&mut self, forgotten: Forgotten) {
+        self.exchanges.stop();
+        for view in self.all() {
+            view.forget(forgotten);
+        }
     }
 
     fn all(&mut self) -> [&mut dyn View; 5] {

@@ -27,7 +27,7 @@ use super::{Started, printing_notes};
 use crate::cli::args::{Common, ProxyArgs};
 use crate::cli::common::{self, End};
 use crate::cli::filter::{self, FormatTraits};
-use crate::cli::recording::Recording;
+use crate::cli::recording::{DEFAULT_BACKLOG, Recording};
 use crate::cli::{check, input, topics, values};
 
 /// Timeout for forwarding data after the command exits. Only reached if a child process keeps a connection open.
@@ -76,7 +76,7 @@ pub(super) fn run(
     let (status, outcome) = thread::scope(|scope| {
         let reporting = scope.spawn(|| {
             process::lower_priority();
-            report.write(feed, common)
+            report.write(feed, recording.as_ref(), common)
         });
         let status = printing_notes(&notes, || {
             let status = signals.wait(&mut child);
@@ -88,6 +88,9 @@ pub(super) fn run(
         tap.end();
         (status, reporting.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
     });
+    if let Some(recording) = &recording {
+        recording.relay.wait();
+    }
     for note in notes.take() {
         common::log(&note);
     }
@@ -148,7 +151,7 @@ impl Report {
     }
 
     /// Reads the traffic until its end, and then writes to standard error or `-o`.
-    fn write(self, feed: Feed, common: &Common) -> anyhow::Result<Outcome> {
+    fn write(self, feed: Feed, recording: Option<&Recording>, common: &Common) -> anyhow::Result<Outcome> {
         let check = CheckOptions {
             format: CheckFormat::Text,
             thresholds: self.thresholds,
@@ -172,7 +175,10 @@ impl Report {
                 ..options.clone()
             };
             let mut text = Vec::new();
-            let summary = findings::write(input, &check, &options, &mut text)?;
+            let mut summary = findings::write(input, &check, &options, &mut text)?;
+            if let Some(recording) = recording {
+                recording.count_skipped(&mut summary, common);
+            }
             drops.set(summary.drops);
             let written = if common.output.is_some() { out.write_all(&text) } else { io::stderr().write_all(&text) };
             // The exit code must not depend on whether the report is read.
@@ -180,7 +186,10 @@ impl Report {
             Ok(summary)
         };
         let mut captures = Captures::new();
-        captures.add_live("proxy", feed, Reread::No)?;
+        match recording {
+            Some(recording) => captures.add_live("proxy", recording.relay.start(feed, DEFAULT_BACKLOG), Reread::No)?,
+            None => captures.add_live("proxy", feed, Reread::No)?,
+        }
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { is_whole: true, patience: Patience::Brief, ..FormatTraits::default() };
         match input::write(captures, self.keys, (true, traits), &[], format, common) {

@@ -8,13 +8,13 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use kafkascope_traffic::capture::ByteOrder;
 use kafkascope_traffic::pcapng;
 use kafkascope_traffic::stream::OpenHellos;
 
 use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
+use super::blocks::{Format, Kind};
 use super::lock;
 use crate::os::files::{Lock, Output, Readers, Replace, folder_of};
 
@@ -66,33 +66,7 @@ pub struct Ring {
     pub files: Option<u32>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Format {
-    Unknown,
-    Pcap(ByteOrder),
-    PcapNg(ByteOrder),
-    /// Unknown data, copied unchanged.
-    Other,
-}
-
-/// A part of a capture that must not be split.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    /// A section header, which replaces the preamble.
-    Section,
-    /// Needed to read later packets.
-    Preamble,
-    /// Names of hosts, which are repeated in each file as far as there is room.
-    Names,
-    Packet,
-    Other,
-}
-
-const SECTION_HEADER: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
-const PCAP_HEADER: usize = 24;
 const PREAMBLE_LIMIT: usize = 1 << 20;
-/// Larger blocks are treated as damage.
-const BLOCK_LIMIT: usize = 128 << 20;
 
 impl Recorder {
     /// Creates a file that only its owner can read. A ring continues after its highest file, and overwrites nothing.
@@ -190,7 +164,7 @@ impl Writer {
         let mut pending = std::mem::take(&mut self.pending);
         pending.extend_from_slice(bytes);
         let (mut from, mut to, mut ends) = (0, 0, Vec::new());
-        while let Some((kind, length)) = self.next(pending.get(to..).unwrap_or_default()) {
+        while let Some((kind, length)) = self.format.next(pending.get(to..).unwrap_or_default()) {
             let block = pending.get(to..to + length).unwrap_or_default();
             if self.is_sealed || self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
                 self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
@@ -232,49 +206,6 @@ impl Writer {
         let block = pcapng::hellos(&lines, order);
         self.hello_bytes += block.len() as u64;
         self.write(&block, &[])
-    }
-
-    /// Finds the next part and its length, if it is complete.
-    fn next(&mut self, bytes: &[u8]) -> Option<(Kind, usize)> {
-        if self.format == Format::Unknown {
-            self.format = format(bytes)?;
-            if matches!(self.format, Format::Pcap(_)) {
-                if bytes.len() < PCAP_HEADER {
-                    self.format = Format::Unknown;
-                    return None;
-                }
-                return Some((Kind::Section, PCAP_HEADER));
-            }
-        }
-        let (kind, length) = match self.format {
-            Format::Pcap(order) => {
-                let [_seconds, _fraction, length, _original] = order.words(bytes)?;
-                (Kind::Packet, 16_usize.saturating_add(length as usize))
-            }
-            Format::PcapNg(_) => {
-                if bytes.starts_with(&SECTION_HEADER) {
-                    // Each section has its own byte order.
-                    self.format = format(bytes)?;
-                }
-                let Format::PcapNg(order) = self.format else { return Some((Kind::Other, bytes.len())) };
-                let [kind, length] = order.words(bytes)?;
-                let kind = match kind {
-                    _ if bytes.starts_with(&SECTION_HEADER) => Kind::Section,
-                    1 => Kind::Preamble,
-                    4 => Kind::Names,
-                    2 | 3 | 6 => Kind::Packet,
-                    _ => Kind::Other,
-                };
-                (kind, length as usize)
-            }
-            Format::Unknown | Format::Other => (Kind::Other, bytes.len()),
-        };
-        if !(4..=BLOCK_LIMIT).contains(&length) {
-            // Copy the rest unchanged.
-            self.format = Format::Other;
-            return (!bytes.is_empty()).then_some((Kind::Other, bytes.len()));
-        }
-        (length <= bytes.len()).then_some((kind, length))
     }
 
     fn is_full(&self, more: u64) -> bool {
@@ -343,21 +274,6 @@ impl Writer {
         let mut ends = [0].iter().chain(ends).map(|end| self.written + *end as u64);
         ends.rfind(|end| *end <= length).map_or(Ok(()), |end| file.set_len(end))
     }
-}
-
-/// Recognizes the format by the first bytes; none if there are too few.
-fn format(bytes: &[u8]) -> Option<Format> {
-    let magic = bytes.first_chunk::<4>()?;
-    Some(match magic {
-        &SECTION_HEADER => match bytes.get(8..12)? {
-            [0x4d, 0x3c, 0x2b, 0x1a] => Format::PcapNg(ByteOrder::Little),
-            [0x1a, 0x2b, 0x3c, 0x4d] => Format::PcapNg(ByteOrder::Big),
-            _ => Format::Other,
-        },
-        [0xd4, 0xc3, 0xb2, 0xa1] | [0x4d, 0x3c, 0xb2, 0xa1] => Format::Pcap(ByteOrder::Little),
-        [0xa1, 0xb2, 0xc3, 0xd4] | [0xa1, 0xb2, 0x3c, 0x4d] => Format::Pcap(ByteOrder::Big),
-        _ => Format::Other,
-    })
 }
 
 fn create(readers: Readers, path: &Path, replace: Replace) -> io::Result<(Output, Option<Lock>)> {

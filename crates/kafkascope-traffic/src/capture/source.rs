@@ -110,7 +110,9 @@ impl Source {
     pub(super) fn file(&self) -> io::Result<Arc<CaptureFile>> {
         match &self.storage {
             Storage::None => Err(io::ErrorKind::NotSeekable.into()),
-            Storage::Spool(file) => CaptureFile::kept(Arc::clone(file)).map(Arc::new),
+            // A spool that wraps around loses its start.
+            Storage::Spool(_, extent) if extent.capacity.is_some() => Err(io::ErrorKind::NotSeekable.into()),
+            Storage::Spool(file, _) => CaptureFile::kept(Arc::clone(file)).map(Arc::new),
             Storage::File(watch) => Ok(Arc::clone(&watch.file)),
             Storage::Copy(copy) => Ok(Arc::clone(&copy.original)),
         }

@@ -137,6 +137,10 @@ impl App<'_, '_> {
             Target::Finding(_) | Target::Packet(..) => return self.views.opened = None,
             _ => return,
         };
+        if self.refuse_forgotten(number) {
+            self.views.opened = None;
+            return;
+        }
         self.views.opened = Some((target, at));
         self.message.destination = destination.map(|destination| (number, destination));
         let notice = self.notice.take();
@@ -188,6 +192,9 @@ impl App<'_, '_> {
                 (packet, Some(offset).filter(|_| self.panes.focus != Pane::List))
             }
         };
+        if packet <= self.capture.forgotten.packets {
+            return self.fail(format!("packet {packet} is forgotten"));
+        }
         let focus = self.panes.focus;
         self.descend(ViewKind::Packets);
         self.capture.follow = false;

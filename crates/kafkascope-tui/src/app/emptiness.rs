@@ -1,5 +1,6 @@
 //! Why a view is empty.
 
+use kafkascope_base::text::sanitize;
 use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_query::filter::Filter;
 
@@ -8,10 +9,14 @@ use super::App;
 impl App<'_, '_> {
     pub(super) fn why_no_messages(&self) -> String {
         let (status, filter) = (&self.capture.status, self.filter.parsed.as_ref());
+        if let Some(error) = status.errors.last().filter(|_| self.lacks_copy() && self.list.messages.total == 0) {
+            return sanitize(error);
+        }
         let has_no_match = filter.is_some() && (self.list.messages.total > 0 || !status.finished);
         let state = match (has_no_match, status.finished) {
             (true, true) if !self.is_filtering() => "no message matches the filter",
             (true, _) => "no message matches the filter yet",
+            (false, _) if self.list.messages.forgotten > 0 => "the messages that were listed are forgotten",
             (false, true) => "no Kafka messages found",
             (false, false) if !status.opened => "waiting for input",
             (false, false) => "no messages yet",

@@ -108,7 +108,7 @@ impl App<'_, '_> {
             _ => {}
         }
         let Some(number) = self.selected() else { return };
-        let some = |numbers| Selection::Messages(MessageList { total: 0, subset: Some(numbers), order: None });
+        let some = |numbers| Selection::Messages(MessageList::of(numbers));
         let (selection, name) = match letter {
             'm' => (some(vec![number]), format!("message-{number}")),
             'e' => {

@@ -18,6 +18,9 @@ const MAX_DISTANCE: usize = 1 << 14;
 impl App<'_, '_> {
     /// Goes to a message and remembers where it came from.
     pub(crate) fn jump(&mut self, number: u64) {
+        if self.refuse_forgotten(number) {
+            return;
+        }
         if let Some(from) = self.list.selected().filter(|from| *from != number) {
             self.navigation.history.push(from);
             if self.navigation.history.len() > MAX_HISTORY {
@@ -28,6 +31,9 @@ impl App<'_, '_> {
     }
 
     fn select(&mut self, number: u64) {
+        if self.refuse_forgotten(number) {
+            return;
+        }
         if self.list.messages.order.as_ref().is_some_and(|order| !order.contains(&number)) {
             (self.sorting.by, self.list.messages.order) = (None, None);
         }
@@ -181,14 +187,14 @@ impl App<'_, '_> {
     }
 
     fn go_to_packet(&mut self, place: Option<Place>) -> bool {
-        let count = self.index.packet_count();
+        let (first, count) = (self.capture.forgotten.packets + 1, self.index.packet_count());
         match place {
             Some(Place::Message(number)) if number > count && self.is_reading_file() => return false,
-            Some(Place::Message(number)) if (1..=count).contains(&number) => {
+            Some(Place::Message(number)) if (first..=count).contains(&number) => {
                 self.views.packets.go_to(number);
                 self.capture.follow = false;
             }
-            _ => self.fail(format!("expected a packet from 1 to {count}, or an offset (0x2a)")),
+            _ => self.fail(format!("expected a packet from {first} to {count}, or an offset (0x2a)")),
         }
         true
     }

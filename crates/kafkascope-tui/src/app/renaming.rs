@@ -36,7 +36,7 @@ impl App<'_, '_> {
         if !self.renaming.is_waiting || !is_due {
             return;
         }
-        let pause = PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.index.len().try_into().unwrap_or(u32::MAX));
+        let pause = PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.list.messages.kept().try_into().unwrap_or(u32::MAX));
         let contradictions = topics.contradictions().len();
         if contradictions > self.renaming.contradictions {
             self.notify("--topics contradicts the capture, which wins");
@@ -50,7 +50,8 @@ impl App<'_, '_> {
         }
         match self.filter.parsed.clone() {
             Some(filter) => {
-                self.filter.again = Some(MessageList { subset: Some(Vec::new()), ..MessageList::default() });
+                self.filter.again =
+                    Some(MessageList { forgotten: self.list.messages.forgotten, ..MessageList::of(Vec::new()) });
                 self.filter.worker.start(filter);
             }
             None => self.views.rename(),

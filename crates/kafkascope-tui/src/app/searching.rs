@@ -25,7 +25,7 @@ impl App<'_, '_> {
                 if let Err(place) = all.binary_search(&start) {
                     all.insert(place, start);
                 }
-                MessageList { total: 0, subset: Some(all), order: None }
+                MessageList::of(all)
             }
             _ => self.list.messages.in_capture_order(),
         };

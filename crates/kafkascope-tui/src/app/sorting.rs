@@ -26,7 +26,8 @@ impl App<'_, '_> {
 
     pub(super) fn take_sorted(&mut self) {
         for order in self.sorting.worker.replies() {
-            self.list.messages.order = Some(order.into());
+            let kept = order.into_iter().filter(|number| *number > self.list.messages.forgotten);
+            self.list.messages.order = Some(kept.collect());
             self.list.scroll = Scroll::default();
             self.notify(format!("sorted by {}", self.sorting.by.map_or("", SortBy::name)));
         }

@@ -4,6 +4,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_base::width::start;
 use kafkascope_config::action::Action;
+use kafkascope_io::live::RelayState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -136,7 +137,7 @@ impl App<'_, '_> {
 
     /// The position in the list, and what determines the list. Also returns its width in the last row.
     fn position(&mut self, columns: usize) -> (String, usize) {
-        let (mut len, total) = (self.list.len(), self.list.messages.total);
+        let (mut len, total) = (self.list.len(), self.list.messages.kept());
         let mut at = (self.list.scroll.cursor + 1).min(len);
         (at, len) = self.views.view().map_or((at, len), View::place);
         let mut position = String::new();
@@ -161,7 +162,7 @@ impl App<'_, '_> {
                 position = format!("{position}, without {newer} newer");
             }
         }
-        position += match (self.capture.paused, self.capture.follow) {
+        position += match (self.capture.paused, self.capture.follow && !self.capture.has_ended) {
             (true, _) => "  paused ",
             (_, true) => "  following ",
             _ => " ",
@@ -183,12 +184,16 @@ impl App<'_, '_> {
         let reading = || match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,
             Some(total) => Some(progress(status.bytes, total)),
+            None if self.capture.has_ended => None,
             None => Some("live".to_owned()),
         };
         let current = match self.export.progress.filter(|_| self.export.worker.is_busy()) {
             Some((done, all)) => Some(format!("saving {}", progress(done, all))),
             None if self.search.worker.is_busy() => Some(progress(self.search.progress, self.list.messages.len())),
-            None if self.is_filtering() => Some(progress(self.filter.progress, total)),
+            None if self.is_filtering() => {
+                let done = self.filter.progress.saturating_sub(self.list.messages.forgotten);
+                Some(progress(done, self.list.messages.kept()))
+            }
             None => reading(),
         };
         if let Some(current) = current {
@@ -200,15 +205,11 @@ impl App<'_, '_> {
         if let Some(rate) = &self.capture.rate {
             add(21, rate.text(), Style::new());
         }
-        if self.subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed()) {
-            add(26, "recording failed".to_owned(), theme.error());
-        } else if let Some(file) = &self.subject.recording {
-            add(12, format!("recording to {}", sanitize(file)), Style::new());
-        }
+        self.add_input_items(&mut add);
         match self.views.reports.totals {
             Some((count, Some(worst))) => add(22, counted(count, "finding", "findings"), severity_style(worst, theme)),
             Some((count @ 1.., None)) => add(22, counted(count, "note", "notes"), Style::new()),
-            Some(_) if total > 0 => add(22, "no findings".to_owned(), Style::new()),
+            Some(_) if self.list.messages.kept() > 0 => add(22, "no findings".to_owned(), Style::new()),
             None if self.views.reports.is_checking() => add(22, "checking…".to_owned(), theme.faint()),
             None if self.views.reports.is_check_cancelled => add(22, "not checked".to_owned(), theme.faint()),
             _ => {}
@@ -230,9 +231,6 @@ impl App<'_, '_> {
         if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {
             add(14, "clocks aligned".to_owned(), theme.warning());
         }
-        if !status.errors.is_empty() {
-            add(23, "damaged".to_owned(), theme.warning());
-        }
         if let Some(text) = kafkascope_formats::tls_notes::searching(&self.subject.searches) {
             add(28, text, Style::new());
         }
@@ -241,6 +239,36 @@ impl App<'_, '_> {
             add(11, format!("{undecrypted} TLS not decrypted"), Style::new());
         }
         items
+    }
+
+    /// Adds what has become of the recording, and of the UI's own copy of the input.
+    fn add_input_items(&self, add: &mut impl FnMut(u8, String, Style)) {
+        let theme = self.theme;
+        match (&self.subject.recording, &self.recording.state) {
+            _ if self.has_recording_failed() => add(26, "recording failed".to_owned(), theme.error()),
+            (_, RelayState::Running) if self.capture.has_ended => {
+                add(30, "display stopped, still recording".to_owned(), theme.error());
+            }
+            (Some(recording), RelayState::Running) => {
+                add(12, format!("recording to {}", sanitize(&recording.name)), Style::new());
+            }
+            (_, RelayState::Ended) => add(12, "recording ended".to_owned(), Style::new()),
+            _ => {}
+        }
+        if self.recording.skipped > 0 {
+            add(25, format!("{} not shown", counted(self.recording.skipped, "packet", "packets")), theme.warning());
+        }
+        if self.list.messages.forgotten > 0 {
+            add(24, format!("first {} forgotten", self.list.messages.forgotten), Style::new());
+        }
+        if self.index.is_out_of_space() {
+            add(27, "TMPDIR full".to_owned(), theme.error());
+        }
+        // These end the input with an error, but aren't damage.
+        let has_failed = matches!(self.recording.state, RelayState::Failed(_));
+        if self.capture.status.errors.len() > usize::from(self.lacks_copy() || has_failed) {
+            add(23, "damaged".to_owned(), theme.warning());
+        }
     }
 }
 

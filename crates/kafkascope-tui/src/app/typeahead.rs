@@ -59,7 +59,7 @@ impl App<'_, '_> {
             self.typeahead = Typeahead::default();
             self.leave();
         } else if is(Action::Suspend) && key.letter().is_none() {
-            self.request = Some(Request::Suspend);
+            self.suspend();
         } else {
             self.typeahead.queue.push_back(Input::Key(key));
         }

@@ -9,7 +9,7 @@ use kafkascope_protocol::values::FailureKind;
 use super::{App, DECODE_TIMEOUT, Notice, Request};
 use crate::input::piped::{InputState, Reaction};
 
-/// How often to look for notes of a proxy.
+/// How often to look for notes of a proxy, and at the state of a recording.
 const NOTES_INTERVAL: Duration = Duration::from_millis(250);
 /// A view that is due may still have to wait for a filter or a file, which mustn't keep the screen busy.
 const MIN_VIEW_WAIT: Duration = Duration::from_millis(50);
@@ -61,7 +61,11 @@ impl App<'_, '_> {
     }
 
     pub(super) fn update_status(&mut self) {
+        self.follow_forgetting();
         let (status, now) = (self.index.status(), Instant::now());
+        self.capture.has_ended = status.finished;
+        // After the status: an index that ends with its recording must not seem to have stopped before it.
+        self.update_recording();
         if status.finished || status.total.is_some() {
             self.capture.rate = None;
         } else {
@@ -93,7 +97,7 @@ impl App<'_, '_> {
     /// Time until something changes by itself.
     pub(crate) fn next_update(&mut self, now: Instant) -> Option<Duration> {
         let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
-        let notes = self.subject.proxy.is_some().then_some(NOTES_INTERVAL);
+        let notes = (self.subject.proxy.is_some() || self.is_recording()).then_some(NOTES_INTERVAL);
         rate.into_iter()
             .chain(self.capture.piped.next_update(now))
             .chain(notes)

@@ -150,6 +150,7 @@ impl<'p> App<'_, 'p> {
             list: &self.list,
             filter: &self.filter,
             status: &self.capture.status,
+            forgotten: self.capture.forgotten,
             is_paused: self.capture.paused,
             follow: &mut self.capture.follow,
             theme: self.theme,

@@ -60,7 +60,7 @@ impl Offset {
 /// The first message at or after a time, if there is one. Messages are almost sorted by time.
 pub(crate) fn message_at(index: &MessageIndex<'_>, time: Time) -> Option<u64> {
     let is_before = |number| index.entry(number).is_some_and(|entry| entry.time < time);
-    let (mut first, mut end) = (1, index.len() + 1);
+    let (mut first, mut end) = (index.forgotten().messages + 1, index.len() + 1);
     while first < end {
         let middle = first + (end - first) / 2;
         if is_before(middle) {

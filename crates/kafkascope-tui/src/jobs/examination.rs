@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_analysis::index::{Forgotten, MessageIndex, Step};
 use kafkascope_analysis::pipeline::{self, Input, Report, Summary};
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
@@ -20,6 +20,8 @@ pub(crate) struct Extent {
     pub(crate) edition: u64,
     /// A filter, and the messages that match it.
     pub(crate) filter: Option<(Filter, Arc<[u64]>)>,
+    /// What precedes them.
+    pub(crate) forgotten: Forgotten,
     pub(crate) last: u64,
     /// No more messages will come.
     pub(crate) is_final: bool,
@@ -29,6 +31,7 @@ pub(crate) struct Extent {
 pub(crate) struct Examination<'p> {
     pub(crate) analysis: Analysis<'p>,
     edition: u64,
+    forgotten: Forgotten,
     /// The last message that it has got.
     last: u64,
     is_final: bool,
@@ -49,11 +52,15 @@ const CHUNK_BYTES: u64 = 32 << 20;
 
 impl<'p> Examination<'p> {
     pub(crate) fn new(extent: &Extent, decoding: DecodeOptions<'p>) -> Self {
-        let analysis = Analysis::new(decoding, Needs::FINDINGS, extent.filter.as_ref().map(|(filter, _)| filter));
+        let mut analysis = Analysis::new(decoding, Needs::FINDINGS, extent.filter.as_ref().map(|(filter, _)| filter));
+        if let Some(start) = extent.forgotten.until {
+            analysis = analysis.starting_at(start);
+        }
         Self {
             analysis: analysis.with_statistics(Intervals::default()),
             edition: extent.edition,
-            last: 0,
+            forgotten: extent.forgotten,
+            last: extent.forgotten.messages,
             is_final: false,
             events_seen: 0,
             transports_seen: 0,
@@ -72,7 +79,7 @@ impl<'p> Examination<'p> {
         let [old, new] =
             [self.analysis.matches(), matches.map(|it| &**it)].map(|it| it.and_then(|it| it.get(..read(it))));
         let mut lost = Duration::ZERO;
-        if self.edition != extent.edition || self.last > 0 && old != new {
+        if self.edition != extent.edition || self.last > self.forgotten.messages && old != new {
             lost = std::mem::replace(self, Self::new(extent, decoding)).spent;
         }
         matches.inspect(|matches| self.analysis.use_matches(Arc::clone(matches)));
@@ -130,12 +137,14 @@ impl<'p> Examination<'p> {
 
     /// The number of matching messages that it has read.
     pub(crate) fn examined(&self) -> u64 {
-        self.analysis.matches().map_or(self.last, |matches| matches.partition_point(|it| *it <= self.last) as u64)
+        let all = self.last - self.forgotten.messages;
+        self.analysis.matches().map_or(all, |matches| matches.partition_point(|it| *it <= self.last) as u64)
     }
 
     /// The totals of the capture, with what the analysis couldn't keep.
     pub(crate) fn summary(&self, index: &MessageIndex<'_>) -> Summary {
         let mut summary = index.status().summary();
+        summary.packets.packets = summary.packets.packets.saturating_sub(self.forgotten.packets);
         summary.limits.extend(self.analysis.limits());
         summary.limits.extend((self.is_limited && !summary.limits.contains(&"connections")).then_some("connections"));
         summary

@@ -67,13 +67,14 @@ impl Pairing {
     }
 }
 
-/// Lists exchanges of which a half is in the subset; without one, all, including those that arrive later.
+/// Lists exchanges of which a half is in the subset; without one, all, including those that arrive later. It ends when
+/// the index forgets messages.
 pub(crate) fn pair(index: &MessageIndex<'_>, messages: &MessageList, context: &JobContext<'_, Reply>) {
     let MessageList { subset, order, .. } = messages;
     let is_listed = |number| subset.as_ref().is_none_or(|subset| subset.binary_search(&number).is_ok());
     let mut exchanges: Vec<Exchange> = Vec::new();
     let (mut last, mut is_first) = (0, true);
-    while !context.is_cancelled() {
+    while !context.is_cancelled() && index.forgotten().messages == messages.forgotten {
         // In this order, no message is missed.
         let is_finished = index.status().finished;
         let mut changed = exchanges.len();

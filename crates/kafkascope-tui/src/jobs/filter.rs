@@ -31,7 +31,16 @@ pub(crate) fn filter<'p>(
     filter: Filter,
     context: &JobContext<'_, Matches>,
 ) {
+    let merge = |waiting: &mut Matches, newer: Matches| {
+        let mut changes = waiting.changes.split_off(&(index.forgotten().messages + 1));
+        changes.extend(newer.changes);
+        *waiting = Matches { changes, ..newer };
+    };
     matching::follow(index, decoding, filter, &context.cancelled, &|matches, is_current| {
-        if is_current { context.reply(matches.take()) } else { context.report_progress(|| matches.take()) }
+        if is_current {
+            context.reply_merged(matches.take(), merge);
+        } else {
+            context.report_progress(|| matches.take());
+        }
     });
 }

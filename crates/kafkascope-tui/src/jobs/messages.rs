@@ -12,6 +12,8 @@ use kafkascope_analysis::pipeline::{Input, MessageInput};
 pub(crate) struct MessageList {
     /// Number of messages in the capture.
     pub(crate) total: u64,
+    /// The first messages of the capture, which the index no longer has. They are never listed.
+    pub(crate) forgotten: u64,
     /// The listed messages in ascending order; `None` for all.
     pub(crate) subset: Option<Vec<u64>>,
     /// All of them in another order. Messages that arrive later are missing.
@@ -19,18 +21,47 @@ pub(crate) struct MessageList {
 }
 
 impl MessageList {
+    /// All messages that an index has.
+    pub(crate) fn all(index: &MessageIndex<'_>) -> Self {
+        // In this order, there are never more forgotten messages than messages.
+        let forgotten = index.forgotten().messages;
+        Self { total: index.len(), forgotten, ..Self::default() }
+    }
+
+    /// These messages, in ascending order.
+    pub(crate) fn of(numbers: Vec<u64>) -> Self {
+        Self { subset: Some(numbers), ..Self::default() }
+    }
+
+    /// The number of messages that can be listed.
+    pub(crate) fn kept(&self) -> u64 {
+        self.total.saturating_sub(self.forgotten)
+    }
+
+    /// Removes the messages up to a number.
+    pub(crate) fn forget(&mut self, messages: u64) {
+        self.forgotten = messages;
+        self.total = self.total.max(messages);
+        if let Some(subset) = &mut self.subset {
+            subset.retain(|number| *number > messages);
+        }
+        if let Some(order) = &mut self.order {
+            *order = order.iter().copied().filter(|number| *number > messages).collect();
+        }
+    }
+
     pub(crate) fn len(&self) -> u64 {
         if let Some(order) = &self.order {
             return order.len() as u64;
         }
-        self.subset.as_ref().map_or(self.total, |subset| subset.len() as u64)
+        self.subset.as_ref().map_or(self.kept(), |subset| subset.len() as u64)
     }
 
     pub(crate) fn number(&self, row: u64) -> Option<u64> {
         match (&self.order, &self.subset) {
             (Some(order), _) => order.get(row as usize).copied(),
             (None, Some(subset)) => subset.get(row as usize).copied(),
-            (None, None) => Some(row + 1).filter(|number| *number <= self.total),
+            (None, None) => Some(self.forgotten + row + 1).filter(|number| *number <= self.total),
         }
     }
 
@@ -47,7 +78,7 @@ impl MessageList {
         let place = if step == Step::Forward { self.place_of(from + 1) } else { self.place_of(from).checked_sub(1)? };
         match &self.subset {
             Some(subset) => subset.get(place as usize).copied(),
-            None => Some(place + 1).filter(|number| *number <= self.total),
+            None => Some(self.forgotten + place + 1).filter(|number| *number <= self.total),
         }
     }
 
@@ -60,7 +91,7 @@ impl MessageList {
     fn place_of(&self, number: u64) -> u64 {
         match &self.subset {
             Some(subset) => subset.partition_point(|listed| *listed < number) as u64,
-            None => number.saturating_sub(1),
+            None => number.saturating_sub(self.forgotten + 1),
         }
     }
 
@@ -71,7 +102,8 @@ impl MessageList {
         // Most changes are near the end.
         let mut rest = subset.split_off(first as usize);
         rest.retain(|number| !changes.contains_key(number));
-        rest.extend(changes.iter().filter(|(_, is_listed)| **is_listed).map(|(number, _)| number));
+        let kept = changes.range(self.forgotten + 1..);
+        rest.extend(kept.filter(|(_, is_listed)| **is_listed).map(|(number, _)| number));
         rest.sort_unstable();
         subset.append(&mut rest);
     }
@@ -79,7 +111,7 @@ impl MessageList {
     pub(crate) fn contains(&self, number: u64) -> bool {
         match &self.subset {
             Some(subset) => subset.binary_search(&number).is_ok(),
-            None => (1..=self.total).contains(&number),
+            None => (self.forgotten + 1..=self.total).contains(&number),
         }
     }
 }

@@ -167,9 +167,13 @@ impl<'p> Saver<'_, 'p> {
             Selection::Messages(messages) => messages.clone(),
             Selection::Connection(connection) => {
                 let entries = self.index.entries(0, Step::Forward).filter(|entry| entry.connection == *connection);
-                MessageList { total: 0, subset: Some(entries.map(|entry| entry.index).collect()), order: None }
+                MessageList::of(entries.map(|entry| entry.index).collect())
             }
         };
+        if messages.subset.is_none() {
+            // Some may have been forgotten while the user chose a file.
+            messages.forget(self.index.forgotten().messages);
+        }
         let mut file = target.create()?;
         let saved = messages.len();
         let mut text = format!("saved {} to {target}", counted(saved, "message", "messages"));
@@ -227,7 +231,7 @@ impl<'p> Saver<'_, 'p> {
             }),
             // Offsets, errors and the outcome of transactions are in other messages than the records.
             (_, Some(numbers)) if table.has_records() => {
-                let all = MessageList { total: self.index.len(), ..MessageList::default() };
+                let all = MessageList::all(self.index);
                 self.write_report(&all, context, |input, options| {
                     tables::write_only(input, layout, Some(numbers), options, file)
                 })
@@ -248,7 +252,7 @@ impl<'p> Saver<'_, 'p> {
         }
         numbers.sort_unstable();
         numbers.dedup();
-        MessageList { subset: Some(numbers), ..MessageList::default() }
+        MessageList::of(numbers)
     }
 
     fn write_report(

@@ -71,7 +71,7 @@ pub(crate) fn sort(index: &MessageIndex<'_>, job: &SortJob, context: &JobContext
     let SortJob { by, messages } = job;
     // Unanswered requests come last.
     let mut keys: Vec<(i64, u64)> = Vec::new();
-    for entry in index.entries(0, Step::Forward).take(messages.total as usize) {
+    for entry in index.entries(0, Step::Forward).take_while(|entry| entry.index <= messages.total) {
         if context.is_cancelled() {
             return;
         }

@@ -129,6 +129,17 @@ impl<'a, R> JobContext<'a, R> {
         self.notifier.notify();
     }
 
+    /// Like [`JobContext::reply`], but adds to a reply that the UI hasn't taken yet. Those of an endless job would pile
+    /// up while the terminal is blocked.
+    pub(crate) fn reply_merged(&self, reply: R, merge: impl FnOnce(&mut R, R)) {
+        let replies = &mut lock(&self.outbox).replies;
+        match replies.last_mut() {
+            Some(waiting) => merge(waiting, reply),
+            None => replies.push(reply),
+        }
+        self.notifier.notify();
+    }
+
     /// Replies unless the last progress report is recent.
     pub(crate) fn report_progress(&self, reply: impl FnOnce() -> R) {
         if self.reported.get().elapsed() >= INTERVAL {

@@ -133,6 +133,19 @@ impl ListPane {
         name
     }
 
+    /// Removes the messages up to a number. The others stay where they are on the screen.
+    pub(crate) fn forget(&mut self, messages: u64) {
+        let selected = self.row(self.scroll.cursor).map(|row| row.first).filter(|first| *first > messages);
+        self.messages.forget(messages);
+        if let Some(exchanges) = &mut self.exchanges {
+            exchanges.retain(|exchange| exchange.first > messages);
+        }
+        let shows_response = self.shows_response;
+        let cursor = selected.map_or(0, |first| self.row_of(first, None));
+        self.shows_response = shows_response;
+        self.scroll = Scroll { cursor, top: cursor.saturating_sub(self.scroll.cursor.saturating_sub(self.scroll.top)) };
+    }
+
     /// Invalidates the cached rows.
     pub(crate) fn forget_rows(&mut self) {
         self.rows.clear();

@@ -75,6 +75,10 @@ impl<'p> Examiner<'_, 'p> {
         let (lost, mut next) = (examination.extend(&job.extent, self.decoding), Instant::now());
         while !context.is_cancelled() {
             let is_whole = examination.advance(self.index, &job.extent);
+            if self.index.forgotten() != job.extent.forgotten {
+                // Messages may be missing from the analysis. The UI asks again for those that are left.
+                return;
+            }
             let start = Instant::now();
             if is_whole || job.is_first && job.question.is_some() && start >= next {
                 let facts = Facts { examiner: self, examination, summary: examination.summary(self.index) };

@@ -4,7 +4,7 @@ mod arrows;
 
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::MessageIndex;
+use kafkascope_analysis::index::{Forgotten, MessageIndex};
 use kafkascope_analysis::ladder::{Ladder, LadderScope};
 use kafkascope_config::action::{Action, CLIENT_HINTS, GROUP_HINTS};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -133,6 +133,23 @@ impl View for LadderView {
 
     fn rename(&mut self) {
         self.state.pace = Pace::default();
+    }
+
+    fn forget(&mut self, forgotten: Forgotten) {
+        let selected = self.selected();
+        let newest = self.state.ladder.as_ref().and_then(|ladder| ladder.arrows.last()).map(|arrow| arrow.row.index);
+        let anchor =
+            [selected, newest, self.state.anchor].into_iter().flatten().find(|number| *number > forgotten.messages);
+        let filter = self.state.filter.take();
+        self.cancel();
+        self.state = State { filter, anchor, ..State::default() };
+    }
+
+    fn why_empty(&self, context: &Context<'_, '_>) -> Option<String> {
+        let mut anchors = self.scope.messages.iter().chain(&self.state.anchor);
+        let is_forgotten = anchors.all(|number| *number <= context.forgotten.messages);
+        (is_forgotten && context.forgotten.messages > 0)
+            .then(|| "the messages of this ladder are forgotten; select another one in the list".to_owned())
     }
 
     fn next_update(&self) -> Option<Instant> {

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::packets::PacketSelection;
+use kafkascope_analysis::index::{Forgotten, MessageIndex};
 use kafkascope_config::action::{Action, PACKETS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Filter;
@@ -24,6 +24,8 @@ pub(crate) struct Packets {
     connection: Option<u64>,
     /// The packet to select, or else the next one, once it is listed.
     wanted: Option<u64>,
+    /// The packets up to this number can't be listed.
+    forgotten: u64,
     state: State,
     table: Table,
 }
@@ -62,7 +64,7 @@ impl Packets {
             };
             context.reply((numbers, start.elapsed()));
         });
-        Self { worker, connection: None, wanted: None, state: State::default(), table }
+        Self { worker, connection: None, wanted: None, forgotten: 0, state: State::default(), table }
     }
 
     /// Lists the connection of a packet or, without `is_alone`, all that the filter selects. Selects the packet.
@@ -82,7 +84,9 @@ impl Packets {
 
     /// The row of a packet or of the next one, and whether it is that packet's.
     fn position(&self, packet: u64) -> (u64, bool) {
-        let Some(numbers) = &self.state.numbers else { return (packet.saturating_sub(1), self.state.time.is_some()) };
+        let Some(numbers) = &self.state.numbers else {
+            return (packet.saturating_sub(self.forgotten + 1), self.state.time.is_some());
+        };
         let found = numbers.read().unwrap_or_else(PoisonError::into_inner).binary_search(&packet);
         (found.unwrap_or_else(|next| next) as u64, found.is_ok())
     }
@@ -90,7 +94,7 @@ impl Packets {
     /// The selected packet, which is known before its row is.
     pub(crate) fn selected(&self) -> Option<u64> {
         let position = self.table.selected_position().filter(|_| self.wanted.is_none());
-        position.and_then(|position| number(self.state.numbers.as_deref(), position)).or(self.wanted)
+        position.and_then(|position| number(self.state.numbers.as_deref(), self.forgotten, position)).or(self.wanted)
     }
 
     fn select_wanted(&mut self) {
@@ -130,7 +134,7 @@ impl View for Packets {
         let has_all = status.finished || context.is_live();
         let Some(shared) = state.numbers.clone() else {
             (state.count, state.has_caught_up) = (count, state.has_caught_up || has_all);
-            self.table.grow(count);
+            self.table.grow(count.saturating_sub(self.forgotten));
             return self.select_wanted();
         };
         for (numbers, cost) in self.worker.replies() {
@@ -185,6 +189,19 @@ impl View for Packets {
         self.worker.cancel();
         self.table.clear();
         self.state = State::default();
+    }
+
+    fn forget(&mut self, forgotten: Forgotten) {
+        self.wanted = self.selected();
+        self.forgotten = forgotten.packets;
+        if self.connection.is_some_and(|packet| packet <= forgotten.packets) {
+            // Any later packet can stand for the connection.
+            let numbers =
+                self.state.numbers.as_ref().map(|numbers| numbers.read().unwrap_or_else(PoisonError::into_inner));
+            self.connection =
+                numbers.and_then(|numbers| numbers.last().copied()).filter(|last| *last > forgotten.packets);
+        }
+        self.cancel();
     }
 
     fn why_empty(&self, _: &Context<'_, '_>) -> Option<String> {

@@ -4,8 +4,8 @@ pub(crate) mod rows;
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_analysis::index::records::{self, MAX_RUNS, Update};
+use kafkascope_analysis::index::{Forgotten, MessageIndex};
 use kafkascope_base::units::{amount, counted};
 use kafkascope_config::action::{Action, RECORDS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
@@ -154,8 +154,10 @@ impl View for Records {
                 .as_ref()
                 .filter(|(filter, _)| search.filter.as_ref() == Some(filter))
                 .map(|(_, text)| text.clone()),
-            (!search.has_caught_up)
-                .then(|| format!("{} of {} messages examined", search.done, context.list.messages.total)),
+            (!search.has_caught_up).then(|| {
+                let done = search.done.saturating_sub(context.forgotten.messages);
+                format!("{done} of {} messages examined", context.list.messages.kept())
+            }),
             (search.replicated > 0 && !search.has_replication)
                 .then(|| format!("{} folded", amount(search.replicated, "replicated record"))),
             search.is_limited.then(|| format!("only the first {MAX_RUNS} batches; filter to see the others")),
@@ -182,6 +184,10 @@ impl View for Records {
     fn rename(&mut self) {
         self.wanted = self.wanted.or(self.selected_message());
         self.cancel();
+    }
+
+    fn forget(&mut self, _: Forgotten) {
+        self.rename();
     }
 
     fn act(&mut self, action: Action, _: &mut Context<'_, '_>) -> Option<String> {

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use kafkascope_analysis::index::Forgotten;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, CONNECTIONS_HINTS, EVENTS_HINTS, FINDINGS_HINTS, OVERVIEW_HINTS};
 use kafkascope_findings::Severity;
@@ -30,8 +31,8 @@ pub(crate) struct Reports {
     events: Report,
     whole: Analyst,
     filtered: Analyst,
-    /// Counts how often topics have got new names, which makes the analyses outdated.
-    renamings: u64,
+    /// Counts how often topics have got new names or messages were forgotten, which makes the analyses outdated.
+    revisions: u64,
     /// Counts the changes of the shown report.
     showings: u64,
     /// When the filter had checked how many messages, of late.
@@ -56,7 +57,7 @@ struct Report {
 struct Analyst {
     worker: Worker<Job, Answer>,
     pace: Pace<(u64, u64, bool, u64)>,
-    /// The filter and the renamings that the analysis is for, and how often they have changed.
+    /// The filter and the revision that the analysis is for, and how often they have changed.
     basis: (Option<String>, u64),
     edition: u64,
     /// The showing and the time format that the last job was for, and whether it had all messages that there were.
@@ -84,7 +85,7 @@ impl Reports {
             events: Report::default(),
             whole,
             filtered,
-            renamings: 0,
+            revisions: 0,
             showings: 0,
             checked: VecDeque::new(),
             totals: None,
@@ -175,7 +176,7 @@ impl Reports {
         }
         let question = asked.map(|(_, time)| self.question(time));
         let analyst = if is_filtered { &mut self.filtered } else { &mut self.whole };
-        let basis = (filter.text.clone().filter(|_| is_filtered), self.renamings);
+        let basis = (filter.text.clone().filter(|_| is_filtered), self.revisions);
         let is_new_basis = analyst.basis != basis;
         let is_new = asked.is_some() && analyst.asked != asked || is_new_basis && is_filtered;
         if analyst.worker.is_busy() && !is_new {
@@ -189,7 +190,7 @@ impl Reports {
         let matches = || list.messages.subset.as_deref().unwrap_or_default().into();
         let filter = filter.parsed.clone().filter(|_| is_filtered).map(|filter| (filter, matches()));
         (analyst.asked, analyst.had_all) = (asked, is_final || context.is_live());
-        let extent = Extent { edition: analyst.edition, filter, last, is_final };
+        let extent = Extent { edition: analyst.edition, filter, forgotten: context.forgotten, last, is_final };
         analyst.worker.start(Job { extent, question, is_first });
     }
 
@@ -277,7 +278,22 @@ impl View for Reports {
     }
 
     fn rename(&mut self) {
-        self.renamings += 1;
+        self.revisions += 1;
+    }
+
+    fn forget(&mut self, _: Forgotten) {
+        self.revisions += 1;
+        self.totals = None;
+        for analyst in [&mut self.whole, &mut self.filtered] {
+            analyst.worker.cancel();
+            analyst.pace = Pace::default();
+        }
+        // The tables stay until they are replaced, so that their selections do.
+        let descriptions = self.descriptions.iter_mut().map(|(_, report)| report);
+        let reports = [&mut self.overview, &mut self.findings, &mut self.connections, &mut self.events];
+        for report in descriptions.chain(reports) {
+            (report.examined, report.has_caught_up) = (0, false);
+        }
     }
 
     fn next_update(&self) -> Option<Instant> {

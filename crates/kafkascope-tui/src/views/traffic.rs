@@ -6,7 +6,7 @@ use std::iter::successors;
 use std::ops::{Range, RangeInclusive};
 
 use kafkascope_analysis::index::histogram::{Bucket, Histogram, Intervals};
-use kafkascope_analysis::index::{Entry, MessageIndex, Step, Wanted};
+use kafkascope_analysis::index::{Entry, Forgotten, MessageIndex, Step, Wanted};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 use kafkascope_config::action::{Action, Motion, TRAFFIC_HINTS};
@@ -280,7 +280,8 @@ impl View for Traffic {
         state.is_complete |= state.window.is_some() && !self.worker.is_busy();
 
         let (total, subset) = (list.messages.total, list.messages.subset.as_deref());
-        let ends = subset.map_or(Some((&1, &total)), |subset| subset.first().zip(subset.last()));
+        let oldest = list.messages.forgotten + 1;
+        let ends = subset.map_or(Some((&oldest, &total)), |subset| subset.first().zip(subset.last()));
         let time = |number: u64| index.entry(number).map(|entry| entry.time);
         let Some((first, last)) = ends.and_then(|(first, last)| time(*first).zip(time(*last))) else {
             return self.cancel();
@@ -333,6 +334,12 @@ impl View for Traffic {
         self.worker.cancel();
         self.table.clear();
         self.state = State::default();
+    }
+
+    fn forget(&mut self, _: Forgotten) {
+        let State { zoom, cursor, anchor, .. } = self.state;
+        self.cancel();
+        self.state = State { zoom, cursor, anchor, ..State::default() };
     }
 
     fn act(&mut self, action: Action, context: &mut Context<'_, '_>) -> Option<String> {

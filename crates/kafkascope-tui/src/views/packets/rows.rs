@@ -23,6 +23,7 @@ const HARMLESS: [&str; 4] = ["generated", "second copy", "keep-alive", "reassemb
 
 pub(super) struct PacketRows {
     numbers: Option<Arc<RwLock<Vec<u64>>>>,
+    forgotten: u64,
     time: TimeFormat,
     zone: Zone,
     theme: Theme,
@@ -31,7 +32,7 @@ pub(super) struct PacketRows {
 impl PacketRows {
     pub(super) fn sheet(
         numbers: Option<Arc<RwLock<Vec<u64>>>>,
-        Context { list, theme, .. }: &Context<'_, '_>,
+        Context { list, theme, forgotten, .. }: &Context<'_, '_>,
     ) -> Sheet {
         let time = if list.time == TimeFormat::Delta { TimeFormat::Relative } else { list.time };
         let columns = vec![
@@ -46,7 +47,10 @@ impl PacketRows {
             Column::new("Len", Right, 1),
             Column::new("Info", Left, 0).at_least(26),
         ];
-        Sheet::stored(columns, Arc::new(Self { numbers, time, zone: list.zone.clone(), theme: *theme }))
+        Sheet::stored(
+            columns,
+            Arc::new(Self { numbers, forgotten: forgotten.packets, time, zone: list.zone.clone(), theme: *theme }),
+        )
     }
 
     fn row(&self, packet: PacketRow, start: Time) -> Row {
@@ -85,7 +89,8 @@ impl PacketRows {
 
 impl Source for PacketRows {
     fn read<'p>(&self, positions: &[u64], index: &MessageIndex<'p>, _: DecodeOptions<'p>) -> Vec<Row> {
-        let numbers: Vec<u64> = positions.iter().filter_map(|at| number(self.numbers.as_deref(), *at)).collect();
+        let numbers: Vec<u64> =
+            positions.iter().filter_map(|at| number(self.numbers.as_deref(), self.forgotten, *at)).collect();
         let start = index.status().first.unwrap_or_default();
         let rows = index.packet_rows(&numbers).into_iter().zip(numbers).map(|(packet, number)| match packet {
             Ok(packet) => self.row(packet, start),
@@ -104,7 +109,8 @@ impl Source for PacketRows {
     ) -> Vec<u64> {
         let mut dissector = PacketDissector::new(index, decoding);
         let has_pattern = |position: &u64| {
-            let packet = number(self.numbers.as_deref(), *position).and_then(|number| dissector.packet(number).ok());
+            let packet = number(self.numbers.as_deref(), self.forgotten, *position)
+                .and_then(|number| dissector.packet(number).ok());
             packet.is_some_and(|DecodedPacket { bytes, withheld, tree, .. }| {
                 let starts = [0].into_iter().chain(withheld.iter().map(|range| range.end as usize));
                 let ends = withheld.iter().map(|range| range.start as usize).chain([bytes.len()]);
@@ -120,9 +126,9 @@ impl Source for PacketRows {
     }
 }
 
-/// The packet at a position. Without a list of numbers, all packets are listed.
-pub(super) fn number(numbers: Option<&RwLock<Vec<u64>>>, position: u64) -> Option<u64> {
-    numbers.map_or(Some(position + 1), |it| {
+/// The packet at a position. Without a list of numbers, all packets after the forgotten ones are listed.
+pub(super) fn number(numbers: Option<&RwLock<Vec<u64>>>, forgotten: u64, position: u64) -> Option<u64> {
+    numbers.map_or(Some(forgotten + position + 1), |it| {
         it.read().unwrap_or_else(PoisonError::into_inner).get(position as usize).copied()
     })
 }

@@ -1,0 +1,91 @@
+//! Splits a capture into its blocks while it arrives, without decoding them.
+
+use kafkascope_traffic::capture::ByteOrder;
+
+/// The format of a capture, as far as its blocks have shown it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Format {
+    Unknown,
+    Pcap(ByteOrder),
+    PcapNg(ByteOrder),
+    /// Unknown data, copied unchanged.
+    Other,
+}
+
+/// A part of a capture that must not be split.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A section header, which replaces the preamble.
+    Section,
+    /// Needed to read later packets.
+    Preamble,
+    /// Names of hosts, which are repeated in each file as far as there is room.
+    Names,
+    Packet,
+    Other,
+}
+
+const SECTION_HEADER: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
+const PCAP_HEADER: usize = 24;
+/// Larger blocks are treated as damage.
+const BLOCK_LIMIT: usize = 128 << 20;
+
+impl Format {
+    /// Finds the next part and its length, if it is complete.
+    pub(super) fn next(&mut self, bytes: &[u8]) -> Option<(Kind, usize)> {
+        if *self == Self::Unknown {
+            *self = format(bytes)?;
+            if matches!(*self, Self::Pcap(_)) {
+                if bytes.len() < PCAP_HEADER {
+                    *self = Self::Unknown;
+                    return None;
+                }
+                return Some((Kind::Section, PCAP_HEADER));
+            }
+        }
+        let (kind, length) = match *self {
+            Self::Pcap(order) => {
+                let [_seconds, _fraction, length, _original] = order.words(bytes)?;
+                (Kind::Packet, 16_usize.saturating_add(length as usize))
+            }
+            Self::PcapNg(_) => {
+                if bytes.starts_with(&SECTION_HEADER) {
+                    // Each section has its own byte order.
+                    *self = format(bytes)?;
+                }
+                let Self::PcapNg(order) = *self else { return Some((Kind::Other, bytes.len())) };
+                let [kind, length] = order.words(bytes)?;
+                let kind = match kind {
+                    _ if bytes.starts_with(&SECTION_HEADER) => Kind::Section,
+                    1 => Kind::Preamble,
+                    4 => Kind::Names,
+                    2 | 3 | 6 => Kind::Packet,
+                    _ => Kind::Other,
+                };
+                (kind, length as usize)
+            }
+            Self::Unknown | Self::Other => (Kind::Other, bytes.len()),
+        };
+        if !(4..=BLOCK_LIMIT).contains(&length) {
+            // Copy the rest unchanged.
+            *self = Self::Other;
+            return (!bytes.is_empty()).then_some((Kind::Other, bytes.len()));
+        }
+        (length <= bytes.len()).then_some((kind, length))
+    }
+}
+
+/// Recognizes the format by the first bytes; none if there are too few.
+fn format(bytes: &[u8]) -> Option<Format> {
+    let magic = bytes.first_chunk::<4>()?;
+    Some(match magic {
+        &SECTION_HEADER => match bytes.get(8..12)? {
+            [0x4d, 0x3c, 0x2b, 0x1a] => Format::PcapNg(ByteOrder::Little),
+            [0x1a, 0x2b, 0x3c, 0x4d] => Format::PcapNg(ByteOrder::Big),
+            _ => Format::Other,
+        },
+        [0xd4, 0xc3, 0xb2, 0xa1] | [0x4d, 0x3c, 0xb2, 0xa1] => Format::Pcap(ByteOrder::Little),
+        [0xa1, 0xb2, 0xc3, 0xd4] | [0xa1, 0xb2, 0x3c, 0x4d] => Format::Pcap(ByteOrder::Big),
+        _ => Format::Other,
+    })
+}

@@ -1,0 +1,71 @@
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::io::{self, Cursor, Read};
+
+use kafkascope_base::time::Time;
+use kafkascope_traffic::capture::{CaptureReader, LinkType};
+use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenPacket};
+
+use super::{Relay, RelayState};
+
+/// Packets of 1,000 bytes with their block. The last block says that the system has dropped 7 others.
+fn capture(packets: u8) -> Vec<u8> {
+    let mut out = Vec::new();
+    pcapng::section_header(&mut out, None, None);
+    pcapng::interface(&mut out, LinkType::RAW, Resolution::Microseconds);
+    for number in 0..packets {
+        let packet = WrittenPacket { time: Time::default(), data: &[number; 968], original_length: 968, comments: &[] };
+        pcapng::packet(&mut out, &packet, Resolution::Microseconds);
+    }
+    let statistics = Statistics { dropped_by_system: 7, ..Statistics::default() };
+    pcapng::statistics(&mut out, &statistics, Resolution::Microseconds);
+    out
+}
+
+struct Broken;
+
+impl Read for Broken {
+    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+        Err(io::Error::other("disk full"))
+    }
+}
+
+#[test]
+fn viewer_gets_all_bytes_that_fit() {
+    let mut sent = capture(100);
+    sent.truncate(sent.len() - 3);
+    let (relay, mut received) = (Relay::default(), Vec::new());
+    relay.start(Cursor::new(sent.clone()), 200_000).read_to_end(&mut received).unwrap();
+    assert!(received == sent);
+    assert_eq!((relay.state(), relay.skipped()), (RelayState::Ended, 0));
+}
+
+#[test]
+fn stalled_viewer_misses_whole_packets_but_no_statistics() {
+    let relay = Relay::default();
+    let relayed = relay.start(Cursor::new(capture(100)), 10_500);
+    relay.wait();
+    let (mut reader, mut numbers) = (CaptureReader::new(relayed).unwrap(), Vec::new());
+    while let Some(packet) = reader.next().unwrap() {
+        numbers.extend(packet.data.first().copied());
+    }
+    assert_eq!(numbers, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    assert_eq!((relay.skipped(), reader.drops()), (90, 7));
+}
+
+#[test]
+fn source_is_read_to_its_end_without_a_viewer() {
+    let relay = Relay::default();
+    drop(relay.start(Cursor::new(capture(100)).chain(Broken), 200_000));
+    relay.wait();
+    assert_eq!(relay.state(), RelayState::Failed("disk full".to_owned()));
+    assert_eq!(relay.unseen_failure().as_deref(), Some("disk full"));
+}
+
+#[test]
+fn failure_follows_the_last_packets() {
+    let (relay, mut received) = (Relay::default(), Vec::new());
+    let error = relay.start(Cursor::new(capture(3)).chain(Broken), 200_000).read_to_end(&mut received).unwrap_err();
+    assert!(received == capture(3));
+    assert_eq!((error.to_string().as_str(), relay.unseen_failure()), ("disk full", None));
+}

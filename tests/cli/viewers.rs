@@ -1,0 +1,218 @@
+//! A recording outlives its viewers. A stand-in for tcpdump passes on generated packets, so the saved bytes are known.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+
+use kafkascope::capture::{LinkType, Time};
+use kafkascope::output::pcapng::{self, GeneratedTcp, Resolution};
+use kafkascope::protocol::Side;
+use tempfile::TempDir;
+
+use crate::frame;
+use crate::live::{script, wait_until};
+use crate::tui::Terminal;
+
+/// Runs `live` in a folder, where it finds the stand-in and no `kafkascope-capture`.
+const LIVE: &str = r#"env PATH="$PWD" ./kafkascope live eth0"#;
+
+struct Interface {
+    folder: TempDir,
+    /// Open from the first packets until the capture ends.
+    input: Option<File>,
+    tcp: GeneratedTcp,
+    sent: Vec<u8>,
+    exchanges: u32,
+}
+
+impl Interface {
+    fn new() -> Self {
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        fs::hard_link(env!("CARGO_BIN_EXE_kafkascope"), folder.path().join("kafkascope")).unwrap();
+        nix::unistd::mkfifo(&folder.path().join("input"), nix::sys::stat::Mode::S_IRWXU).unwrap();
+        let cat = crate::live::installed("cat").unwrap();
+        script(&folder.path().join("tcpdump"), &format!("exec {} <input", cat.display()));
+        let tcp = GeneratedTcp::new(([10, 0, 0, 1], 40_000).into(), ([10, 0, 0, 2], 9092).into(), 0);
+        Self { folder, input: None, tcp, sent: Vec::new(), exchanges: 0 }
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn print(&self, arguments: &str) -> Child {
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("exec {LIVE} {arguments}")]).current_dir(self.folder.path());
+        command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    }
+
+    fn browse(&self, name: &str, command: &str) -> Option<Terminal> {
+        Terminal::start(name, (159, 40), &format!("cd '{}'; {command}", self.folder.path().display()))
+    }
+
+    /// Sends Heartbeat exchanges of about 10 kB each.
+    fn send(&mut self, exchanges: u32) {
+        let mut out = Vec::new();
+        if self.sent.is_empty() {
+            self.input = Some(File::options().write(true).open(self.path("input")).unwrap());
+            pcapng::section_header(&mut out, None, None);
+            pcapng::interface(&mut out, LinkType::RAW, Resolution::Nanoseconds);
+            self.tcp.handshake(&mut out, Time::default());
+        }
+        for number in self.exchanges..self.exchanges + exchanges {
+            let (id, time) = (number.to_be_bytes(), Time::from_nanoseconds(i64::from(number) * Time::SECOND));
+            let request = frame(&[b"\0\x0c\0\0", &id, b"\0\x03app\x27\x10", &[b'g'; 10_000], b"\0\0\0\x01\0\x01m"]);
+            self.tcp.data(&mut out, Side::Request, &request, time);
+            self.tcp.data(&mut out, Side::Response, &frame(&[&id, &[0, 0]]), time);
+        }
+        self.exchanges += exchanges;
+        // The program may have ended.
+        let _ = self.input.as_mut().unwrap().write_all(&out);
+        self.sent.extend(out);
+    }
+
+    #[track_caller]
+    fn wait_until_saved(&self, name: &str) {
+        let is_complete = || fs::metadata(self.path(name)).is_ok_and(|file| file.len() == self.sent.len() as u64);
+        wait_until("the recording", is_complete);
+        assert!(fs::read(self.path(name)).unwrap() == self.sent);
+    }
+
+    #[track_caller]
+    fn wait_until_in_ring(&self) {
+        // The last response, with its correlation id.
+        let last = &self.sent[self.sent.len() - 80..];
+        wait_until("the ring", || {
+            let paths = fs::read_dir(self.path("ring")).unwrap().map(|entry| entry.unwrap().path());
+            paths.filter_map(|path| fs::read(path).ok()).any(|bytes| bytes.ends_with(last))
+        });
+    }
+}
+
+fn exit_code(child: &mut Child) -> Option<i32> {
+    wait_until("the end", || child.try_wait().unwrap().is_some());
+    child.wait().unwrap().code()
+}
+
+/// Sends packets until the program says something, which it does when it next prints.
+fn first_error(interface: &mut Interface, child: &mut Child) -> String {
+    let mut errors = BufReader::new(child.stderr.take().unwrap());
+    interface.send(5);
+    let mut line = String::new();
+    errors.read_line(&mut line).unwrap();
+    line
+}
+
+#[test]
+fn closed_pipe_ends_only_the_output() {
+    for output in ["--list", "--export", "--exchanges"] {
+        let mut interface = Interface::new();
+        let mut child = interface.print(&format!("{output} -w a.pcapng"));
+        drop(child.stdout.take());
+        let error = first_error(&mut interface, &mut child);
+        assert_eq!(error, "kafkascope: the output was closed; the recording to a.pcapng goes on\n");
+        interface.send(100);
+        interface.wait_until_saved("a.pcapng");
+        interface.input = None;
+        assert_eq!(exit_code(&mut child), Some(0));
+    }
+}
+
+#[test]
+fn count_still_ends_a_recording_whose_pipe_is_closed() {
+    let mut interface = Interface::new();
+    let mut child = interface.print("--list --count 100 -w a.pcapng");
+    drop(child.stdout.take());
+    assert!(first_error(&mut interface, &mut child).contains("goes on"));
+    interface.send(45);
+    assert_eq!(exit_code(&mut child), Some(0));
+    interface.wait_until_saved("a.pcapng");
+}
+
+#[test]
+fn closed_pipe_ends_the_program_without_a_recording() {
+    let mut interface = Interface::new();
+    let mut child = interface.print("--list");
+    drop(child.stdout.take());
+    wait_until("the end", || {
+        interface.send(1);
+        child.try_wait().unwrap().is_some()
+    });
+    assert_eq!(exit_code(&mut child), Some(0));
+}
+
+#[test]
+fn blocked_output_misses_packets_that_are_saved() {
+    let mut interface = Interface::new();
+    let mut child = interface.print("--export -j1 --buffer 1 --summary json -w a.pcapng");
+    interface.send(2000);
+    interface.wait_until_saved("a.pcapng");
+    interface.input = None;
+    let (mut printed, mut errors) = (String::new(), String::new());
+    child.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
+    child.stderr.take().unwrap().read_to_string(&mut errors).unwrap();
+    assert_eq!(exit_code(&mut child), Some(0), "{errors}");
+    assert!(printed.lines().count() < 4000);
+
+    let summary = |text: &str| serde_json::from_str::<serde_json::Value>(text.lines().last().unwrap()).unwrap();
+    let count = |text: &str, key: &str| summary(text)[key].as_u64().unwrap();
+    let mut list = crate::kafkascope(&["list", "--summary", "json"]);
+    let saved = String::from_utf8(list.arg(interface.path("a.pcapng")).output().unwrap().stderr).unwrap();
+    let skipped = count(&saved, "packets") - count(&errors, "packets");
+    assert_eq!((count(&saved, "messages"), count(&errors, "dropped_packets")), (4000, skipped));
+    assert!(errors.contains(&format!("{skipped} packets count as dropped only because the output")), "{errors}");
+}
+
+#[test]
+fn ui_forgets_with_its_ring_and_says_when_that_fails() {
+    let mut interface = Interface::new();
+    fs::create_dir(interface.path("ring")).unwrap();
+    let command = format!("{LIVE} -w ring/a.pcapng --ring-size 100k --ring-files 2");
+    let Some(terminal) = interface.browse("ring", &command) else { return };
+    interface.send(1000);
+    interface.wait_until_in_ring();
+    terminal.expect(&["2000 messages", " forgotten", "recording to the ring", "following"]);
+    terminal.press(&["C-z"]);
+    terminal.expect(&["nothing is recorded while suspended"]);
+
+    fs::rename(interface.path("ring"), interface.path("moved")).unwrap();
+    interface.send(20);
+    let screen = terminal.wait("still following", |screen| !screen.contains("following"));
+    assert!(screen.contains("recording failed"), "{screen}");
+    assert!(!["recording to", " live ", "damaged"].iter().any(|claim| screen.contains(claim)), "{screen}");
+    terminal.press(&["q"]);
+    terminal.expect(&["no such folder", "ENDED 3"]);
+}
+
+#[test]
+fn recording_needs_no_temporary_folder() {
+    let mut interface = Interface::new();
+    let Some(terminal) = interface.browse("no-folder", &format!("TMPDIR=missing {LIVE} -w a.pcapng")) else { return };
+    interface.send(1);
+    terminal.expect(&["cannot create a temporary file", "display stopped, still recording"]);
+    interface.send(100);
+    interface.wait_until_saved("a.pcapng");
+    interface.input = None;
+    let screen = terminal.expect(&["recording ended"]);
+    assert!(!["still recording", "following", " live "].iter().any(|claim| screen.contains(claim)), "{screen}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn full_temporary_folder_stops_only_the_display() {
+    let mut interface = Interface::new();
+    fs::create_dir(interface.path("tmp")).unwrap();
+    let mount = "mount -t tmpfs -o size=600k none tmp";
+    let probe = Command::new("unshare").args(["-rm", "sh", "-c", mount]).current_dir(interface.folder.path()).output();
+    if !probe.is_ok_and(|output| output.status.success()) {
+        return kafkascope_testing::skip("cannot mount a small file system");
+    }
+    let command = format!("unshare -rm sh -c '{mount} && TMPDIR=tmp exec {LIVE} -w a.pcapng'");
+    let Some(terminal) = interface.browse("full-folder", &command) else { return };
+    interface.send(200);
+    let screen = terminal.expect(&["not enough space in tmp", "TMPDIR full", "display stopped, still recording"]);
+    assert!(!["following", " live ", "damaged"].iter().any(|claim| screen.contains(claim)), "{screen}");
+    interface.send(200);
+    interface.wait_until_saved("a.pcapng");
+}
