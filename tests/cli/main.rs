@@ -72,6 +72,7 @@ mod proxy_recording;
 mod recorder;
 mod records;
 mod registry;
+mod released;
 mod schema_codes;
 mod schema_history;
 mod schemas;
