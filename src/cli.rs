@@ -39,13 +39,12 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Context;
+use args::{Command, Common, RecordsArgs};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use common::End;
 use kafkascope_formats::list::fields;
 use kafkascope_formats::records;
-use kafkascope_io::registry::user_info;
-
-use args::{Command, Common, RecordsArgs};
-use common::End;
+use kafkascope_registry::user_info;
 
 /// Runs the command that the process was started with. Returns its exit code.
 pub fn main() -> ExitCode {

@@ -8,11 +8,32 @@ pub use kafkascope_traffic::{conversation, stream};
 /// An index of all messages in a capture.
 #[cfg(feature = "cli")]
 pub mod index {
-    pub use kafkascope_analysis::index::{
+    pub use kafkascope_index::{
         Entry, IndexError, Indexer, MessageBuffer, MessageIndex, Notifier, Status, Step, Wanted, histogram, matching,
-        records, scan,
+        scan,
     };
     pub use kafkascope_traffic::conversation::Event;
+
+    /// Finds the records of an index.
+    pub mod records {
+        use std::sync::atomic::AtomicBool;
+
+        pub use kafkascope_index::records::*;
+        use kafkascope_protocol::dissect::DecodeOptions;
+        use kafkascope_query::filter::Filter;
+
+        /// Finds the records that `kafkascope records` prints for a filter, including those that arrive later.
+        pub fn follow<'p>(
+            index: &super::MessageIndex<'p>,
+            decoding: DecodeOptions<'p>,
+            filter: Option<Filter>,
+            cancelled: &AtomicBool,
+            listener: &dyn Fn(Update),
+        ) {
+            let historian = kafkascope_models::historian::new;
+            kafkascope_index::records::follow(index, decoding, filter, historian, cancelled, listener);
+        }
+    }
 }
 
 /// Reads capture files and extracts TCP segments.
@@ -30,8 +51,8 @@ pub mod capture {
     #[cfg(feature = "cli")]
     pub mod live {
         #[cfg(unix)]
-        pub use kafkascope_io::live::stop_all;
-        pub use kafkascope_io::live::{
+        pub use kafkascope_live::stop_all;
+        pub use kafkascope_live::{
             DEFAULT_BUFFER, DEFAULT_FILTER, DEFAULT_SNAP_LENGTH, EXIT_FAILED, EXIT_NAMESPACE, EXIT_NOT_PERMITTED,
             EXIT_UNAVAILABLE, Feed, Keeper, Kept, Live, LiveError, LiveOptions, Process, Recorder, RecordingError,
             Remote, Ring, Stop, interfaces, is_other_source,
@@ -67,7 +88,6 @@ pub mod explain {
 pub mod output {
     pub use kafkascope_protocol::render::{json, regions, schema_text, tree_formatter};
     pub use kafkascope_traffic::pcapng;
-
     #[cfg(feature = "cli")]
     pub use {
         kafkascope_formats::{colors, hex_dump, list, ndjson, tree_json},
@@ -84,14 +104,13 @@ pub mod output {
     /// Annotated trees as text.
     pub mod tree_text {
         use kafkascope_base::width::width;
+        #[cfg(feature = "cli")]
+        pub use kafkascope_formats::tree_text::heading;
         use kafkascope_protocol::dissect::NodeKind;
         use kafkascope_protocol::render::tree_formatter::TreeFormatter;
         pub use kafkascope_protocol::render::tree_text::{
             TreeOptions, write_node, write_span, write_tree, write_tree_with,
         };
-
-        #[cfg(feature = "cli")]
-        pub use kafkascope_formats::tree_text::heading;
 
         /// Characters of a note that [`write_line`] keeps if lines have no maximum width.
         pub const NOTE_WIDTH: usize = 75;

@@ -20,7 +20,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use kafkascope_analysis::pipeline::{CaptureInput, Input, Renderer, Selection, Unit};
+use kafkascope_pipeline::{CaptureInput, Input, Renderer, Selection, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_query::filter::{Filter, Matcher, Source};
@@ -171,6 +171,7 @@ impl Question {
             selection: Selection::new(Vec::new(), None),
             filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
             jobs: available_parallelism().unwrap_or(NonZeroUsize::MIN),
+            historian: Some(kafkascope_models::historian::new),
             early_damage,
             on_damage: Box::new(on_damage),
         };

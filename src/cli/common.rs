@@ -10,10 +10,10 @@ use std::sync::atomic::AtomicBool;
 use anyhow::{Context, bail};
 use kafkascope_base::text::is_unsafe;
 use kafkascope_formats::colors::Colors;
-use kafkascope_io::notes::Notes;
-use kafkascope_io::os::files::{self, Output, find_same};
-use kafkascope_io::os::progress::{self, Progress};
-use kafkascope_io::os::signals;
+use kafkascope_os::files::{self, Output, find_same};
+use kafkascope_os::notes::Notes;
+use kafkascope_os::progress::{self, Progress};
+use kafkascope_os::signals;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{Catalog, SchemaError};
 use kafkascope_protocol::render::tree_text::TreeOptions;
@@ -153,7 +153,7 @@ pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()
         files::remove_unpublished();
         progress::remove();
         #[cfg(unix)]
-        kafkascope_io::live::stop_all();
+        kafkascope_live::stop_all();
     })
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::bail;
 use clap::ValueEnum;
-use kafkascope_io::os::files::{Readers, Replace};
+use kafkascope_os::files::{Readers, Replace};
 
 use super::args::{Command, Common, ExportFormat, SchemaCommand, SessionArgs};
 use super::common;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_pipeline::Numbers;
 use kafkascope_report::diff::{self, DiffFormat, DiffOptions, Snapshot};
 use kafkascope_report::message::reader;
 

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_formats::ndjson::{self, PastedMessage};
-use kafkascope_io::os::files::Output;
+use kafkascope_os::files::Output;
 use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, TopicNames, Tree, dissect, dissect_payload, dissect_records,
 };

@@ -1,7 +1,7 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::grouping::FieldColumns;
+use kafkascope_grouping::FieldColumns;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Patience;
 use kafkascope_query::filter::{FIELDS, Filter, Source, WIRESHARK_FIELDS};

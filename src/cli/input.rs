@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::available_parallelism;
 
 use anyhow::{Context, bail};
-use kafkascope_analysis::pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tls_notes::searching;
-use kafkascope_io::live::RecordingError;
-use kafkascope_io::os::{progress, signals};
+use kafkascope_live::RecordingError;
+use kafkascope_os::{progress, signals};
+use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
@@ -141,6 +141,7 @@ fn process(
     let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys);
     let filter = filter.map(Arc::new);
     let input = CaptureInput {
+        historian: Some(kafkascope_models::historian::new),
         early_damage,
         captures,
         catalog,

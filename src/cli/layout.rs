@@ -6,7 +6,7 @@ use std::io::Write;
 use anyhow::{Context, bail};
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_formats::hex_dump::write_hex;
-use kafkascope_io::os::files::Output;
+use kafkascope_os::files::Output;
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
 use kafkascope_report::html::guide::guide_page;
 use kafkascope_report::html::reference;

@@ -1,7 +1,7 @@
 //! `kafkascope live`: captures messages from a network interface.
 
 use kafkascope_base::text::sanitize;
-use kafkascope_io::live::{self, DEFAULT_FILTER, Live, LiveError, LiveOptions, Process, Remote, Stop};
+use kafkascope_live::{self as live, DEFAULT_FILTER, Live, LiveError, LiveOptions, Process, Remote, Stop};
 use kafkascope_tui::Subject;
 
 use super::args::{Common, LiveArgs};

@@ -8,7 +8,7 @@ use anyhow::{Context, bail};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::{Shell, generate};
 use clap_mangen::Man;
-use kafkascope_io::os::files::Output;
+use kafkascope_os::files::Output;
 
 use super::args::{Arguments, Common, ManArgs};
 use super::common::{self, End};

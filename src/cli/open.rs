@@ -8,8 +8,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_config::Config;
+use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_tui::{self as tui, ProxyInfo, Subject};
 
@@ -124,7 +124,7 @@ pub(super) fn show<L: FnOnce() + Send>(
         topics::report(&index.topics(), false, common);
         let end = end(outcome, index, &tui_options.subject);
         if is_working() || !indexing.is_finished() {
-            kafkascope_io::os::files::remove_unpublished();
+            kafkascope_os::files::remove_unpublished();
             std::process::exit(common::exit(end).into());
         }
         end

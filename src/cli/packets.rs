@@ -6,16 +6,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
 use clap::Args;
-use kafkascope_analysis::index::matching::matching;
-use kafkascope_analysis::index::packets::{DecodedPacket, PacketDissector, PacketSelection};
-use kafkascope_analysis::index::{Indexer, MessageIndex};
-use kafkascope_analysis::pipeline::Numbers;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::list::{PacketList, PacketsFormat};
 use kafkascope_formats::packets::tree;
 use kafkascope_formats::tls_notes::searching;
-use kafkascope_io::os::{progress, signals};
+use kafkascope_index::matching::matching;
+use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketSelection};
+use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_os::{progress, signals};
+use kafkascope_pipeline::Numbers;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Reread;
 

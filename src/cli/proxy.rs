@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
 use kafkascope_base::text::sanitize;
-use kafkascope_io::notes::Notes;
-use kafkascope_io::os::files::Readers;
-use kafkascope_io::os::process;
+use kafkascope_os::files::Readers;
+use kafkascope_os::notes::Notes;
+use kafkascope_os::process;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::client_config::{self, Application, ClientConfig, Setting, SettingsFile, Sources};
 use kafkascope_proxy::command::ClientCommand;

@@ -10,11 +10,11 @@ use std::sync::{Arc, OnceLock};
 use std::{io, thread};
 
 use anyhow::bail;
-use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_io::live::{Keeper, Recorder, Relay, Ring};
-use kafkascope_io::os::files::find_same;
+use kafkascope_live::{Keeper, Recorder, Relay, Ring};
+use kafkascope_os::files::find_same;
+use kafkascope_pipeline::{Input, Summary};
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_traffic::stream::OpenHellos;
 

@@ -7,11 +7,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::{exchanges, list};
-use kafkascope_io::live::{Relay, RelayState};
+use kafkascope_grouping::FieldColumns;
+use kafkascope_live::{Relay, RelayState};
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};

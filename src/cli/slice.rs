@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
-use kafkascope_analysis::index::matching::matching;
-use kafkascope_analysis::index::{Indexer, MessageIndex};
 use kafkascope_base::units::counted;
 use kafkascope_formats::tls_notes::{searching, tls_notes};
-use kafkascope_io::os::{progress, signals};
-use kafkascope_io::slice::{self, Withheld};
+use kafkascope_index::matching::matching;
+use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_os::{progress, signals};
 use kafkascope_query::filter::Filter;
+use kafkascope_slice::{self as slice, Withheld};
 use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kafkascope_analysis::pipeline::{Summary, UNKNOWN_PROTOCOL};
 use kafkascope_base::units::plural;
 use kafkascope_formats::tls_notes::tls_notes;
+use kafkascope_pipeline::{Summary, UNKNOWN_PROTOCOL};
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 

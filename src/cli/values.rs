@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 use anyhow::{Context, anyhow};
 use kafkascope_config::ConfigError;
 use kafkascope_config::values::ValueSettings;
-use kafkascope_io::registry::{Client, Credentials, Limits, Location, RemoteRegistry, Secret, Url, roots};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
+use kafkascope_registry::{Client, Credentials, Limits, Location, RemoteRegistry, Secret, Url, roots};
 
 use super::args::{Command, Common, LiveArgs, ProxyArgs, SchemaCommand};
 use super::{common, filter};

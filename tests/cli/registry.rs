@@ -1,6 +1,6 @@
 //! `--registry`, its settings, and `kafkascope schema fetch`.
 
-#[path = "../../crates/kafkascope-io/src/registry/tests/server.rs"]
+#[path = "../../crates/kafkascope-registry/src/tests/server.rs"]
 mod server;
 
 use std::fs;

@@ -6,7 +6,7 @@ use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::dissect::{DecodeOptions, Member, Nesting, NodeKind, Scope, Tree, Value, Visitor, dissect};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
-use kafkascope_models::bounded::Names;
+use kafkascope_base::bounded::Names;
 use kafkascope_models::observation::{Batch, Field, Needs, ObservationReader, Row, key_hash};
 
 pub(crate) fn check(path: &Path) {

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex, Step};
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::Options;

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use kafkascope_base::sort::ColdSort;
-use kafkascope_io::registry::{Credentials, Location, Secret, Url};
+use kafkascope_registry::{Credentials, Location, Secret, Url};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 

@@ -6,8 +6,8 @@ use std::iter::successors;
 
 use foldhash::{HashMap, HashSet};
 use indexmap::map::Entry;
-use kafkascope_analysis::analysis::Analysis;
 use kafkascope_base::sort::ColdSort;
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::description::{Scene, failures};
 use kafkascope_models::model::{Connection, Peers};
 use kafkascope_models::survey::is_generated;

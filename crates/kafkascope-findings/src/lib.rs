@@ -1,4 +1,4 @@
-//! Judges an [`Analysis`](kafkascope_analysis::analysis::Analysis).
+//! Judges an [`Analysis`](kafkascope_models::analysis::Analysis).
 //!
 //! A rule is a function without state that returns cases: a subject, named figures and citations. Everything that is said
 //! about them is on the Markdown page beside it. [`check()`] links the cases of all rules to their causes, and renders them.

@@ -5,11 +5,11 @@ mod table;
 use std::io::{self, Write};
 use std::sync::Arc;
 
-use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
-use kafkascope_models::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::row::{Cell, Pace, Row, RowBuilder};
 use kafkascope_traffic::conversation::{Event, Item, Message};

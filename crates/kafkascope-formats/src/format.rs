@@ -3,7 +3,7 @@
 use std::fmt;
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::{self, Input, Renderer, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, Renderer, Report, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
 

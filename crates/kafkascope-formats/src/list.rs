@@ -6,10 +6,10 @@ pub mod layout;
 use std::io::{self, Write};
 
 use arrayvec::ArrayString;
-use kafkascope_analysis::pipeline::{self, Part, Renderer, Report};
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::width::{start, width};
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::row::{Cell, Row, RowBuilder};

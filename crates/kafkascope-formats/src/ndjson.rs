@@ -3,8 +3,8 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_analysis::pipeline::Renderer;
 use kafkascope_base::units;
+use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::render::json::{

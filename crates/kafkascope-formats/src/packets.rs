@@ -3,8 +3,8 @@
 pub mod list;
 pub mod tree;
 
-use kafkascope_analysis::index::packets::{PacketRow, TcpRow};
 use kafkascope_base::time::Time;
+use kafkascope_index::packets::{PacketRow, TcpRow};
 use kafkascope_protocol::render::json::{integer, member, string};
 use kafkascope_query::zone::Zone;
 

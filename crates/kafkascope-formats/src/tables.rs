@@ -18,8 +18,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
-use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary, Unit};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+pub(crate) use kafkascope_query::sheet::{CellRef, ColumnType};
 use kafkascope_traffic::conversation::Message;
 
 pub use self::field::FieldColumn;
@@ -30,7 +31,6 @@ pub use self::schema::Table;
 pub(crate) use self::stored::StoredRow;
 use super::format::FormatOptions;
 use super::rows;
-pub(crate) use kafkascope_query::sheet::{CellRef, ColumnType};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

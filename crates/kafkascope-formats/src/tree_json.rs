@@ -1,6 +1,6 @@
 //! Trees as JSON: nested nodes with byte ranges.
 
-use kafkascope_analysis::pipeline::{LARGE, Renderer};
+use kafkascope_pipeline::{LARGE, Renderer};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
 };

@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::pipeline::{LARGE, Renderer};
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::exact_milliseconds;
+use kafkascope_pipeline::{LARGE, Renderer};
 use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};

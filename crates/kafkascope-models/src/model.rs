@@ -19,20 +19,23 @@ mod network;
 mod producers;
 mod ranges;
 mod sample;
-mod spread;
 mod subject;
 mod tally;
 mod timeline;
 mod values;
 mod violations;
 
+use std::hash::BuildHasher;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use foldhash::HashSet;
+use foldhash::quality::FixedState;
+use kafkascope_base::bounded::{Names, SmallTable};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{DecodeOptions, TopicId, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_query::exchange::{Exchange, Exchanges, Half, Link};
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message};
 use kafkascope_traffic::stream::Transport;
@@ -52,16 +55,13 @@ pub use self::network::{IcmpError, Network, Run};
 pub use self::producers::*;
 pub use self::ranges::Ranges;
 pub use self::sample::Sample;
-pub use self::spread::Spread;
 pub use self::subject::{Path, Subject, before_numbers, without_number};
 pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};
 pub use self::timeline::{EventKind, Timeline, TimelineEvent};
 pub use self::values::{BadRecord, BadRecords, Decoded, Values};
 use self::violations::Known;
 pub use self::violations::{Appends, Detail, MemberData, Rule, Sender, Violation, Violations};
-use crate::bounded::{Names, SmallTable};
-use crate::exchange::{Exchange, Exchanges, Half, Link};
-use crate::observation::{Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
+use crate::observation::{Field, Needs, Observation, ObservationReader, Symbol, Symbols, Tag};
 
 /// Messages of a part that are kept for their memory.
 const MAX_SPARE: usize = 1024;
@@ -451,10 +451,24 @@ impl<'p> Observer<'p> {
 
     /// Adds what was read from a message.
     pub fn add(message: &Message<'_, 'p>, Observed(mut half): Observed<'p>, part: &mut Observations<'p>) {
-        half.link.observe(message, &half.data, &part.names);
+        fill_link(&mut half.link, message, &half.data, &part.names);
         half.size = half.data.size();
         part.size += half.size;
         part.items.push(Item::Message(half));
+    }
+}
+
+/// Fills a link from an observation made with the same topic names, so that the message isn't read again.
+fn fill_link(link: &mut Link, message: &Message<'_, '_>, observation: &Observation<'_>, names: &Names) {
+    let has_error = observation.key == Some(ApiKey::PRODUCE) && observation.has(Field::Error);
+    link.reset(message, observation.expects_response(), has_error);
+    if !link.expects_response || observation.carried.iter().all(|carried| carried.identity.is_none()) {
+        return;
+    }
+    for (row, (topic, partition)) in observation.partitions() {
+        let Some(identity) = row.carried().and_then(|carried| carried.identity) else { continue };
+        let topic = FixedState::default().hash_one((observation.cluster, names.get(topic.0).0));
+        link.add_batch(message.client.ip(), (topic, partition as i32), identity);
     }
 }
 

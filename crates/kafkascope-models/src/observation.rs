@@ -27,7 +27,7 @@ use foldhash::quality::FixedState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClusterKey, Fault, RecordsOverview, Span};
 use kafkascope_protocol::protocol::{self, ApiKey, Side, json_name};
-use kafkascope_protocol::wire::{self, batch::batch_header};
+pub use kafkascope_query::exchange::BatchIdentity;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
 pub use self::event_type::EventType;
@@ -142,26 +142,6 @@ pub struct Carried {
     pub selected: RecordsOverview,
     /// In a request, with [`Needs::resends`].
     pub identity: Option<BatchIdentity>,
-}
-
-/// What a batch has in common with its resends to the same partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct BatchIdentity {
-    /// -1 unless the producer is idempotent.
-    pub producer: i64,
-    pub(crate) epoch: i16,
-    /// Sequence number of the first record or, without a producer id, the checksum.
-    pub(crate) first: u32,
-}
-
-impl BatchIdentity {
-    /// Requests have one batch per partition.
-    pub fn of(records: &[u8]) -> Option<Self> {
-        let header = wire::read(records, batch_header)?;
-        let sequence = u32::try_from(header.base_sequence).ok().filter(|_| header.producer_id >= 0);
-        let (producer, first) = sequence.map_or((-1, header.crc), |first| (header.producer_id, first));
-        Some(Self { producer, epoch: header.producer_epoch, first })
-    }
 }
 
 /// The value of [`Field::Key`] for a key. It is 0 for an empty one.

@@ -10,16 +10,15 @@ mod part;
 use std::net::{IpAddr, SocketAddr};
 
 use hdrhistogram::Histogram;
+pub use intervals::{Intervals, round_lengths};
+pub use kafkascope_base::bounded::{Links, Name, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::AnsweredRequest;
-
-pub use intervals::{Intervals, round_lengths};
 pub use part::Part;
 pub use part::{Interval, ProxyTime, Traffic};
 
 use self::part::{Api, FlowKey};
-pub use crate::bounded::{Links, Name, Table};
 
 /// Statistics of a capture.
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ mod tests;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use kafkascope_io::notes::Notes;
+use kafkascope_os::notes::Notes;
 use kafkascope_protocol::protocol::Side;
 
 pub use self::feed::{Feed, Limits};

@@ -1,4 +1,4 @@
-//! Questions about single messages: filters, summaries and rows.
+//! Questions about messages: filters, summaries, rows, exchanges and records.
 //!
 //! Knows no models and no threads.
 //!
@@ -6,9 +6,12 @@
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod codes;
+pub mod exchange;
 pub mod filter;
+pub mod history;
 pub mod log_messages;
 pub mod names;
+pub mod records;
 pub mod row;
 pub mod sheet;
 pub mod summary;

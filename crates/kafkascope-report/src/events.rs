@@ -3,15 +3,15 @@
 use std::io::{self, Write};
 
 use foldhash::{HashMap, HashSet};
-use kafkascope_analysis::analysis::{Analysis, Window};
-use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::{Format, FormatOptions};
+use kafkascope_models::analysis::{Analysis, Window};
 use kafkascope_models::description::{Description, Evidence, StoryEvent, fold, story};
 use kafkascope_models::model::Subject;
 use kafkascope_models::observation::{EventType, Needs};
 use kafkascope_models::survey::Survey;
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 
 use crate::watch::{Update, watch};

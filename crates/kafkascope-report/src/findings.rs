@@ -14,13 +14,14 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Input, Replay, Summary};
 use kafkascope_findings::{Checked, Severity, Thresholds, check_scene};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_index::Replay;
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::description::Scene;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 
 pub use self::baseline::Baseline;

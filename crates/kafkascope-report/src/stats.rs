@@ -14,15 +14,15 @@ use std::io::{self, Write};
 use std::ops::Range;
 
 use clap::ValueEnum;
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::{escape, sheet};
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::json::{close_bracket, integer, string};
 use kafkascope_query::filter::{Filter, Matcher, Pattern, literal, pattern_of};

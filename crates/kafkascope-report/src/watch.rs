@@ -4,11 +4,11 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
-use kafkascope_analysis::pipeline::{self, Input, Report, Summary, Unit};
 use kafkascope_base::time::Time;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_models::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
 use kafkascope_models::observation::Needs;
+use kafkascope_pipeline::{self as pipeline, Input, Report, Summary, Unit};
 use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};

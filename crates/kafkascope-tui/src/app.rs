@@ -5,12 +5,24 @@ use std::ops::Range;
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::Duration;
 
-use kafkascope_analysis::index::matching::Matches as FilterReply;
-use kafkascope_analysis::index::{Forgotten, MessageIndex, Status, Step};
+use drilling::Stop;
 use kafkascope_base::text::sanitize;
+use kafkascope_config::action::{Action, Motion};
+use kafkascope_config::keys::{Key, Keymap, Pressed};
+use kafkascope_config::screen::Arrangement;
+use kafkascope_formats::tables::TableFormat;
+use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::matching::Matches as FilterReply;
+use kafkascope_index::{Forgotten, MessageIndex, Status, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_report::message::decoded::DecodedMessage;
+use leaving::Leaving;
+use reading::Reading;
+use recording::Recording;
+use renaming::Renaming;
+use tabling::Scans;
+use typeahead::Typeahead;
 
 use self::rate::Rate;
 use super::draw::layout::{Layout, Pane, Panes};
@@ -35,19 +47,6 @@ use super::panes::view::MessagePanes;
 use super::table::scan::{Reader, Snapshot};
 use super::views::{Readiness, View, ViewKind, Views};
 use super::{Options, Subject};
-
-use drilling::Stop;
-use kafkascope_config::action::{Action, Motion};
-use kafkascope_config::keys::{Key, Keymap, Pressed};
-use kafkascope_config::screen::Arrangement;
-use kafkascope_formats::tables::TableFormat;
-use kafkascope_formats::time_format::TimeFormat;
-use leaving::Leaving;
-use reading::Reading;
-use recording::Recording;
-use renaming::Renaming;
-use tabling::Scans;
-use typeahead::Typeahead;
 
 mod columns;
 mod draw;

@@ -10,7 +10,7 @@
 use std::path::PathBuf;
 
 use kafkascope_config::Config;
-use kafkascope_io::live::Relay;
+use kafkascope_live::Relay;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -19,6 +19,7 @@ mod app;
 mod draw;
 mod input;
 mod jobs;
+mod ladder;
 mod message;
 mod panes;
 mod proxy_info;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::table::wrap;
-use kafkascope_io::notes::Notes;
+use kafkascope_os::notes::Notes;
 use ratatui::style::Style;
 
 use super::draw::theme::Theme;

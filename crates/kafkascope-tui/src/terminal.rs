@@ -17,9 +17,9 @@ use crossterm::event::{
 };
 use crossterm::execute;
 use crossterm::terminal::{self, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_config::keys::Key;
 use kafkascope_config::screen::{Background, ColorDepth};
+use kafkascope_index::MessageIndex;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::{DefaultTerminal, TerminalOptions, Viewport};

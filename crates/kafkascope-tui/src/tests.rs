@@ -12,10 +12,10 @@ use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope_config::keys::Key;
 use kafkascope_config::screen::{Background, ColorDepth};
 use kafkascope_config::{Config, action};
+use kafkascope_index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::registry::SavedRegistry;

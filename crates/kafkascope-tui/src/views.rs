@@ -19,9 +19,9 @@ mod traffic;
 use std::ops::Range;
 use std::time::Instant;
 
-use kafkascope_analysis::index::{Forgotten, MessageIndex, Status};
 pub(super) use kafkascope_config::action::ViewKind;
 use kafkascope_config::action::{Action, Motion};
+use kafkascope_index::{Forgotten, MessageIndex, Status};
 
 use self::answers::Examiner;
 use self::ladder::LadderView;

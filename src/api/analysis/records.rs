@@ -3,13 +3,13 @@
 use std::fmt;
 use std::net::SocketAddr;
 
-use kafkascope_analysis::pipeline::{Renderer, Rows, Unit};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::counted;
 use kafkascope_models::model;
-use kafkascope_models::records::{self, Decoding, Found};
+use kafkascope_pipeline::{Renderer, Rows, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::names::code_name;
+use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_query::sheet::Contents;
 use kafkascope_traffic::conversation::Message;
 

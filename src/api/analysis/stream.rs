@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
 use std::{io, mem, panic, vec};
 
-use kafkascope_analysis::pipeline::{self, Part, Renderer, Report, Summary, Unit};
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report, Summary, Unit};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::Damage;
 

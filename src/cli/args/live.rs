@@ -1,7 +1,7 @@
 //! Arguments of `live`.
 
 use clap::Args;
-use kafkascope_io::live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
+use kafkascope_live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 
 use super::{SessionArgs, size_in};
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use kafkascope_io::registry::Location;
+use kafkascope_registry::Location;
 
 use super::values::location;
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
-use kafkascope_io::registry::Location;
+use kafkascope_registry::Location;
 
 use super::DECODING;
 

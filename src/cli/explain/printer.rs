@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::LARGE;
 use kafkascope_formats::tree_json;
-use kafkascope_io::os::files::Output;
+use kafkascope_os::files::Output;
+use kafkascope_pipeline::LARGE;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};

@@ -5,11 +5,11 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroUsize;
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Input, MessageInput};
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Thresholds};
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
+use kafkascope_pipeline::{self as pipeline, Input, MessageInput};
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
@@ -101,7 +101,14 @@ impl<'p> Conversation<'p> {
         let end = messages.last().map_or(0, |(envelope, _)| envelope.index) + 1;
         let requests = messages.iter().filter(|(envelope, _)| envelope.layout.side == Side::Request);
         let events = requests.map(|(it, _)| (end, Event::Unanswered(it.index, Unanswered::EndOfCapture, it.time)));
-        let input = MessageInput { catalog, start: None, events: events.collect(), jobs, read };
+        let input = MessageInput {
+            catalog,
+            start: None,
+            events: events.collect(),
+            jobs,
+            historian: Some(kafkascope_models::historian::new),
+            read,
+        };
         pipeline::run(Input::Messages(input), &mut analysis)?;
         let findings = kafkascope_findings::check(&analysis, &Thresholds::default()).findings;
         Ok(findings.iter().filter(|finding| is_wanted(finding)).map(line).collect())

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use kafkascope_io::os::files::Output;
+use kafkascope_os::files::Output;
 use kafkascope_protocol::dissect::{DecodeOptions, Format, Node, NodeKind, Part, Tree, dissect_value};
 use kafkascope_protocol::paste::{PasteFormat, PastedBytes};
 use kafkascope_protocol::render::json;

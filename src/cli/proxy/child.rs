@@ -33,7 +33,7 @@ mod imp {
     use std::time::Duration;
     use std::{mem, thread};
 
-    use kafkascope_io::os::signals::ignores_hangup;
+    use kafkascope_os::signals::ignores_hangup;
     use nix::libc::siginfo_t;
     use nix::sys::signal::{Signal, kill};
     use nix::unistd::{Pid, getpgid, getpgrp};

@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 use kafkascope_base::units;
 use kafkascope_findings::{Severity, Thresholds};
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_io::os::process;
+use kafkascope_os::process;
 use kafkascope_protocol::values::Patience;
 use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};

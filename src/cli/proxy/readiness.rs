@@ -6,7 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_io::notes::Notes;
+use kafkascope_os::notes::Notes;
 use kafkascope_proxy::Proxy;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::probe::Status;

@@ -10,8 +10,8 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_findings::Severity;
-use kafkascope_io::live::Keeper;
-use kafkascope_io::os::{files, process};
+use kafkascope_live::Keeper;
+use kafkascope_os::{files, process};
 use kafkascope_report::findings::{Alert, QUIET, Round};
 
 use super::incident::{Incident, is_new};

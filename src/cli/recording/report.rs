@@ -5,14 +5,14 @@ use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use kafkascope_analysis::pipeline::{CaptureInput, Input, Selection};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_findings::Thresholds;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_io::live::Kept;
-use kafkascope_io::os::files::{Output, Readers, Replace};
+use kafkascope_live::Kept;
+use kafkascope_os::files::{Output, Readers, Replace};
+use kafkascope_pipeline::{CaptureInput, Input, Selection};
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_report::describe::Scope;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only};
@@ -111,6 +111,7 @@ impl<'r> Reporter<'r> {
             selection: Selection::new(Vec::new(), None),
             filter: None,
             jobs: NonZeroUsize::MIN,
+            historian: Some(kafkascope_models::historian::new),
             early_damage: Vec::new(),
             // The report counts it.
             on_damage: Box::new(|_| ()),

@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::Summary;
 use kafkascope_base::units::counted;
-use kafkascope_io::live::Relayed;
+use kafkascope_live::Relayed;
+use kafkascope_pipeline::Summary;
 
 use super::Recording;
 use crate::cli::args::Common;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::bail;
-use kafkascope_io::registry::download::Download;
-use kafkascope_io::registry::{Limits, Location};
+use kafkascope_registry::download::Download;
+use kafkascope_registry::{Limits, Location};
 
 use crate::cli::args::{Common, FetchArgs};
 use crate::cli::common::{self, End};

@@ -5,7 +5,7 @@ use std::fs;
 use kafkascope::dissect::DecodeOptions;
 use kafkascope::index::{MessageBuffer, MessageIndex};
 use kafkascope::protocol::{Catalog, Side};
-use kafkascope_analysis::index::packets::{PacketRow, PacketSelection};
+use kafkascope_index::packets::{PacketRow, PacketSelection};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::packet_tree::Kind;

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::io::Cursor;
 use std::num::NonZeroUsize;
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, CaptureInput, Input, Report, Selection};
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
+use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Report, Selection};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
@@ -84,6 +84,7 @@ pub(crate) fn run<'p>(
         selection: Selection::new(Vec::new(), None),
         filter,
         jobs: NonZeroUsize::MIN,
+        historian: Some(kafkascope_models::historian::new),
         early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
     };

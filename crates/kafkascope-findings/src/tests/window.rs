@@ -1,7 +1,7 @@
 //! Rules on models that forget.
 
-use kafkascope_analysis::analysis::{Analysis, Window};
 use kafkascope_base::time::Time;
+use kafkascope_models::analysis::{Analysis, Window};
 use kafkascope_models::observation::Needs;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};

@@ -4,8 +4,8 @@ use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use kafkascope_analysis::pipeline::{LARGE, Part};
-use kafkascope_models::exchange::{Exchange, Listed};
+use kafkascope_pipeline::{LARGE, Part};
+use kafkascope_query::exchange::{Exchange, Listed};
 
 use super::Summarized;
 use crate::tables::{CellRef, Rows, TableLayout, TableWriter};

@@ -2,10 +2,10 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::grouping::{FieldColumns, FieldReader};
-use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Rows, Summary, Unit};
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
-use kafkascope_models::bounded::Recent;
+use kafkascope_grouping::{FieldColumns, FieldReader};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::Source;

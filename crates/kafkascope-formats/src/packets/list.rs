@@ -3,9 +3,9 @@
 use std::collections::HashSet;
 use std::fmt::Write;
 
-use kafkascope_analysis::index::packets::PacketRow;
 use kafkascope_base::table::{columns, truncate};
 use kafkascope_base::time::Time;
+use kafkascope_index::packets::PacketRow;
 
 use crate::colors::Colors;
 use crate::format::FormatOptions;

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::index::packets::DecodedPacket;
 use kafkascope_base::bits::mask_text;
+use kafkascope_index::packets::DecodedPacket;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_protocol::render::json::member;
 use kafkascope_protocol::render::tree_text::write_span;

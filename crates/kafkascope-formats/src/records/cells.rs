@@ -1,10 +1,10 @@
 //! A record as the cells of a table.
 
 use kafkascope_base::text::escaped;
-use kafkascope_models::history::History;
-use kafkascope_models::records::{Batch, Record};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::history::History;
 use kafkascope_query::names::code_name;
+use kafkascope_query::records::{Batch, Record};
 use kafkascope_traffic::conversation::Message;
 
 use super::{notes, readable, troubles};

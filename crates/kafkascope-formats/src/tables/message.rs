@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use indexmap::IndexSet;
-use kafkascope_models::records::topic_name;
 use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Meaning};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
+use kafkascope_query::records::topic_name;
 use kafkascope_traffic::conversation::Message;
 
 /// What a message refers to.

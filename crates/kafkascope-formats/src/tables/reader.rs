@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
 
 use foldhash::{HashMap, HashMapExt};
-use kafkascope_analysis::pipeline::Rows;
-use kafkascope_models::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
 use kafkascope_query::sheet::Cell;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;

@@ -1,13 +1,13 @@
 //! The columns of each table.
 
 use clap::ValueEnum;
-use kafkascope_models::history::History;
-use kafkascope_models::records::{Batch, Decoded, Record};
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::json;
 use kafkascope_protocol::values::Tally;
+use kafkascope_query::history::History;
 use kafkascope_query::names::code_name;
+use kafkascope_query::records::{Batch, Decoded, Record};
 use kafkascope_query::sheet::{Cell, CellRef, ColumnType};
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use kafkascope_analysis::pipeline::LARGE;
+use kafkascope_pipeline::LARGE;
 use kafkascope_query::sheet::CellRef;
 
 use super::schema::Row;

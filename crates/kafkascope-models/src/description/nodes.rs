@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::spread::Spread;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 
 use super::replicated;
-use crate::model::{Cluster, ClusterNode, Leadership, Models, Server, Spread, address_of};
+use crate::model::{Cluster, ClusterNode, Leadership, Models, Server, address_of};
 use crate::observation::{Listener, NodeState, Symbols, shown};
 use crate::survey::Survey;
 

@@ -11,8 +11,10 @@ mod settings;
 use std::collections::BTreeMap;
 
 use foldhash::HashSet;
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::exchange::Exchange;
 
 use self::ages::FetchedTimestamps;
 pub use self::ages::{Ages, Implausible, Timestamp};
@@ -27,9 +29,6 @@ use super::cluster::Clusters;
 use super::connections::{Connections, Progress};
 use super::groups::{Change, GroupEvent};
 use super::tally::{Bursts, Peers, Tally};
-use crate::bounded::{SmallTable, Table};
-use crate::exchange::Exchange;
-
 use crate::observation::{Fact, Field, Instance, Observation, Reference, Row, Symbol, Symbols};
 
 #[derive(Debug, Default)]

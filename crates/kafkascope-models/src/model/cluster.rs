@@ -18,6 +18,7 @@ mod views;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
@@ -36,7 +37,6 @@ pub use self::server::Server;
 pub use self::views::{Identities, View, Views};
 use super::tally::{Bursts, Peers, Tally};
 use super::timeline::Timeline;
-use crate::bounded::{SmallTable, Table};
 use crate::observation::{Field, Observation, Place, Symbol, Symbols, shown};
 
 const MAX_BROKERS: usize = 1 << 10;

@@ -7,18 +7,17 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::bounded::Table;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
 use kafkascope_traffic::stream::{Handshake, Mark, Stage, Start, Transport};
 
 pub use self::trouble::{RefusedLogin, Requests, Trouble};
-
 use super::library::Library;
 use super::tally::Peers;
-use crate::bounded::Table;
-use crate::exchange::Exchange;
 use crate::observation::{Field, Instance, Observation, Reference, Symbol, Symbols};
 
 /// A connection, or an attempt to connect.

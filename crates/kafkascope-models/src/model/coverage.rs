@@ -9,16 +9,16 @@ mod watched;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use self::blackouts::Blackouts;
 pub use self::watched::{Moment, Silence, Watched};
 use super::connections::Connections;
-use crate::bounded::Table;
-use crate::exchange::{Exchange, Outcome};
 use crate::observation::Observation;
 
 #[derive(Debug, Default)]

@@ -4,6 +4,7 @@ mod participants;
 
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{FENCED_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, UNKNOWN_MEMBER_ID};
@@ -12,7 +13,6 @@ use kafkascope_traffic::conversation::ConnectionEvent;
 pub use self::participants::Participant;
 use self::participants::{Participants, Presence};
 use super::coverage::{Aspect, Coverage, Moment, Silence};
-use crate::bounded::Table;
 use crate::observation::{Client, Fact, Field, Observation, Row, Symbol};
 
 /// How the members of a group coordinate, named like the setting `group.protocol` of consumers.

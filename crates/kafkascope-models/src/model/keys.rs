@@ -1,7 +1,8 @@
 //! Whether producers agree on the partitions of keys. Only the first key of each uncompressed batch is read.
 
+use kafkascope_base::bounded::{Recent, SmallTable};
+
 use super::tally::Tally;
-use crate::bounded::{Recent, SmallTable};
 use crate::observation::{Client, Field, Observation, Symbol};
 
 #[derive(Debug, Default)]

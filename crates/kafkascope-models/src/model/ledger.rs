@@ -16,10 +16,14 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::{Links, Recent, Table};
+use kafkascope_base::spread::Spread;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RecordsOverview;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER};
+use kafkascope_query::exchange::Exchange;
+pub use kafkascope_query::history::Role;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 pub use self::commits::{Commits, Committed, Committer};
@@ -37,36 +41,8 @@ pub use self::writes::{Fate, Fates, Mishaps, Stream, Writes};
 use super::clients::{Activity, Served};
 use super::coverage::Coverage;
 use super::producers::Ending;
-use super::spread::Spread;
 use super::tally::Tally;
-use crate::bounded::{Links, Recent, Table};
-use crate::exchange::Exchange;
 use crate::observation::{Batch, Field, Instance, Needs, Observation, Place, Row, Symbol};
-
-/// Why records were sent.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Role {
-    #[default]
-    Produced,
-    Fetched,
-    /// Fetched by another broker.
-    Replicated,
-}
-
-impl Role {
-    /// The role of the records in a fetch, given its request or its response.
-    pub fn of_fetch(message: &Observation<'_>) -> Self {
-        if message.is_replication { Self::Replicated } else { Self::Fetched }
-    }
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Produced => "produced",
-            Self::Fetched => "fetched",
-            Self::Replicated => "replicated",
-        }
-    }
-}
 
 /// The records in the capture.
 #[derive(Debug, Default)]
@@ -375,7 +351,7 @@ impl Ledger {
                 }
             }
             Some(ApiKey::FETCH | ApiKey::SHARE_FETCH) => {
-                let role = Role::of_fetch(request);
+                let role = Role::of_fetch(request.is_replication);
                 for (row, place) in request.partitions() {
                     self.count(request, row, place, role);
                     if let Some(offset) = row.int(Field::FetchOffset).filter(|_| role == Role::Fetched) {
@@ -394,7 +370,9 @@ impl Ledger {
         }
         match (response.key, request) {
             (Some(ApiKey::PRODUCE), Some(request)) => self.acknowledge(request, response, needs),
-            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch(response, Role::of_fetch(response), needs),
+            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => {
+                self.fetch(response, Role::of_fetch(response.is_replication), needs);
+            }
             (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets(request, response, needs),
             (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT | ApiKey::OFFSET_FETCH), _) => {
                 self.commits.response(request, response, committing(&mut self.topics, &mut self.partitions));

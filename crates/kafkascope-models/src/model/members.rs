@@ -3,6 +3,7 @@
 use arrayvec::ArrayVec;
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{
@@ -14,7 +15,6 @@ use super::clients::Clients;
 use super::coverage::Silence;
 use super::groups::{Change, GroupEvent, GroupProtocol, Groups};
 use super::tally::Tally;
-use crate::bounded::{SmallTable, Table};
 use crate::observation::{Fact, Field, Instance, Observation, Row, Symbol};
 
 /// The first symbol of a key is the group.

@@ -1,6 +1,7 @@
 //! How each member id of a group began and ended, and what it has committed.
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR};
 use kafkascope_traffic::stream::Mark;
@@ -8,7 +9,6 @@ use kafkascope_traffic::stream::Mark;
 use super::connections::Connections;
 use super::groups::{Change, GroupEvent, GroupProtocol, Groups};
 use super::ledger::{Owners, Tenure};
-use crate::bounded::Table;
 use crate::observation::{Fact, Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
 #[derive(Debug, Default)]

@@ -2,11 +2,10 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{Answer, Notice, NoticeKind};
 use kafkascope_traffic::stream::Mark;
-
-use crate::bounded::{SmallTable, Table};
 
 #[derive(Debug, Default)]
 pub struct Network {

@@ -7,18 +7,18 @@ mod transactions;
 use std::net::IpAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::{Recent, SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{
     MESSAGE_TOO_LARGE, OUT_OF_ORDER_SEQUENCE_NUMBER, RECORD_LIST_TOO_LARGE, UNKNOWN_PRODUCER_ID,
 };
+use kafkascope_query::exchange::{Exchange, Resend};
 
 pub(crate) use self::endings::{Ending, Sign, endings};
 pub use self::journal::{Ender, Journal, JournalEntry, TransactionOutcome};
 pub use self::transactions::{Fenced, Transaction, TransactionEnd, TransactionalId, Transactions};
 use super::tally::{Bursts, Peers, Tally};
-use crate::bounded::{Recent, SmallTable, Table};
-use crate::exchange::{Exchange, Resend};
 use crate::observation::{Field, Instance, Observation, Place, Row, Symbol};
 
 #[derive(Debug, Default)]

@@ -4,14 +4,14 @@ mod seen;
 
 use arrayvec::ArrayVec;
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::bounded::Table;
 use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_protocol::values::registry::SchemaId;
+use kafkascope_query::exchange::{Exchange, Outcome};
 
 use self::seen::{Seen, Sighting};
 use super::ledger::Ledger;
 use super::tally::{CitedField, Tally};
-use crate::bounded::Table;
-use crate::exchange::{Exchange, Outcome};
 use crate::observation::values::{BadValue, BatchValues, Counts, Defect, Detail, MAX_DESCRIBED, Obstacle, Subject};
 use crate::observation::{BatchIdentity, Fact, Field, Instance, Observation, Place, Symbol, Symbols};
 

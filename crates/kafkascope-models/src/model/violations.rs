@@ -20,8 +20,10 @@ mod transactional;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::SmallTable;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 pub(super) use self::answers::Answers;
@@ -31,8 +33,6 @@ pub use self::encoding::MemberData;
 pub(super) use self::sessions::Sessions;
 use super::subject::Subject;
 use super::tally::{CitedField, Tally};
-use crate::bounded::SmallTable;
-use crate::exchange::{Exchange, Outcome};
 use crate::observation::{Fact, Field, Instance, Misfit, Observation, Place, Symbol};
 
 /// Violations whose outcome is awaited, and topics that one violation is linked by.

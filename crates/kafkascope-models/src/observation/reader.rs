@@ -1,6 +1,7 @@
 //! Reads observations from messages.
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Names;
 use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::{
     BatchInfo, ClusterKey, Codec, DecodeOptions, Fault, FaultKind, Interest, Marks, Member, RecordsOverview, Span,
@@ -23,7 +24,6 @@ use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
 use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, Misfit, NONE, Needs, Observation, RowData, Symbol};
 use super::{EventType, METADATA_LOG, Shape, compacted, key_hash, outline, statements, validated, values};
-use crate::bounded::Names;
 
 /// Bytes of a batch that are examined for text.
 const SAMPLE: usize = 1024;

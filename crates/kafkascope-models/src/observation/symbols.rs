@@ -7,13 +7,12 @@ use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Names;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::text::display_text;
 use kafkascope_protocol::dissect::{ClusterKey, Topic, TopicId, TopicNames, uuid_of, uuid_text};
 use kafkascope_query::filter::{literal, pattern_of};
 use kafkascope_traffic::conversation::Message;
-
-use crate::bounded::Names;
 
 /// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics,
 /// or of groups or transactional ids in different clusters. So any table that has them as keys keeps clusters apart.

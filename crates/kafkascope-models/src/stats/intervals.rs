@@ -1,9 +1,9 @@
 //! Traffic over time.
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
 use super::part::Interval;
-use crate::bounded::Table;
 
 /// Round lengths of time in milliseconds, up to a day.
 const LENGTHS: [i64; 22] = [

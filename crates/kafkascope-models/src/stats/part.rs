@@ -5,12 +5,12 @@ use std::ops::AddAssign;
 
 use foldhash::fast::RandomState;
 use indexmap::{IndexMap, IndexSet};
+use kafkascope_base::bounded::Names;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClientId;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
-use crate::bounded::Names;
 use crate::model::Observations;
 use crate::observation::{Field, Observation};
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use kafkascope_base::saved_text::Encoding;
 use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
-use kafkascope_io::os::files::find_same;
+use kafkascope_os::files::find_same;
 
 use super::key::{self, BOOTSTRAP, Key, PROTOCOL};
 use super::properties::{self, JAVA_KEYS, Properties};

@@ -1,7 +1,7 @@
 //! Reads the certificates and keys in PEM text.
 
-use kafkascope_io::trust::der::{Der, SEQUENCE};
-use kafkascope_io::trust::pem::{self, Layout, Sections};
+use kafkascope_trust::der::{Der, SEQUENCE};
+use kafkascope_trust::pem::{self, Layout, Sections};
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, Cursor, Read};
 
-use kafkascope_io::live::Recorder;
+use kafkascope_live::Recorder;
 
 use super::Tap;
 use super::masking::Masker;

@@ -2,7 +2,7 @@ use std::io::{Cursor, Read};
 use std::sync::LazyLock;
 
 use kafkascope_formats::ndjson::NdjsonWriter;
-use kafkascope_io::live::Recorder;
+use kafkascope_live::Recorder;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::protocol::Side::{Request, Response};

@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use kafkascope_io::trust::{self, SUPPORTED_KEYS};
+use kafkascope_trust::{self as trust, SUPPORTED_KEYS};
 use rustls::{AlertDescription as Alert, Error};
 
 use super::identity::Choice;

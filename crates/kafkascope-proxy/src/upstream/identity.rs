@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use kafkascope_io::trust::certificate::Certificate;
-use kafkascope_io::trust::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
+use kafkascope_trust::certificate::Certificate;
+use kafkascope_trust::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;

@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_findings::Thresholds;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_pipeline::{Input, Summary};
 
 use super::Scope;
 

@@ -3,13 +3,13 @@
 use std::io;
 
 use foldhash::HashMap;
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::description::Scene;
 use kafkascope_models::model::Subject;
 use kafkascope_models::observation::Needs;
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 
 use super::DiffFormat;

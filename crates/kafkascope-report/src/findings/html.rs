@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 use std::io;
 
 use askama::Template;
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Part, Renderer, Replay, Report};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
 use kafkascope_findings::{Area, Finding};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::time_format::interval_label;
 use kafkascope_formats::tree_text::with_formatter;
+use kafkascope_index::Replay;
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::EventType;
+use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;

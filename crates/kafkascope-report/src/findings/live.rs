@@ -4,11 +4,11 @@ mod news;
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_findings::{Finding, Thresholds, check};
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_pipeline::{Input, Summary};
 use kafkascope_protocol::dissect::TopicNames;
 
 use self::news::Reported;

@@ -2,12 +2,12 @@
 
 use std::io;
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::{self, Input};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::description::Scene;
 use kafkascope_models::observation::Needs;
+use kafkascope_pipeline::{self as pipeline, Input};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Matcher;

@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::Summary;
 use kafkascope_base::units::{self, amount};
 use kafkascope_findings::{Area, Checked, Finding};
+use kafkascope_models::analysis::Analysis;
+use kafkascope_pipeline::Summary;
 
 use super::{Baseline, Only, Verdict};
 use crate::describe::Facts;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use askama::Template;
-use kafkascope_analysis::pipeline::{self, Input, LARGE, Part, Renderer, Report, Summary};
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::tree_text::{heading, with_formatter};
+use kafkascope_pipeline::{self as pipeline, Input, LARGE, Part, Renderer, Report, Summary};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::repair::Repairer;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use kafkascope_analysis::index::MessageIndex;
+use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Member, Node, NodeKind, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };

@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::units::byte_count;
 use kafkascope_formats::escape;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::hex_dump::dump_rows;
+use kafkascope_pipeline::{Input, Summary};
 
 use super::reader;
 use crate::html::{Contents, Privacy};

@@ -3,8 +3,8 @@
 use std::io;
 use std::sync::Arc;
 
-use kafkascope_analysis::pipeline::{self, Input, Part, Renderer, Report, Summary};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::capture::Names;

@@ -1,8 +1,8 @@
 //! All tables of a capture at once, for reports that are read without the capture.
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::pipeline::Summary;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_models::analysis::Analysis;
+use kafkascope_pipeline::Summary;
 use kafkascope_query::sheet::Sheet;
 
 use super::{ConnectionTable, brief, tables_of, totals};

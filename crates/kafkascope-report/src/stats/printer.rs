@@ -2,12 +2,12 @@
 
 use std::io::{self, Write};
 
-use kafkascope_analysis::grouping::{Grouped, Grouping};
-use kafkascope_analysis::pipeline::{self, Input, Summary};
 use kafkascope_base::time::Time;
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::sheet;
+use kafkascope_grouping::{Grouped, Grouping};
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::sheet::{Cell, Sheet};
 

@@ -1,8 +1,8 @@
 //! What `--by`, `--interval`, `--sort` and `--top` ask for. Mistakes are found before a capture is read.
 
 use clap::ValueEnum;
-use kafkascope_analysis::grouping::Grouping;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_grouping::Grouping;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::sheet::Column;
 

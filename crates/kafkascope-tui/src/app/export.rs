@@ -1,11 +1,11 @@
 //! Copying fields and saving messages.
 
-use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
 use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_formats::tables::TableFormat;
-use kafkascope_io::os::files::{Readers, Replace};
-use kafkascope_io::slice::Level;
+use kafkascope_index::MessageBuffer;
+use kafkascope_os::files::{Readers, Replace};
+use kafkascope_slice::Level;
 
 use super::{App, Mode, Request};
 use crate::input::prompt::Question;

@@ -1,7 +1,7 @@
 //! Filtering.
 
-use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_base::units::counted;
+use kafkascope_index::MessageBuffer;
 use kafkascope_query::filter::Filter;
 
 use super::{App, Mode};

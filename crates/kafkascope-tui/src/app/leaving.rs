@@ -2,7 +2,7 @@
 
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
-use kafkascope_io::slice::Level;
+use kafkascope_slice::Level;
 
 use super::{App, Mode, Request};
 use crate::input::prompt::Question;

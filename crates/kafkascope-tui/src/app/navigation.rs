@@ -1,8 +1,8 @@
 //! Going to other messages.
 
-use kafkascope_analysis::index::{Step, Wanted};
 use kafkascope_base::time::Time;
 use kafkascope_formats::list::TimeFormat;
+use kafkascope_index::{Step, Wanted};
 
 use super::App;
 use crate::draw::layout::Pane;

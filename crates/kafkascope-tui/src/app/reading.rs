@@ -4,9 +4,9 @@ use std::iter::successors;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step, Wanted};
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
+use kafkascope_index::{MessageBuffer, MessageIndex, Step, Wanted};
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_report::message::decoded::DecodedMessage;

@@ -1,6 +1,6 @@
 //! What the UI knows of the recording of `-w`, which runs without it.
 
-use kafkascope_io::live::RelayState;
+use kafkascope_live::RelayState;
 
 use super::{App, Request};
 

@@ -4,7 +4,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_base::width::start;
 use kafkascope_config::action::Action;
-use kafkascope_io::live::RelayState;
+use kafkascope_live::RelayState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

@@ -1,6 +1,5 @@
 //! Switching between views, and drawing them.
 
-use kafkascope_analysis::ladder::{self, LadderScope};
 use kafkascope_config::action::{
     Action, BYTES_HINTS, EVIDENCE_HINTS, LIST_HINTS, RANGE_HINTS, TABLE_HINTS, TREE_HINTS,
 };
@@ -11,6 +10,7 @@ use super::App;
 use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, draw_title, draw_wrapped};
 use crate::jobs::exchanges;
+use crate::ladder::{self, LadderScope};
 use crate::table::Table;
 use crate::table::sheet::Line;
 use crate::views::target::Target;

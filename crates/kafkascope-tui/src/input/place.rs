@@ -1,7 +1,7 @@
 //! Places that the user can go to: a message, a time, a correlation id, or a byte.
 
-use kafkascope_analysis::index::{MessageIndex, Step};
 use kafkascope_base::time::Time;
+use kafkascope_index::{MessageIndex, Step};
 use kafkascope_query::filter::TimeRange;
 use kafkascope_query::zone::Zone;
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashMap;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex, Step};
 use kafkascope_base::text::is_unsafe;
-use kafkascope_models::records::topic_name;
+use kafkascope_index::{MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::{Member, Scope, Span, TopicId, TopicNames, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Field, Side};
 use kafkascope_query::filter::entity_field;
+use kafkascope_query::records::topic_name;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 

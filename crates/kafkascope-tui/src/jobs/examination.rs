@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::analysis::Analysis;
-use kafkascope_analysis::index::{Forgotten, MessageIndex, Step};
-use kafkascope_analysis::pipeline::{self, Input, Report, Summary};
+use kafkascope_index::{Forgotten, MessageIndex, Step};
+use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
+use kafkascope_pipeline::{self as pipeline, Input, Report, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::{MessageIndex, Step};
+use kafkascope_index::{MessageIndex, Step};
 use kafkascope_protocol::protocol::Side;
 
 use crate::jobs::messages::MessageList;

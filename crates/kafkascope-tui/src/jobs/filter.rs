@@ -1,7 +1,7 @@
 //! Filtering all messages in the background.
 
-use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::index::matching::{self, Matches};
+use kafkascope_index::MessageIndex;
+use kafkascope_index::matching::{self, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use kafkascope_analysis::index::{IndexError, MessageBuffer, MessageIndex, Step};
-use kafkascope_analysis::pipeline::{Input, MessageInput};
+use kafkascope_index::{IndexError, MessageBuffer, MessageIndex, Step};
+use kafkascope_pipeline::{Input, MessageInput};
 
 /// Message numbers by row: all messages of a capture, or some of them.
 #[derive(Debug, Clone, Default)]
@@ -135,6 +135,7 @@ pub(crate) fn pipeline_input<'a, 'p>(
         start: index.status().first,
         events: Vec::new(),
         jobs,
+        historian: Some(kafkascope_models::historian::new),
         read: Box::new(move |process| {
             let mut buffer = MessageBuffer::default();
             for number in numbers {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::grouping::{FieldColumns, FieldReader};
-use kafkascope_analysis::index::matching::comments;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_grouping::{FieldColumns, FieldReader};
+use kafkascope_index::matching::comments;
+use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_query::summary::shows_member;

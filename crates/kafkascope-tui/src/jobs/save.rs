@@ -3,17 +3,17 @@
 use std::io;
 
 use clap::ValueEnum;
-use kafkascope_analysis::index::{IndexError, MessageIndex, Step};
-use kafkascope_analysis::pipeline::{Input, Summary};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
 use kafkascope_formats::{EXPORT_FORMATS, exchanges};
-use kafkascope_io::os::files::Output;
-use kafkascope_io::slice::{self, Level};
+use kafkascope_index::{IndexError, MessageIndex, Step};
+use kafkascope_os::files::Output;
+use kafkascope_pipeline::{Input, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
+use kafkascope_slice::{self as slice, Level};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::messages::{MessageList, pipeline_input};

@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use kafkascope_analysis::index::scan::scan;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
-use kafkascope_analysis::pipeline::{Part, Renderer, Report};
+use kafkascope_index::scan::scan;
+use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_pipeline::{Part, Renderer, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::row::{Row, RowBuilder};
 use kafkascope_report::message::decoded::DecodedMessage;

@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
+use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_report::message::decoded::DecodedMessage;

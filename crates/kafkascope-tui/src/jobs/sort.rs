@@ -1,7 +1,7 @@
 //! Sorting the list in the background.
 
-use kafkascope_analysis::index::{MessageIndex, Step};
 use kafkascope_formats::list::layout::Column;
+use kafkascope_index::{MessageIndex, Step};
 
 use super::messages::MessageList;
 use super::worker::JobContext;

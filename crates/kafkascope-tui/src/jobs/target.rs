@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use kafkascope_base::text::sanitize;
-use kafkascope_io::os::files::{Output, Readers, Replace, find_same};
+use kafkascope_os::files::{Output, Readers, Replace, find_same};
 
 /// A file to save to.
 #[derive(Debug, Clone, PartialEq, Eq)]

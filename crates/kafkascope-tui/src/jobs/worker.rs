@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::Notifier;
+use kafkascope_index::Notifier;
 
 /// A thread that works on one job at a time. A new job cancels the previous one.
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use kafkascope_analysis::grouping::FieldColumns;
 use kafkascope_base::width::{start, width};
 use kafkascope_formats::aligned::fair_width;
 use kafkascope_formats::list::layout::{Canvas, Ink};
+use kafkascope_grouping::FieldColumns;
 use kafkascope_protocol::protocol::Catalog;
 
 /// Each has a digit in the menu.

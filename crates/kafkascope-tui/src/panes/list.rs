@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 use arrayvec::ArrayString;
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::exchanges::describe_halves;
 use kafkascope_formats::list::TimeFormat;
 use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, Widths, arrow, draw_summary};
+use kafkascope_index::MessageIndex;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::row::{Cell, NO_RESPONSE, Row};

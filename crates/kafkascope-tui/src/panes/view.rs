@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::index::Step;
+use kafkascope_index::Step;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::packet_tree::Kind;

@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::HashSet;
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::Align;
 use kafkascope_formats::escape::spreadsheet_cell;
 use kafkascope_formats::rows::csv;
+use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::sheet::CellRef;
 

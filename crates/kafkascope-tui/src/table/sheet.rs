@@ -3,9 +3,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use kafkascope_analysis::index::MessageIndex;
 use kafkascope_base::table::Align;
 use kafkascope_base::width::width;
+use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
 

@@ -147,7 +147,7 @@ impl SignalHandler {
             spawn(move || done.send(restore()));
             let _ = is_done.recv_timeout(RESTORE_TIMEOUT);
         }
-        kafkascope_io::os::files::remove_unpublished();
+        kafkascope_os::files::remove_unpublished();
         std::process::exit(128 + signal);
     }
 }

@@ -2,10 +2,10 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use kafkascope_analysis::index::MessageBuffer;
 use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_formats::tree_json;
-use kafkascope_io::os::files::Replace;
+use kafkascope_index::MessageBuffer;
+use kafkascope_os::files::Replace;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
 use kafkascope_protocol::protocol::{Catalog, Side, Type};
 use kafkascope_report::message::decoded::DecodedMessage;

@@ -3,7 +3,7 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use kafkascope_analysis::index::{MessageBuffer, Step};
+use kafkascope_index::{MessageBuffer, Step};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::message::pattern::Pattern;

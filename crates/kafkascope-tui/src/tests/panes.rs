@@ -1,6 +1,6 @@
 //! Packets, bits and the width of rows in the panes below the list.
 
-use kafkascope_analysis::index::packets::{DecodedPacket, PacketRow};
+use kafkascope_index::packets::{DecodedPacket, PacketRow};
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node, PacketTree};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};

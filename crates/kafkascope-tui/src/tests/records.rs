@@ -2,9 +2,9 @@
 
 use std::num::NonZeroUsize;
 
-use kafkascope_analysis::pipeline::{CaptureInput, Input, Selection};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::records::{self, RecordsFormat};
+use kafkascope_pipeline::{CaptureInput, Input, Selection};
 use kafkascope_query::filter::{Filter, Matcher};
 use ratatui::buffer::Cell;
 use ratatui::style::Modifier;
@@ -31,6 +31,7 @@ fn printed(ui: &TestUi<'_, '_>, path: &Path, filter: &str) -> Vec<String> {
         selection: Selection::new(Vec::new(), None),
         filter,
         jobs: NonZeroUsize::MIN,
+        historian: Some(kafkascope_models::historian::new),
         early_damage: Vec::new(),
         on_damage: Box::new(|_| {}),
     };

@@ -12,8 +12,7 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
     // The first records of a topic that is only recognized when a transaction ends.
     let whole = read(&catalog, &path);
     let filter = |text| Filter::parse(text, &catalog, &Zone::utc()).unwrap();
-    let matching =
-        |text| kafkascope_analysis::index::matching::matching(&whole, DecodeOptions::new(&catalog), filter(text));
+    let matching = |text| kafkascope_index::matching::matching(&whole, DecodeOptions::new(&catalog), filter(text));
     let first = whole.counterpart(matching("records>0 topic=__transaction_state")[0]).unwrap();
     let packets = *whole.message(first, &mut MessageBuffer::default()).unwrap().packets.last().unwrap();
 

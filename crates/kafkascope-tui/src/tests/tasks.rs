@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kafkascope_analysis::index::MessageBuffer;
+use kafkascope_index::MessageBuffer;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_testing::capture_path;
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::pipeline::Summary;
 use kafkascope_findings::{Severity, Thresholds, check};
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::MessageIndex;
+use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
 use kafkascope_report::describe::table::Link;

@@ -4,15 +4,15 @@ mod arrows;
 
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::{Forgotten, MessageIndex};
-use kafkascope_analysis::ladder::{Ladder, LadderScope};
 use kafkascope_config::action::{Action, CLIENT_HINTS, GROUP_HINTS};
+use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::pace::Pace;
 use super::target::Target;
 use super::{Context, Readiness, View};
 use crate::jobs::worker::{Threads, Worker};
+use crate::ladder::{Ladder, LadderScope};
 use crate::table::Table;
 
 /// What to draw, and the messages that match the filter.

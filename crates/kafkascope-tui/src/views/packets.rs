@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::packets::PacketSelection;
-use kafkascope_analysis::index::{Forgotten, MessageIndex};
 use kafkascope_config::action::{Action, PACKETS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::packets::PacketSelection;
+use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_query::filter::Filter;
 
 use self::rows::{PacketRows, number};

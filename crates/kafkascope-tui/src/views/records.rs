@@ -4,11 +4,11 @@ pub(crate) mod rows;
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use kafkascope_analysis::index::records::{self, MAX_RUNS, Update};
-use kafkascope_analysis::index::{Forgotten, MessageIndex};
 use kafkascope_base::units::{amount, counted};
 use kafkascope_config::action::{Action, RECORDS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::records::{self, MAX_RUNS, Update};
+use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Field, Filter, Source};
 
@@ -60,7 +60,14 @@ impl Records {
         threads: &mut Threads<'b, '_>,
     ) -> Self {
         let finder = threads.spawn(move |filter, context| {
-            records::follow(index, decoding, filter, &context.cancelled, &|update| context.reply(update));
+            records::follow(
+                index,
+                decoding,
+                filter,
+                kafkascope_models::historian::new,
+                &context.cancelled,
+                &|update| context.reply(update),
+            );
         });
         Self { finder, search: None, wanted: None, shows_replication: false, remark: None, table }
     }

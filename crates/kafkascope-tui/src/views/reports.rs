@@ -6,11 +6,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_analysis::index::Forgotten;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, CONNECTIONS_HINTS, EVENTS_HINTS, FINDINGS_HINTS, OVERVIEW_HINTS};
 use kafkascope_findings::Severity;
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::Forgotten;
 use kafkascope_report::describe::table::Link;
 
 use super::answers::{Answer, Examiner, Job, Question};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use kafkascope_analysis::index::records::Run;
 use kafkascope_findings::Finding;
+use kafkascope_index::records::Run;
 use kafkascope_report::describe::table::Link;
 use kafkascope_report::stats::ConnectionTable;
 

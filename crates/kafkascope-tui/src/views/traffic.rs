@@ -5,12 +5,12 @@ mod chart;
 use std::iter::successors;
 use std::ops::{Range, RangeInclusive};
 
-use kafkascope_analysis::index::histogram::{Bucket, Histogram, Intervals};
-use kafkascope_analysis::index::{Entry, Forgotten, MessageIndex, Step, Wanted};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, counted};
 use kafkascope_config::action::{Action, Motion, TRAFFIC_HINTS};
 use kafkascope_formats::time_format::{TimeFormat, with_milliseconds};
+use kafkascope_index::histogram::{Bucket, Histogram, Intervals};
+use kafkascope_index::{Entry, Forgotten, MessageIndex, Step, Wanted};
 use kafkascope_models::stats::round_lengths;
 
 use super::target::Target;

@@ -5,7 +5,8 @@ mod silence;
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
-use kafkascope_models::model::{Cluster, Delays, Slow, Spread};
+use kafkascope_base::spread::Spread;
+use kafkascope_models::model::{Cluster, Delays, Slow};
 
 use crate::prelude::*;
 

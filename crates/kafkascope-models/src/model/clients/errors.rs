@@ -2,6 +2,7 @@
 
 use arrayvec::ArrayVec;
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::bounded::SmallTable;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{
@@ -9,7 +10,6 @@ use kafkascope_query::codes::{
     NOT_COORDINATOR, REQUEST_TIMED_OUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 };
 
-use crate::bounded::SmallTable;
 use crate::model::groups::is_heartbeat;
 use crate::model::subject::Subject;
 use crate::model::tally::{Bursts, Tally};

@@ -8,11 +8,11 @@ use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Codec;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::{AnsweredRequest, Unanswered};
 
 use super::ages::Ages;
 use super::clock::{Clock, State};
-use crate::exchange::{Exchange, Outcome};
 use crate::model::connections::Progress;
 use crate::model::sample::Sample;
 use crate::model::tally::Tally;

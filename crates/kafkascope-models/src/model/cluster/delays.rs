@@ -1,10 +1,10 @@
 //! How long a broker itself takes for the requests that it should answer at once. Times are in nanoseconds.
 
+use kafkascope_base::spread::Spread;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::groups::is_heartbeat;
-use crate::model::spread::Spread;
 use crate::observation::{Field, Observation, Reference};
 
 #[derive(Debug, Default)]

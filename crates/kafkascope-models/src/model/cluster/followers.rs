@@ -1,9 +1,9 @@
 //! How far each follower has got, and what it waits for. Times are in nanoseconds.
 
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::{SmallTable, Table};
 use crate::model::connections::Connections;
 use crate::model::coverage::{Aspect, Coverage, Moment};
 use crate::model::ledger::{Point, Track};

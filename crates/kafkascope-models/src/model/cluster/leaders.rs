@@ -2,12 +2,12 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::{Recent, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::{LISTENER_NOT_FOUND, NOT_LEADER_OR_FOLLOWER};
 
 use super::roster::PROPAGATION;
-use crate::bounded::{Recent, Table};
 use crate::model::subject::Subject;
 use crate::model::timeline::{EventKind, Timeline};
 use crate::observation::{EventType, Field, Led, Observation, PartitionChange, Place, Reference, Symbol, Symbols};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::Table;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::INVALID_VOTER_KEY;
 
 use super::MAX_BROKERS;
-use crate::bounded::Table;
 use crate::model::coverage::{Aspect, Coverage, Moment, Silence};
 use crate::model::subject::Subject;
 use crate::model::tally::Tally;

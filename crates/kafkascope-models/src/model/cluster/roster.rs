@@ -2,11 +2,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
 use super::node::{Absence, ClusterNode, MAX_LISTENERS};
 use super::{MAX_BROKERS, address_of, only};
-use crate::bounded::Table;
 use crate::model::subject::Subject;
 use crate::model::tally::Tally;
 use crate::model::timeline::Timeline;

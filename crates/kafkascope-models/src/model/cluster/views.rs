@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
 
 use super::MAX_BROKERS;
-use crate::bounded::Table;
 use crate::model::tally::Tally;
 use crate::observation::{Field, Observation, Symbol};
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::ILLEGAL_SASL_STATE;
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
 
-use crate::exchange::{Exchange, Outcome};
 use crate::model::tally::Tally;
 use crate::observation::{Fact, Field, Observation, Reference};
 

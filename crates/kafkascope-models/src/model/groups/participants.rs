@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
-use crate::bounded::Recent;
 use crate::model::coverage::{Moment, Silence};
 use crate::observation::{Client, Field, Instance, Observation, Row, Symbol};
 

@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use foldhash::HashSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
+use kafkascope_base::bounded::{Recent, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::track::{Point, Track};
-use crate::bounded::{Recent, Table};
 use crate::model::producers::{Ending, Sign};
 use crate::model::ranges::{Ranges, length};
 use crate::model::tally::{Peers, Tally};

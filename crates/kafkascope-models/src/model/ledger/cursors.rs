@@ -1,10 +1,10 @@
 //! Where the consumer on a connection is in a partition.
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
 use super::Partition;
-use crate::bounded::Table;
 use crate::observation::{Instance, Observation, Place, Row, Symbols};
 
 #[derive(Debug, Default)]

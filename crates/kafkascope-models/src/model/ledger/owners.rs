@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use foldhash::{HashMap, HashSet};
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
-use crate::bounded::Table;
 use crate::model::groups::{Change, GroupEvent, GroupProtocol};
 use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol};
 

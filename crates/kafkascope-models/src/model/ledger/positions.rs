@@ -1,11 +1,11 @@
 //! Where each instance is in a partition: where it began, what it got and committed last, and where it was reset.
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 use kafkascope_query::codes::OFFSET_OUT_OF_RANGE;
 
 use super::cursors::Cursors;
-use crate::bounded::Table;
 use crate::model::tally::Tally;
 use crate::observation::{Fact, Field, Instance, Observation, Place, Row, Symbol};
 

@@ -3,6 +3,7 @@
 //! Requests and responses of a fetch session only name the partitions that have news (KIP-227). A fetch without a session
 //! is like the first one of a session.
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
 use super::cursors::Cursors;
@@ -10,7 +11,6 @@ use super::owners::Owners;
 use super::positions::Positions;
 use super::reading::{Delivery, Reading, aborted};
 use super::track::Point;
-use crate::bounded::Table;
 use crate::model::clients::{Activity, Served};
 use crate::model::connections::Connections;
 use crate::model::coverage::{Aspect, Coverage, Moment};

@@ -10,19 +10,19 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::ops::Range;
 
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 use kafkascope_query::codes::{
     DUPLICATE_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER,
     OUT_OF_ORDER_SEQUENCE_NUMBER, REQUEST_TIMED_OUT,
 };
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
 use smallvec::SmallVec;
 
 use self::frames::Frames;
 use self::retries::Retries;
 use super::log::Log;
-use crate::bounded::Table;
-use crate::exchange::{Exchange, Outcome};
 use crate::model::coverage::{Aspect, Coverage, Moment, Silence};
 use crate::model::tally::Tally;
 use crate::observation::{BatchIdentity, Field, Instance, Observation, Place, Row, Shape};

@@ -2,8 +2,8 @@
 
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::exchange::Exchange;
 
-use crate::exchange::Exchange;
 use crate::observation::{Field, Observation, Row};
 
 /// A transaction of a producer has ended, if it had one.

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use foldhash::HashSet;
+use kafkascope_base::bounded::Table;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::ApiKey;
 
-use crate::bounded::Table;
 use crate::observation::{Field, Instance, Observation, Place, Reference, Symbol, Symbols};
 
 /// A cluster, and the id and epoch of a producer in it.

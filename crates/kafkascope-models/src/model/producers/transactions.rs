@@ -2,6 +2,7 @@
 
 use arrayvec::ArrayVec;
 use foldhash::HashSet;
+use kafkascope_base::bounded::{Recent, SmallTable};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::{ApiKey, Side};
@@ -9,13 +10,12 @@ use kafkascope_query::codes::{
     CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, NOT_COORDINATOR,
     PRODUCER_FENCED,
 };
+use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 use super::endings::{Ending, Sign};
 use super::journal::TransactionOutcome::{self, Aborted, Committed, Unconfirmed};
 use super::journal::{Ender, Journal};
-use crate::bounded::{Recent, SmallTable};
-use crate::exchange::Exchange;
 use crate::model::connections::Connections;
 use crate::model::coverage::{Aspect, Coverage, Moment, Silence, Watched};
 use crate::model::subject::Subject;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::bounded::Recent;
+use kafkascope_base::bounded::Recent;
+
 use crate::observation::values::BatchValues;
 use crate::observation::{BatchIdentity, Place};
 

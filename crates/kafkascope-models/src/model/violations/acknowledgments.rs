@@ -1,11 +1,11 @@
 //! An offset that a broker has acknowledged belongs to that record.
 
+use kafkascope_base::bounded::{Recent, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Gravity, RecordDigest, Validation};
 
 use super::appends::{Acknowledged, Append, Known, RECENTLY};
 use super::{Rule, Violations};
-use crate::bounded::{Recent, Table};
 use crate::model::ledger::Writes;
 use crate::observation::{BatchIdentity, Field, Observation, Place};
 

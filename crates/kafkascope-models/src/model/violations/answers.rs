@@ -2,16 +2,16 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::{Breach, Difference, Evidence, Requirement, Success, differences};
 use kafkascope_protocol::dissect::uuid_text;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::exchange::Exchange;
 
 use super::commits::Commits;
 use super::fetches::Fetches;
 use super::{Rule, Violation, Violations};
-use crate::bounded::Recent;
-use crate::exchange::Exchange;
 use crate::model::ledger::Ledger;
 use crate::model::tally::CitedField;
 use crate::observation::{Fact, Field, Observation, Outlined, Row, Symbol, Symbols};

@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::exchange::Exchange;
 
 use super::acknowledgments::Acknowledgments;
 use super::batches::Batches;
 use super::sequences::Sequences;
 use super::transactional::Transactional;
 use super::{Rule, Violation, Violations};
-use crate::exchange::Exchange;
 use crate::model::cluster::Clusters;
 use crate::model::connections::Connections;
 use crate::model::coverage::{Coverage, Moment};

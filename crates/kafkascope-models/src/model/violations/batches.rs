@@ -1,12 +1,12 @@
 //! Batches that break a rule, and valid ones that are called corrupt.
 
+use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_protocol::dissect::{Flaw, Gravity, Validation, validate};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes::CORRUPT_MESSAGE;
 
 use super::appends::{Append, Known};
 use super::{Rule, Sender, Violations};
-use crate::bounded::{SmallTable, Table};
 use crate::model::subject::Subject;
 use crate::model::tally::{CitedField, Tally};
 use crate::observation::{Field, Instance, Observation, Row, Symbol};

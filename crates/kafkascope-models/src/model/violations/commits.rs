@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Rule, Violations};
-use crate::bounded::Recent;
 use crate::observation::{Field, Observation, Place, Symbol};
 
 const FORGOTTEN: Rule = Rule { finding: "inconsistent-log", variant: "forgotten-commit", is_tolerable: false };

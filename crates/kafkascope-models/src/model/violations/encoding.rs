@@ -1,13 +1,13 @@
 //! Messages whose bytes don't fit their layout.
 
 use foldhash::HashMap;
+use kafkascope_base::bounded::SmallTable;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::repair::Region;
+use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 use super::{MAX_AWAITED, Rule, Violations};
-use crate::bounded::SmallTable;
-use crate::exchange::Exchange;
 use crate::model::tally::CitedField;
 use crate::observation::{Field, Misfit, Observation, Symbol};
 

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use arrayvec::ArrayVec;
+use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
 
 use super::isolation::{Aborted, Isolation};
 use super::{Rule, Violation, Violations};
-use crate::bounded::Table;
 use crate::model::ledger::Ledger;
 use crate::model::tally::CitedField;
 use crate::observation::{Batch, Field, Observation, Place, Row};

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Span;
@@ -11,7 +12,6 @@ use kafkascope_query::codes::UNSUPPORTED_VERSION;
 use super::charge::{API_KEY, API_VERSION, Charge};
 use super::order::Fatal;
 use super::{Detail, Rule, Violation, Violations};
-use crate::bounded::Recent;
 use crate::model::cluster::Clusters;
 use crate::model::connections::Progress;
 use crate::model::tally::Peers;

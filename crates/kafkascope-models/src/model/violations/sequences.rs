@@ -1,11 +1,11 @@
 //! The sequence numbers and epochs of an idempotent producer in a partition. Source: `ProducerAppendInfo`.
 
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_query::codes::OUT_OF_ORDER_SEQUENCE_NUMBER;
 
 use super::appends::{Acknowledged, Append, Known, RECENTLY};
 use super::{Rule, Violation, Violations};
-use crate::bounded::Recent;
 use crate::model::coverage::{Aspect, Moment};
 use crate::observation::{Field, Place};
 

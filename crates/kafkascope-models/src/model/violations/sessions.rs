@@ -1,7 +1,9 @@
 //! Follows each connection for the rules that span several of its messages.
 
+use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 use super::Violations;
@@ -9,8 +11,6 @@ use super::login::Login;
 use super::negotiation::{Closes, Negotiation};
 use super::order::Order;
 use super::rounds::{Membership, Rounds};
-use crate::bounded::Recent;
-use crate::exchange::{Exchange, Outcome};
 use crate::model::cluster::Clusters;
 use crate::model::connections::Progress;
 use crate::observation::{Field, Observation, Symbols};

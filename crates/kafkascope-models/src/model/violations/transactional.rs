@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use foldhash::quality::FixedState;
+use kafkascope_base::bounded::SmallTable;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::batch::RECORD_BATCH_OVERHEAD;
 use kafkascope_query::codes::INVALID_TXN_STATE;
 
 use super::appends::{Append, Known, RECENTLY};
 use super::{Rule, Violations};
-use crate::bounded::SmallTable;
 use crate::model::coverage::{Aspect, Moment};
 use crate::observation::{Field, Observation, Place, Symbol};
 

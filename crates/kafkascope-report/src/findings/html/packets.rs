@@ -2,10 +2,10 @@
 
 use std::io;
 
-use kafkascope_analysis::index::packets::PacketDissector;
-use kafkascope_analysis::pipeline::Replay;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::heading;
+use kafkascope_index::Replay;
+use kafkascope_index::packets::PacketDissector;
 
 use super::Entry;
 use crate::html::{Contents, packet_dissection, shortened};

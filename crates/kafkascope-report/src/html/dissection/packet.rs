@@ -1,11 +1,11 @@
 //! The bytes of a packet beside its tree.
 
-use kafkascope_analysis::index::packets::DecodedPacket;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_base::units::byte_count;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::tree::{is_withheld, mask, span};
 use kafkascope_formats::tree_text::with_formatter;
+use kafkascope_index::packets::DecodedPacket;
+use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_protocol::render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 

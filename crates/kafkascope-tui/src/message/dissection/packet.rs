@@ -1,8 +1,8 @@
 //! A packet in the panes.
 
-use kafkascope_analysis::index::packets::DecodedPacket;
 use kafkascope_base::bits::mask_text;
 use kafkascope_base::text::sanitize;
+use kafkascope_index::packets::DecodedPacket;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_protocol::render::tree_formatter::NodeLine;

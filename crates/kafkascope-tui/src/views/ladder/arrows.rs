@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use kafkascope_analysis::ladder::{Arrow, Fold, Generation, Ladder, LadderSubject, Lane};
 use kafkascope_base::table::Align;
 use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::{end, start, width};
@@ -12,6 +11,7 @@ use kafkascope_query::row::Cell as Field;
 use ratatui::style::Style;
 
 use crate::draw::theme::Theme;
+use crate::ladder::{Arrow, Fold, Generation, Ladder, LadderSubject, Lane};
 use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
 use crate::views::target::Target;
 

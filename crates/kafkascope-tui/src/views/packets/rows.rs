@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use kafkascope_analysis::index::MessageIndex;
-use kafkascope_analysis::index::packets::{DecodedPacket, PacketDissector, PacketRow};
 use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::MessageIndex;
+use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketRow};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
 use ratatui::style::Style;

@@ -3,19 +3,19 @@
 use std::sync::{Arc, PoisonError, RwLock};
 
 use foldhash::HashMap;
-use kafkascope_analysis::index::records::Run;
-use kafkascope_analysis::index::{MessageBuffer, MessageIndex};
 use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::records::RecordCells;
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::records::Run;
+use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_models::model::Role;
-use kafkascope_models::records::{self, Decoding, Found};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::filter::{Field, RowFilter};
+use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_query::zone::Zone;
 
 use crate::draw::theme::Theme;

@@ -2,11 +2,11 @@
 
 use std::ops::RangeInclusive;
 
-use kafkascope_analysis::index::histogram::{Bucket, Intervals};
 use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::time_format::{TimeFormat, interval_label};
+use kafkascope_index::histogram::{Bucket, Intervals};
 use kafkascope_protocol::render::regions::Region;
 use ratatui::style::Style;
 use ratatui::symbols::block;

@@ -1,0 +1,377 @@
+//! Filling the index from captures.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
+use kafkascope_base::time::Time;
+use kafkascope_pipeline::pool::{Feeder, Pool};
+use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
+use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
+use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Source, Spool};
+use kafkascope_traffic::conversation::{
+    ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
+};
+use kafkascope_traffic::pcapng::PacketBuilder;
+use kafkascope_traffic::reading::{PacketSink, Reading, Step};
+use kafkascope_traffic::stream::{ConnectionId, KeyLog, Traced};
+use kafkascope_traffic::topic_sources;
+
+use super::checker::{CheckedPage, Checker, UncheckedPage};
+use super::entry::{Endpoints, Entry, MessageType, Record};
+use super::forgetting::{Boundary, Forgotten, Schedule};
+use super::message_index::{MessageIndex, PacketComments};
+use super::page::Page;
+
+/// Reads captures and adds their messages to an index.
+pub struct Indexer<'i, 'p> {
+    reading: Reading<'p, Writer<'i, 'p>>,
+    /// Set if only the latest packets can be read again.
+    schedule: Option<Schedule>,
+}
+
+impl<'i, 'p> Indexer<'i, 'p> {
+    /// Creates an indexer for an empty index. The captures must have been opened with
+    /// [`Reread::Yes`](kafkascope_traffic::capture::Reread).
+    pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
+        let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
+        session.use_topics(&topic_sources::stored(&captures));
+        session.trace();
+        index.packets_mut().are_generated = captures.have_comment(PacketBuilder::COMMENT);
+        let mut sources = captures.sources();
+        let capacity = sources.iter().find_map(Source::capacity);
+        let mut state = index.state_mut();
+        state.captures = sources.len();
+        // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
+        // It is smaller than its packets, so it lasts as long as they do with the same limit.
+        let mut add_spool = |name| match Spool::with_limit(capacity) {
+            Ok(spool) => {
+                sources.push(spool.source(name));
+                Some((spool, sources.len() as u16 - 1))
+            }
+            Err(error) => {
+                state.status.errors.push(format!("cannot store {name}: {error}"));
+                None
+            }
+        };
+        if let Some((spool, source)) = add_spool("reassembled IP fragments") {
+            session.keep_datagrams(spool, source);
+        }
+        if let Some((spool, source)) = add_spool("decrypted TLS data") {
+            session.keep_plaintext(spool, source);
+        }
+        state.sources = sources.into();
+        state.names = captures.names().clone();
+        state.status.total = captures.length();
+        state.status.may_wait = captures.may_wait();
+        state.status.opened = true;
+        drop(state);
+        Self { reading: Reading::new(captures, session), schedule: capacity.map(Schedule::new) }
+    }
+
+    /// Decrypts TLS connections with secrets from a key log, which may still be growing.
+    #[must_use]
+    pub fn with_keys(mut self, keys: KeyLog) -> Self {
+        self.reading.messages.use_keys(keys);
+        self
+    }
+
+    /// Starts with these names of topics, instead of those that are stored in the captures.
+    #[must_use]
+    pub fn with_topics(mut self, topics: &TopicNames) -> Self {
+        self.reading.messages.use_topics(topics);
+        self
+    }
+
+    /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
+    pub fn run(mut self, stop: &AtomicBool) {
+        let index = self.reading.messages.sink().index;
+        let pool = Arc::new(PagePool::new(index.jobs(), Feeder::Busy));
+        let worker = |_| {
+            let mut checker = Checker::new(index);
+            move |_, page: &mut UncheckedPage| checker.pack(page)
+        };
+        self.reading.messages.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
+        pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
+    }
+
+    fn read(&mut self, stop: &AtomicBool) {
+        let mut packets = 0_u64;
+        while !stop.load(Ordering::Relaxed) && !self.reading.messages.sink().has_failed() {
+            let done = self.reading.step();
+            match &done {
+                Step::Packet | Step::Waiting { .. } => {}
+                Step::Damage(damage) => {
+                    self.reading.messages.sink().index.state_mut().status.errors.push(damage.to_string());
+                }
+                Step::End => break,
+            }
+            let is_waiting = matches!(done, Step::Waiting { .. });
+            if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
+                self.reading.messages.sink().publish(is_waiting);
+                self.update_status(false);
+            }
+            if self.schedule.as_ref().is_some_and(|schedule| schedule.is_due(self.reading.captures.offset())) {
+                self.end_part();
+            }
+            packets += 1;
+        }
+        self.reading.finish();
+        let spans = self.reading.messages.take_spans();
+        self.reading.messages.sink().index.state_mut().transports.spans = spans.into();
+        self.reading.messages.sink().publish(true);
+        self.update_status(true);
+    }
+
+    /// Notes how far the index has got, and forgets the oldest part of it.
+    #[cold]
+    fn end_part(&mut self) {
+        self.reading.messages.sink().publish(true);
+        self.update_status(false);
+        let writer = self.reading.messages.sink();
+        let boundary = writer.boundary();
+        if let Some(oldest) = self.schedule.as_mut().and_then(|schedule| schedule.add(boundary)) {
+            writer.forget(&oldest);
+        }
+    }
+
+    fn update_status(&mut self, finished: bool) {
+        let Reading { captures, messages, .. } = &mut self.reading;
+        messages.notices(|writer, notice| writer.index.state_mut().transports.push_notice(notice));
+        messages.transports(|writer, transport| writer.index.state_mut().transports.push(transport));
+        let topics = messages.topics().clone();
+        let (packets, streams, tls) = (messages.packets(), *messages.streams(), messages.tls());
+        let conversation = messages.counters();
+        messages.sink().index.packets_mut().publish();
+        let mut state = messages.sink().index.state_mut();
+        state.topics = topics;
+        let status = &mut state.status;
+        (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
+        (status.bytes, status.drops) = (captures.offset(), captures.drops());
+        status.finished = finished;
+    }
+}
+
+/// Full pages on their way to the other threads, and compressed ones on their way back.
+type PagePool = Pool<UncheckedPage, CheckedPage>;
+
+/// Packets between updates of the status.
+const PACKETS_PER_UPDATE: u64 = 1024;
+
+/// Identifies a message type: side, addresses of the plans for header and body, presence of the length prefix, assumed
+/// version, whether it's a bare SASL token, marks, and context, which is large and mostly empty.
+type TypeKey = (Side, usize, usize, bool, Option<i16>, bool, Marks, Option<Box<DecodeContext>>);
+
+/// Captures have a few hundred message types. Beyond the limit, context is dropped, and with it the decoding of some
+/// payloads.
+const MAX_TYPES: usize = 1 << 14;
+
+/// Adds messages to the index, a page at a time if they come quickly.
+struct Writer<'i, 'p> {
+    index: &'i MessageIndex<'p>,
+    /// The last page, including messages that readers can't see yet.
+    current: UncheckedPage,
+    /// Carries the next full page to another thread.
+    spare: UncheckedPage,
+    /// Checks messages that aren't left to other threads.
+    checker: Checker<'i, 'p>,
+    /// Full pages, if there are other threads.
+    pool: Option<Arc<PagePool>>,
+    types: HashMap<TypeKey, u32>,
+    /// Connections that the index has, each with a message in the last page that has any of its messages.
+    connections: HashMap<ConnectionId, u64>,
+    /// Streams with a message in the current page.
+    marked: HashSet<(ConnectionId, Side)>,
+    /// Packets whose comments wait for earlier messages.
+    comments: VecDeque<(u64, CommentsAt)>,
+}
+
+impl<'i, 'p> Writer<'i, 'p> {
+    fn new(index: &'i MessageIndex<'p>) -> Self {
+        let mut current = UncheckedPage::default();
+        current.restart(1);
+        let (types, connections) = (HashMap::new(), HashMap::new());
+        Self {
+            index,
+            current,
+            spare: UncheckedPage::default(),
+            checker: Checker::new(index),
+            pool: None,
+            types,
+            connections,
+            marked: HashSet::new(),
+            comments: VecDeque::new(),
+        }
+    }
+
+    /// Makes messages visible to readers: all so far, or those that need no waiting for other threads.
+    fn publish(&mut self, all: bool) {
+        if let Some(pool) = &self.pool {
+            self.add(pool.pop(false));
+            while all && !pool.is_empty() && !pool.has_failed() {
+                self.add(pool.pop(true));
+            }
+        }
+        // The first messages are visible at once, even if few packets are Kafka. Later ones appear a page at a time.
+        if !all && self.current.page.first() > 1 {
+            return;
+        }
+        let problems = self.checker.check(&mut self.current);
+        let mut state = self.index.state_mut();
+        state.status.add(problems);
+        state.extend_last_page(&self.current.page);
+    }
+
+    /// Queues the current page for compression, and starts the next one.
+    fn finish_page(&mut self) {
+        let end = self.current.page.end();
+        if let Some(pool) = &self.pool {
+            while pool.is_full() && !pool.has_failed() {
+                self.add(pool.pop(true));
+            }
+            // A page that another core has used is slow to write to in small steps, so `current` stays on this thread.
+            self.current.move_to(&mut self.spare);
+            self.spare = pool.push(std::mem::take(&mut self.spare));
+            self.add(pool.pop(false));
+        } else {
+            let page = self.checker.pack(&mut self.current);
+            self.add(vec![page]);
+        }
+        self.current.restart(end);
+        self.marked.clear();
+    }
+
+    /// Adds the next compressed pages to the index.
+    fn add(&self, pages: Vec<CheckedPage>) {
+        for CheckedPage { page, problems } in pages {
+            let mut state = self.index.state_mut();
+            state.status.add(problems);
+            state.last_page = Arc::new(Page::new(page.end()));
+            state.pages.push(page);
+        }
+    }
+
+    /// The end of what was published.
+    fn boundary(&self) -> Boundary {
+        let messages = self.index.len();
+        let store = self.index.packets();
+        let until = store.last_time();
+        Boundary { forgotten: Forgotten { messages, packets: store.visible, until }, counts: store.counts() }
+    }
+
+    fn forget(&mut self, Boundary { forgotten, counts }: &Boundary) {
+        let mut state = self.index.state_mut();
+        state.forget(*forgotten);
+        let first_kept = state.pages.first().map_or(state.last_page.first(), |page| page.first);
+        self.connections.retain(|_, message| *message >= first_kept);
+        let is_kept = |connection: &ConnectionId| self.connections.contains_key(connection);
+        state.connections.retain(|connection, _| is_kept(connection));
+        state.client_ids.retain(|connection, _| is_kept(connection));
+        drop(state);
+        self.index.packets_mut().forget(forgotten, counts, is_kept);
+    }
+
+    /// Returns true if another thread panicked, so that pages are missing.
+    fn has_failed(&self) -> bool {
+        self.pool.as_ref().is_some_and(|pool| pool.has_failed())
+    }
+
+    fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
+        let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context, marks } = message.layout;
+        let marks = marks.with_proxy_time(None);
+        let context = Some(context).filter(|context| !context.is_empty() && self.types.len() < MAX_TYPES);
+        let address = |plan: Option<&Plan>| plan.map_or(0, |plan| std::ptr::from_ref(plan).addr());
+        let is_token = message.kind == MessageKind::SaslToken;
+        let boxed = context.map(|context| Box::new(*context));
+        let key = (side, address(header), address(body), sized, message.assumed_version, is_token, marks, boxed);
+        let next = self.types.len() as u32;
+        *self.types.entry(key).or_insert_with(|| {
+            let layout =
+                MessageLayout { truncated: 0, context: context.copied().unwrap_or_default(), marks, ..message.layout };
+            self.index.state_mut().types.push(MessageType { layout, assumed: message.assumed_version, is_token });
+            next
+        })
+    }
+}
+
+impl<'p> PacketSink<'p> for Writer<'_, 'p> {
+    fn packet(&mut self, packet: &Packet<'_>) {
+        if packet.number == 1 {
+            self.index.state_mut().status.first = Some(packet.time);
+        }
+        self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));
+    }
+}
+
+impl<'p> MessageSink<'p> for Writer<'_, 'p> {
+    fn message(&mut self, message: &Message<'_, 'p>) {
+        let Envelope { connection, client, broker, tls, .. } = message.envelope;
+        let is_first_in_page = self.marked.insert((connection, message.side()));
+        if is_first_in_page && self.connections.insert(connection, message.index).is_none() {
+            self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
+        }
+        if message.request.is_none()
+            && message.side() == Side::Response
+            && let Some(id) = message.client_id()
+        {
+            self.index.state_mut().client_ids.entry(connection).or_insert_with(|| id.for_storage().into());
+        }
+        let entry = Entry {
+            index: message.index,
+            time: message.time,
+            connection,
+            side: message.side(),
+            key: message.layout.body.and_then(|plan| plan.api_key).map(ApiKey),
+            request: message.request.map(|exchange| exchange.request),
+            wait: message.request.and_then(|exchange| exchange.wait),
+            timing: message.request.map(|exchange| exchange.timing).unwrap_or_default(),
+            is_out_of_order: message.request.is_some_and(|exchange| exchange.is_out_of_order),
+            expected_correlation: message.expected_correlation,
+            unanswered: None,
+            size: message.size(),
+            missing: message.missing,
+            inferred: message.inferred,
+            has_faults: false,
+            has_errors: false,
+        };
+        if is_first_in_page {
+            self.index.packets_mut().mark((connection, entry.side), message.stream_offset, message.index);
+        }
+        let message_type = self.message_type(message);
+        let (frame_length, proxy_time) = (message.frame.len() as u64, message.proxy_time());
+        let record = Record {
+            entry,
+            message_type,
+            stream_offset: message.stream_offset,
+            frame_length,
+            proxy_time,
+            chunks_end: 0,
+            is_request_forgotten: false,
+        };
+        self.current.push(record, message, &mut self.checker);
+        if self.current.page.is_full() {
+            self.finish_page();
+        }
+    }
+
+    fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        let mut state = self.index.state_mut();
+        state.set_unanswered(request, reason);
+        state.events.push(self.current.page.end(), Event::Unanswered(request, reason, time));
+    }
+
+    fn comment(&mut self, number: u64, _: &str) {
+        while let Some((packet, place)) = self.comments.pop_front_if(|(packet, _)| *packet <= number) {
+            self.index.state_mut().comments.push(PacketComments { packet, before: self.current.page.end(), place });
+        }
+    }
+
+    fn trace(&mut self, traced: Traced<'_>) {
+        self.index.packets_mut().add(traced);
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent) {
+        self.index.state_mut().events.push(self.current.page.end(), Event::Connection(*event));
+    }
+}

@@ -1,0 +1,246 @@
+//! Finds the messages of an index that match a filter, on all cores.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use kafkascope_base::text::one_line;
+use kafkascope_pipeline::{Renderer, Report};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_query::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader, Outcome};
+use kafkascope_query::filter::{Conditions, Field, Filter, Matcher, Source};
+use kafkascope_traffic::conversation::{Event, Message};
+
+use super::scan::scan;
+use super::{Entry, MessageIndex, Status, Step};
+
+/// Messages that were checked since the changes were last taken.
+#[derive(Debug, Default)]
+pub struct Matches {
+    /// Which messages are listed or no longer listed.
+    pub changes: BTreeMap<u64, bool>,
+    /// Number of messages checked so far.
+    pub checked: u64,
+    /// Number of messages so far that can't be read.
+    pub unreadable: u64,
+}
+
+impl Matches {
+    /// Takes the changes, with a copy of the counts.
+    #[must_use]
+    pub fn take(&mut self) -> Self {
+        Self { changes: std::mem::take(&mut self.changes), ..*self }
+    }
+}
+
+/// Receives matches as they are found. The flag says that all messages so far were checked.
+type Listener<'l> = &'l dyn Fn(&mut Matches, bool);
+
+/// Maximum number of characters of comments in a row.
+const MAX_COMMENT: usize = 400;
+/// Time between checks for new messages.
+pub(super) const INTERVAL: Duration = Duration::from_millis(30);
+
+/// Finds all messages that match a filter, including those that arrive later. Returns what the listener left.
+///
+/// A range of time selects only the messages inside of it.
+pub fn follow<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    filter: Filter,
+    cancelled: &AtomicBool,
+    listener: Listener<'_>,
+) -> Matches {
+    let matcher = &matcher(index, decoding, filter, cancelled);
+    find(index, (matcher, ExchangeFilter::new(matcher.filter()).with_separate_times()), cancelled, listener)
+}
+
+fn find<'p>(
+    index: &MessageIndex<'p>,
+    (matcher, filter): (&Matcher<'p>, ExchangeFilter<'_>),
+    cancelled: &AtomicBool,
+    listener: Listener<'_>,
+) -> Matches {
+    let is_cancelled = || cancelled.load(Ordering::Relaxed);
+    let exchanges = Exchanges::default();
+    // Any message can contain the user or software of its connection.
+    let can_skip = matcher.filter().conditions_from(Source::Connection) == 0;
+    let needs_resends = filter.needs_resends();
+    let mut report = FilterReport { matcher, index, filter, exchanges, listener, matches: Matches::default() };
+    let mut unreadable = 0;
+    while !is_cancelled() {
+        // In this order, no message is missed.
+        let is_finished = index.status().finished;
+        let (checked, count) = (report.matches.checked, index.len());
+        if count > checked || is_finished {
+            let entries = index.entries(checked, Step::Forward).take_while(|entry| entry.index <= count);
+            let entries = entries.filter(|entry| !can_skip || !is_excluded(matcher.filter(), entry, needs_resends));
+            let numbers = entries.map(|entry| entry.index);
+            unreadable += scan(index, numbers, cancelled, &mut report, |_| {}).unreadable;
+            report.end_requests(is_finished);
+            (report.matches.checked, report.matches.unreadable) = (count, unreadable);
+            listener(&mut report.matches, true);
+        }
+        if is_finished {
+            break;
+        }
+        std::thread::sleep(INTERVAL);
+    }
+    report.matches
+}
+
+/// Prepares a filter for an index. Waits for the messages that its times depend on.
+pub(super) fn matcher<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    mut filter: Filter,
+    cancelled: &AtomicBool,
+) -> Matcher<'p> {
+    let wait_for = |is_ready: &dyn Fn() -> bool| {
+        while !is_ready() && !index.status().finished && !cancelled.load(Ordering::Relaxed) {
+            std::thread::sleep(INTERVAL);
+        }
+        is_ready()
+    };
+    wait_for(&|| index.status().first.is_some());
+    let Status { first, total, .. } = index.status();
+    if let Some(first) = first {
+        let has_reached = |time| index.entry(index.len()).is_some_and(|last| last.time >= time);
+        filter.resolve_times(first, &|time| total.map(|_| wait_for(&|| has_reached(time))));
+    }
+    Matcher::new(Arc::new(filter), decoding)
+}
+
+/// Returns the messages of a complete index that match a filter. Exchanges that overlap a range of time stay whole.
+pub fn matching<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, conditions: Filter) -> Vec<u64> {
+    let cancelled = &AtomicBool::new(false);
+    let matcher = &matcher(index, decoding, conditions, cancelled);
+    listed(find(index, (matcher, ExchangeFilter::new(matcher.filter())), cancelled, &|_, _| {}).changes)
+}
+
+fn listed(changes: BTreeMap<u64, bool>) -> Vec<u64> {
+    changes.into_iter().filter_map(|(number, is_listed)| is_listed.then_some(number)).collect()
+}
+
+/// Comments of the packets before a message, as listed.
+pub fn comments(number: u64, index: &MessageIndex<'_>) -> String {
+    // A message can be read even if its comments can't.
+    let comments = index.comments_before(number).unwrap_or_default();
+    one_line(&comments.join(" ")).chars().take(MAX_COMMENT).collect()
+}
+
+/// Whether a message can't match, not even together with the other half of its exchange.
+fn is_excluded(filter: &Filter, entry: &Entry, needs_resends: bool) -> bool {
+    // Both halves have these in common.
+    let known = |field: &Field| match field {
+        Field::Api => entry.key.map(|key| key.0.into()),
+        // Batches are sent again on other connections.
+        Field::Connection if !needs_resends => i64::try_from(entry.connection.0).ok(),
+        _ => None,
+    };
+    let conditions = Conditions {
+        evaluated: filter.bits(|condition| known(&condition.field).is_some()),
+        met: filter.bits(|condition| known(&condition.field).is_some_and(|value| condition.accepts_number(value))),
+    };
+    filter.evaluate(conditions) == Some(false)
+}
+
+/// Decides which messages are listed. A request and its response are both listed if they match together.
+struct FilterReport<'a, 'p> {
+    matcher: &'a Matcher<'p>,
+    index: &'a MessageIndex<'p>,
+    filter: ExchangeFilter<'a>,
+    /// With whether each message is listed already.
+    exchanges: Exchanges<bool>,
+    listener: Listener<'a>,
+    matches: Matches,
+}
+
+impl FilterReport<'_, '_> {
+    fn add(&mut self, mut link: Link) {
+        self.filter.add_connection(&mut link);
+        let is_listed = link.side == Side::Request && self.filter.matches_already(&link);
+        if is_listed {
+            self.matches.changes.insert(link.number, true);
+        }
+        self.exchanges.add(Box::new(Half { link, data: is_listed, size: 0 }));
+        self.take_complete();
+    }
+
+    /// Ends the exchanges whose requests won't be answered.
+    fn end_requests(&mut self, is_finished: bool) {
+        for request in self.exchanges.awaited(0).collect::<Vec<_>>() {
+            if let Outcome::Unanswered(reason, time) = self.index.outcome(request) {
+                self.exchanges.event(&Event::Unanswered(request, reason, time));
+            }
+        }
+        if is_finished {
+            self.exchanges.finish();
+        }
+        self.take_complete();
+    }
+
+    fn take_complete(&mut self) {
+        while let Some(mut exchange) = self.exchanges.pop() {
+            if exchange.outcome == Outcome::Pending {
+                exchange.outcome = self.index.outcome(exchange.number());
+            }
+            for half in exchange.halves() {
+                let is_listed = self.filter.matches_half(&exchange, &half.link);
+                if is_listed != half.data {
+                    self.matches.changes.insert(half.link.number, is_listed);
+                }
+            }
+        }
+    }
+}
+
+struct FilterRenderer<'a, 'p> {
+    matcher: Matcher<'p>,
+    index: &'a MessageIndex<'p>,
+    links: LinkReader<'p>,
+}
+
+impl<'a, 'p> Report<'p> for FilterReport<'a, 'p> {
+    type Renderer = FilterRenderer<'a, 'p>;
+
+    fn renderer(&self) -> Self::Renderer {
+        let links = LinkReader::new(self.filter.needs_resends());
+        FilterRenderer { matcher: self.matcher.for_thread(), index: self.index, links }
+    }
+
+    fn merge(&mut self, part: &mut Vec<Link>) -> io::Result<()> {
+        for link in part.drain(..) {
+            self.matches.checked = link.number;
+            self.add(link);
+        }
+        (self.listener)(&mut self.matches, false);
+        Ok(())
+    }
+}
+
+impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
+    type Part = Vec<Link>;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        part: &mut Vec<Link>,
+        _: &mut dyn FnMut(&mut Vec<Link>),
+    ) -> FaultSummary {
+        let (mut conditions, elements) = self.matcher.all(message);
+        // The list also shows these.
+        let filter = self.matcher.filter();
+        if filter.conditions_on(&Field::Line) & !conditions.met != 0 {
+            let text = comments(message.index, self.index).to_lowercase();
+            conditions.met |= filter.bits(|condition| condition.field == Field::Line && condition.is_in(&text));
+        }
+        let mut link = self.links.read(message);
+        (link.conditions, link.elements) = (conditions, elements);
+        part.push(link);
+        FaultSummary::default()
+    }
+}

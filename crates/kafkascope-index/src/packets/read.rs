@@ -1,0 +1,74 @@
+//! Reading packets again from the capture.
+
+use kafkascope_traffic::capture::{Packet, TcpOutline};
+
+use super::store::{Header, Stored};
+use crate::window::Window;
+use crate::{IndexError, MessageIndex};
+
+/// Enough for the headers of nearly any segment.
+const HEADERS: u32 = 256;
+
+/// Holds the packet that was read last, and what is known of its neighbors.
+#[derive(Debug, Default)]
+pub(super) struct PacketBuffer {
+    block: Vec<Stored>,
+    pub(super) bytes: Vec<u8>,
+    window: Window,
+}
+
+/// The segment of a packet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Tcp {
+    pub(super) header: Header,
+    /// Where its payload starts in the packet. `None` if it was reassembled from IP fragments.
+    pub(super) payload: Option<u32>,
+    pub(super) is_generated: bool,
+}
+
+impl PacketBuffer {
+    /// A buffer for many packets in ascending order.
+    pub(super) fn sequential() -> Self {
+        Self { window: Window::enabled(), ..Self::default() }
+    }
+
+    pub(super) fn stored(&mut self, index: &MessageIndex<'_>, number: u64) -> Option<Stored> {
+        let find =
+            |block: &[Stored]| block.get(usize::try_from(number.checked_sub(block.first()?.number)?).ok()?).copied();
+        find(&self.block).or_else(|| {
+            let store = index.packets();
+            (store.forgotten + 1..=store.visible).contains(&number).then_some(())?;
+            self.block.clear();
+            self.block.extend(store.block(number));
+            find(&self.block)
+        })
+    }
+
+    /// Reads at most this many bytes of a packet.
+    pub(super) fn read(&mut self, index: &MessageIndex<'_>, packet: &Stored, limit: u32) -> Result<(), IndexError> {
+        let sources = index.state().sources.clone();
+        self.bytes.resize(packet.length.min(limit) as usize, 0);
+        self.window.read_at(&sources, packet.place, &mut self.bytes)
+    }
+
+    /// Reads the TCP header of a packet, if reassembly was given one.
+    pub(super) fn tcp(&mut self, index: &MessageIndex<'_>, packet: &Stored) -> Result<Option<Tcp>, IndexError> {
+        if packet.segment.is_none() {
+            return Ok(None);
+        }
+        for limit in [HEADERS, u32::MAX] {
+            self.read(index, packet, limit)?;
+            let outline = TcpOutline::of(&Packet::again(packet.link, &self.bytes, packet.original_length));
+            if let Some(outline) = outline.filter(|outline| limit > HEADERS || outline.has_all_options()) {
+                let header = Header::new(&outline.segment, outline.flags_and_window);
+                let payload = Some(outline.segment.place.offset as u32);
+                return Ok(Some(Tcp { header, payload, is_generated: outline.is_generated() }));
+            }
+        }
+        let header = index.packets().reassembled(packet.number).ok_or_else(|| {
+            let name = crate::window::name_of(&index.state().sources, packet.place);
+            IndexError::Modified { name, offset: packet.place.offset }
+        })?;
+        Ok(Some(Tcp { header, payload: None, is_generated: false }))
+    }
+}

@@ -1,0 +1,427 @@
+//! Live capture from network interfaces.
+//!
+//! Capturing needs privileges, so a separate program does it, and its output is read like any piped capture. This is
+//! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
+//! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
+//! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
+//! host. A [`Relay`] keeps a recording independent of whatever shows its packets.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+#![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+#![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
+
+mod blocks;
+mod error;
+mod process;
+mod program;
+mod recorder;
+mod relay;
+mod remote;
+mod tool;
+
+use std::io::{self, Cursor, Read};
+use std::process::{ChildStdout, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
+
+pub use error::{LiveError, RecordingError, is_other_source};
+pub use process::Process;
+use program::{Program, wait_for};
+pub use recorder::{Keeper, Kept, Recorder, Ring};
+pub use relay::{Relay, RelayState, Relayed};
+pub use remote::Remote;
+use tool::Tool;
+
+#[cfg(test)]
+mod tests;
+
+/// Default number of bytes to capture per packet: more than any packet has.
+pub const DEFAULT_SNAP_LENGTH: u32 = 262_144;
+/// Default size of the system's packet buffer in MiB: a third of a second at 200 MB/s.
+pub const DEFAULT_BUFFER: u32 = 64;
+/// Default capture filter: TCP on all ports, because Kafka is detected by content; tunnels that may carry it (VXLAN,
+/// Geneve, GRE, IP in IP, MPLS in IP); IP fragments, which have no ports; IPv6 with extension headers; and frames with
+/// VLAN tags, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
+/// interfaces such as `any`. DNS and ICMP explain failed connections.
+pub const DEFAULT_FILTER: &str = "tcp or udp port 53 or icmp or icmp6 or \
+     udp port 4789 or udp port 8472 or udp port 6081 or \
+     ip proto 4 or ip proto 41 or ip proto 47 or \
+     ip proto 51 or ip proto 137 or ip6 proto 4 or ip6 proto 41 or ip6 proto 47 or ip6 proto 51 or ip6 proto 137 or \
+     ip[6:2] & 0x1fff != 0 or ip6[6] = 44 or ip6[6] = 0 or ip6[6] = 43 or ip6[6] = 60 or \
+     ether proto 0x8100 or ether proto 0x88a8 or ether proto 0x9100 or \
+     ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864";
+
+/// Exit code of `kafkascope-capture` when it can't open the interface, or the interface disappears.
+pub const EXIT_FAILED: u8 = 1;
+/// Exit code of `kafkascope-capture` when it was built without libpcap (`EX_UNAVAILABLE` of sysexits.h).
+pub const EXIT_UNAVAILABLE: u8 = 69;
+/// Exit code of `kafkascope-capture` when it can't enter the namespace of a process (`EX_OSERR` of sysexits.h).
+pub const EXIT_NAMESPACE: u8 = 71;
+/// Exit code of `kafkascope-capture` when it doesn't have sufficient privileges (`EX_NOPERM` of sysexits.h).
+pub const EXIT_NOT_PERMITTED: u8 = 77;
+
+/// Options of a live capture.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiveOptions {
+    /// The interface, or `any`.
+    pub interface: String,
+    /// A capture filter, see pcap-filter(7).
+    pub filter: String,
+    /// Maximum number of bytes to capture per packet.
+    pub snap_length: u32,
+    /// Size of the system's packet buffer in MiB.
+    pub buffer: u32,
+    /// Whether to capture traffic between other hosts.
+    pub promiscuous: bool,
+    /// Stop after this number of packets.
+    pub packets: Option<u64>,
+    /// Stop after this number of bytes.
+    pub bytes: Option<u64>,
+}
+
+/// A running capture.
+#[derive(Debug)]
+pub struct Live {
+    capturing: Arc<Capturing>,
+    feed: Feed,
+}
+
+/// Ends a capture from any thread. Packets that were captured before are still read.
+#[derive(Debug, Clone)]
+pub struct Stop(Arc<Capturing>);
+
+/// The output of the capturing program.
+///
+/// Returns an error at the end if the program failed, for example because the interface has disappeared. Dropping the
+/// feed ends the program and completes the recording.
+#[derive(Debug)]
+pub struct Feed {
+    first: Cursor<Vec<u8>>,
+    /// None after the end.
+    stdout: Option<ChildStdout>,
+    capturing: Arc<Capturing>,
+    recorder: Option<Recorder>,
+    bytes: u64,
+    byte_limit: u64,
+    /// Remaining time and number of bytes for a program that was asked to end.
+    patience: Duration,
+    rest: u64,
+    ended: bool,
+}
+
+/// The capturing program.
+#[derive(Debug)]
+struct Capturing {
+    tool: Tool,
+    /// The tool itself, or `ssh`.
+    program: Program,
+    is_remote: bool,
+    /// Whether it was asked to end.
+    stopped: AtomicBool,
+    /// Set whenever the feed had to wait for it, so that no packets were queued.
+    is_caught_up: AtomicBool,
+    /// Why it was ended, if the user didn't ask for it.
+    cause: Mutex<Option<String>>,
+}
+
+/// Time for a program to end after it was asked to, or after it has closed its output.
+const GRACE: Duration = Duration::from_secs(2);
+/// Interval for checking whether a silent program was asked to end.
+const TICK: Duration = Duration::from_millis(200);
+/// A program that is silent for this time has no packets queued.
+const SILENCE: Duration = Duration::from_millis(20);
+
+/// The programs that were started, for `stop_all`.
+static STARTED: Mutex<Vec<Weak<Capturing>>> = Mutex::new(Vec::new());
+
+/// Ends all captures before the process ends without destructors. Signals from the terminal don't reach them.
+#[cfg(unix)]
+pub fn stop_all() {
+    for capturing in lock(&STARTED).iter().filter_map(Weak::upgrade) {
+        capturing.stop();
+        if capturing.is_remote {
+            capturing.program.terminate();
+        }
+    }
+}
+
+/// Lists the interfaces as lines of text, which may contain any characters.
+///
+/// # Errors
+/// When there is no capturing program, or it fails.
+pub fn interfaces() -> Result<Vec<String>, LiveError> {
+    tool::try_tools("list interfaces", tool::installed(), list)
+}
+
+fn list(tool: &Tool) -> Result<Vec<String>, LiveError> {
+    let output = tool.command(&[tool::LIST.to_owned()]).stderr(Stdio::piped()).output();
+    let output = output.map_err(|error| LiveError::cannot_run(tool, &error))?;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).lines().map(str::to_owned).collect::<Vec<_>>();
+    if output.status.success() {
+        return Ok(text(&output.stdout));
+    }
+    Err(LiveError::of(tool, None, output.status.code(), &text(&output.stderr)))
+}
+
+impl Live {
+    /// Starts a capturing program and waits until it has opened the interface.
+    ///
+    /// # Errors
+    /// When there is no such program, or it can't capture.
+    pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
+        Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options)
+    }
+
+    /// Starts a capture in the network namespace of a process. When the process ends, so does the feed.
+    ///
+    /// # Errors
+    /// Like [`Live::start`], and when the user isn't allowed to enter the namespace.
+    pub fn start_in(process: Process, options: &LiveOptions) -> Result<Self, LiveError> {
+        let what = format!("capture in process {}", process.id());
+        // Without another namespace to enter, the program may use the rights of its file.
+        let tools = if process.shares_network() { Some(tool::installed()) } else { tool::installed_for(process.id()) };
+        let Some(tools) = tools else {
+            let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
+            return Err(LiveError::Failed { what, message });
+        };
+        let live = Self::start_any(&what, tools, options)?;
+        // The capture keeps the namespace alive, so it would stay silent after the end of a container.
+        let watched = Arc::downgrade(&live.capturing);
+        thread::spawn(move || {
+            while let Some(capturing) = watched.upgrade().filter(|capturing| !capturing.is_stopped()) {
+                if !process.is_running() {
+                    *lock(&capturing.cause) = Some(format!("process {} has ended", process.id()));
+                    return Stop(capturing).drain();
+                }
+                thread::sleep(TICK);
+            }
+        });
+        Ok(live)
+    }
+
+    fn start_any(what: &str, tools: Vec<Tool>, options: &LiveOptions) -> Result<Self, LiveError> {
+        tool::try_tools(what, tools, |tool| match Self::start_with(tool, options, GRACE) {
+            Err(LiveError::Failed { what, message }) if error::lacks_interface(&message) => {
+                let message = list(tool).map_or(message, |list| error::no_such_interface(&list));
+                Err(LiveError::Failed { what, message })
+            }
+            outcome => outcome,
+        })
+    }
+
+    fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Self, LiveError> {
+        let mut command = tool.command(&tool.arguments(options));
+        // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
+        #[cfg(unix)]
+        if !tool.lag().is_zero() {
+            std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        }
+        let (program, stdout) =
+            Program::spawn(&mut command, grace).map_err(|error| LiveError::cannot_run(tool, &error))?;
+        Self::open(Capturing::new(tool.clone(), program, false), stdout, options)
+    }
+
+    /// Waits for the header of the capture, which is written when the interface is open.
+    fn open(capturing: Arc<Capturing>, mut stdout: ChildStdout, options: &LiveOptions) -> Result<Self, LiveError> {
+        let Capturing { tool, program, .. } = &*capturing;
+        let mut first = vec![0; 1 << 16];
+        let count = loop {
+            match stdout.read(&mut first) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => break read.unwrap_or(0),
+            }
+        };
+        first.truncate(count);
+        if count == 0 {
+            let code = program.wait();
+            return Err(LiveError::of(tool, Some(&options.interface), code, &program.notes()));
+        }
+        // What is on its way: in the pipe, and in the window and the buffers of an SSH connection.
+        let underway = if capturing.is_remote { 16 << 20 } else { 1 << 20 };
+        let feed = Feed {
+            first: Cursor::new(first),
+            stdout: Some(stdout),
+            capturing: capturing.clone(),
+            recorder: None,
+            bytes: 0,
+            byte_limit: options.bytes.unwrap_or(u64::MAX),
+            patience: program.grace(),
+            // The content of the system's buffer, with headers.
+            rest: (u64::from(options.buffer) << 21).saturating_add(underway),
+            ended: false,
+        };
+        Ok(Self { capturing, feed })
+    }
+
+    /// Saves all packets to files.
+    pub fn record(&mut self, recorder: Recorder) {
+        self.feed.recorder = Some(recorder);
+    }
+
+    /// Returns a handle for ending the capture.
+    pub fn stop(&self) -> Stop {
+        Stop(self.capturing.clone())
+    }
+
+    /// Returns the captured data.
+    pub fn into_feed(self) -> Feed {
+        self.feed
+    }
+}
+
+impl Stop {
+    /// Ends the capture at once. dumpcap and tcpdump lose the packets that the system hasn't passed to them yet.
+    pub fn stop(&self) {
+        self.0.stop();
+    }
+
+    /// Ends the capture as soon as the program has all packets up to now. This blocks for up to a few seconds, in which
+    /// another thread must read the feed.
+    pub fn drain(&self) {
+        let Self(capturing) = self;
+        let lag = capturing.tool.lag();
+        let is_running = || !capturing.is_stopped();
+        if !lag.is_zero() && is_running() {
+            thread::sleep(lag);
+            capturing.is_caught_up.store(false, Ordering::Relaxed);
+            let deadline = Instant::now() + GRACE;
+            while is_running() && !capturing.is_caught_up.load(Ordering::Relaxed) && Instant::now() < deadline {
+                thread::sleep(SILENCE);
+            }
+        }
+        capturing.stop();
+    }
+
+    /// Why the capture has ended, if it didn't fail and wasn't asked to.
+    pub fn cause(&self) -> Option<String> {
+        lock(&self.0.cause).clone()
+    }
+
+    /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
+    pub fn drops(&self) -> Option<String> {
+        if self.0.tool.reports_drops() {
+            return None;
+        }
+        let notes = self.0.program.notes();
+        notes.into_iter().find(|note| note.contains("dropped by") && !note.starts_with("0 "))
+    }
+}
+
+impl Read for Feed {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.ended || buffer.is_empty() {
+            return Ok(0);
+        }
+        let mut count = self.first.read(buffer)?;
+        if count == 0 {
+            count = self.read_more(buffer)?;
+        }
+        if count == 0 {
+            self.ended = true;
+            self.stdout = None;
+            self.finish()?;
+            return self.capturing.failure().map_or(Ok(0), |failure| Err(io::Error::other(failure)));
+        }
+        if let Some(recorder) = &mut self.recorder {
+            recorder.take(buffer.get(..count).unwrap_or_default()).map_err(RecordingError::wrap)?;
+        }
+        self.bytes = self.bytes.saturating_add(count as u64);
+        if self.capturing.is_stopped() {
+            self.rest = self.rest.saturating_sub(count as u64);
+        }
+        if self.bytes >= self.byte_limit {
+            self.capturing.stop();
+        }
+        Ok(count)
+    }
+}
+
+impl Feed {
+    /// Reads more output. Kills a program that continues after it was asked to end.
+    fn read_more(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            if self.patience.is_zero() || self.rest == 0 {
+                // This isn't permitted if it runs as another user. It then ends when it writes to the closed pipe.
+                self.stdout = None;
+                self.capturing.program.kill();
+                return Ok(0);
+            }
+            let Some(stdout) = &mut self.stdout else { return Ok(0) };
+            let was_stopped = self.capturing.is_stopped();
+            let start = Instant::now();
+            let is_there = wait_for(stdout, self.patience.min(TICK));
+            if start.elapsed() >= SILENCE {
+                self.capturing.is_caught_up.store(true, Ordering::Relaxed);
+            }
+            if was_stopped {
+                // Only count the time spent waiting: all captured packets are read, however long that takes.
+                self.patience = self.patience.saturating_sub(start.elapsed());
+            }
+            if is_there {
+                return stdout.read(buffer);
+            }
+        }
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        self.recorder.as_mut().map_or(Ok(()), Recorder::finish).map_err(RecordingError::wrap)
+    }
+}
+
+impl Drop for Feed {
+    fn drop(&mut self) {
+        if self.ended {
+            return;
+        }
+        if self.recorder.is_some() {
+            let stop = Stop(self.capturing.clone());
+            thread::spawn(move || stop.drain());
+            // The recording must not end in the middle of a packet.
+            let mut rest = vec![0; 1 << 16];
+            while self.read(&mut rest).is_ok_and(|count| count > 0) {}
+        }
+        self.capturing.stop();
+        self.stdout = None;
+        self.capturing.program.wait();
+    }
+}
+
+impl Capturing {
+    fn new(tool: Tool, program: Program, is_remote: bool) -> Arc<Self> {
+        let (stopped, is_caught_up) = (AtomicBool::new(false), AtomicBool::new(false));
+        let capturing = Arc::new(Self { tool, program, is_remote, stopped, is_caught_up, cause: Mutex::default() });
+        let mut started = lock(&STARTED);
+        started.retain(|earlier| earlier.strong_count() > 0);
+        started.push(Arc::downgrade(&capturing));
+        capturing
+    }
+
+    /// Asks the program to end.
+    fn stop(&self) {
+        if !self.stopped.swap(true, Ordering::Relaxed) {
+            self.program.stop();
+        }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.stopped.load(Ordering::Relaxed)
+    }
+
+    /// Waits for the program, and explains its end unless that is what the user asked for.
+    fn failure(&self) -> Option<String> {
+        let code = self.program.wait();
+        // The exit code of ssh for its own errors.
+        if self.is_remote && matches!(code, None | Some(255)) {
+            let cause = error::unusual(&self.program.notes()).map(|cause| format!(": {cause}")).unwrap_or_default();
+            return Some(format!("the connection ended before the last packets arrived{cause}"));
+        }
+        (code != Some(0) && !self.is_stopped()).then(|| error::last_words(&self.program.notes()))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // No holder can leave the value inconsistent.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

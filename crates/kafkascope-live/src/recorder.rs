@@ -1,0 +1,294 @@
+//! Saves live packets to files.
+
+mod keeper;
+mod numbering;
+
+use std::collections::VecDeque;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
+use kafkascope_os::files::{Lock, Output, Readers, Replace, folder_of};
+use kafkascope_traffic::pcapng;
+use kafkascope_traffic::stream::OpenHellos;
+
+use self::keeper::Keeping;
+pub use self::keeper::{Keeper, Kept};
+use self::numbering::{Earlier, number_of, numbered};
+use super::blocks::{Format, Kind};
+use super::lock;
+
+/// Writes a live capture to a file or a ring of files.
+///
+/// Files are split between packets, and each starts with the section header and interface descriptions, so that it
+/// can be read by itself. An incomplete packet at the end of the capture is dropped.
+#[derive(Debug)]
+pub struct Recorder(Arc<Mutex<Writer>>);
+
+#[derive(Debug)]
+struct Writer {
+    path: PathBuf,
+    ring: Option<Ring>,
+    readers: Readers,
+    /// None after a failure.
+    file: Option<Output>,
+    lock: Option<Lock>,
+    /// The numbers of the ring's files, oldest first; the last one is being written.
+    files: VecDeque<u64>,
+    /// Those of this run's first file, and of the current one.
+    first_number: u64,
+    number: u64,
+    /// Size of the current file.
+    written: u64,
+    /// The current file contains a packet.
+    has_packets: bool,
+    /// Nothing more may be added to it.
+    is_sealed: bool,
+    keeping: Option<Keeping>,
+    format: Format,
+    /// The start of every file: section header and interface descriptions.
+    preamble: Vec<u8>,
+    /// Repeated in each further file, with the number of those that the current one has.
+    hellos: OpenHellos,
+    seen_hellos: u64,
+    /// Their bytes don't count for the size of the ring: they could leave no room for packets.
+    hello_bytes: u64,
+    /// An incomplete block.
+    pending: Vec<u8>,
+}
+
+/// How a capture is split into files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Ring {
+    /// Size from which the next file is started, in bytes.
+    pub size: u64,
+    /// Number of files to keep; all if not set.
+    pub files: Option<u32>,
+}
+
+const PREAMBLE_LIMIT: usize = 1 << 20;
+
+impl Recorder {
+    /// Creates a file that only its owner can read. A ring continues after its highest file, and overwrites nothing.
+    ///
+    /// # Errors
+    /// When a single file exists already and `overwrite` isn't set, the ring is in use, or nothing can be created.
+    pub fn create(path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
+        Self::create_for(Readers::Owner, path, ring, overwrite)
+    }
+
+    /// As [`Recorder::create`], for files with these readers.
+    pub fn create_for(readers: Readers, path: &Path, ring: Option<Ring>, overwrite: bool) -> io::Result<Self> {
+        let mut earlier = ring.map(|_| Earlier::find(path)).transpose()?;
+        let number = earlier.as_ref().map_or(0, Earlier::highest) + 1;
+        let (file, lock) = match ring {
+            Some(_) => create(readers, &numbered(path, number), Replace::Nothing)?,
+            None => create_single(readers, path, overwrite)?,
+        };
+        earlier.iter_mut().for_each(Earlier::remove_empty);
+        let counted = earlier.filter(|_| ring.is_some_and(|ring| ring.files.is_some()));
+        let mut writer = Writer {
+            file: Some(file),
+            lock,
+            path: path.to_owned(),
+            ring,
+            readers,
+            files: counted.as_ref().map(Earlier::captures).unwrap_or_default(),
+            first_number: number,
+            number,
+            written: 0,
+            has_packets: false,
+            is_sealed: false,
+            keeping: None,
+            format: Format::Unknown,
+            preamble: Vec::new(),
+            hellos: OpenHellos::default(),
+            seen_hellos: 0,
+            hello_bytes: 0,
+            pending: Vec::new(),
+        };
+        writer.add_to_ring();
+        Ok(Self(Arc::new(Mutex::new(writer))))
+    }
+
+    /// The file after which a ring would continue.
+    ///
+    /// # Errors
+    /// When the ring is in use.
+    pub fn last_of_ring(path: &Path) -> io::Result<Option<PathBuf>> {
+        let earlier = Earlier::find(path)?;
+        Ok(Some(earlier.highest()).filter(|number| *number > 0).map(|number| numbered(path, number)))
+    }
+
+    /// Whether a recording to `path` may create or overwrite `other`.
+    pub fn may_write(path: &Path, is_ring: bool, other: &Path) -> bool {
+        let folder = |path| std::fs::canonicalize(folder_of(path)).unwrap_or_else(|_| folder_of(path).to_owned());
+        let has_name = if is_ring { number_of(path, other).is_some() } else { path.file_name() == other.file_name() };
+        has_name && folder(path) == folder(other)
+    }
+
+    /// Writes complete blocks and keeps the rest for later.
+    ///
+    /// # Errors
+    /// When writing fails or the next file can't be created. The file then ends with a complete block, and nothing more
+    /// is written.
+    pub fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let mut writer = lock(&self.0);
+        writer.take(bytes).inspect_err(|_| writer.file = None)
+    }
+
+    /// Repeats these hellos in each further pcapng file, so that it can be decrypted by itself.
+    pub fn repeat(&mut self, hellos: OpenHellos) {
+        lock(&self.0).hellos = hellos;
+    }
+
+    /// Returns a handle for taking files out of the ring.
+    pub fn keeper(&self) -> Keeper {
+        Keeper(self.0.clone())
+    }
+
+    /// Ends the recording.
+    pub(super) fn finish(&mut self) -> io::Result<()> {
+        let mut writer = lock(&self.0);
+        writer.pending.clear();
+        writer.lock = None;
+        writer.file.as_mut().map_or(Ok(()), Output::flush)
+    }
+}
+
+impl Writer {
+    fn take(&mut self, bytes: &[u8]) -> io::Result<()> {
+        if self.file.is_none() {
+            return Err(io::Error::other("the recording has failed"));
+        }
+        let mut pending = std::mem::take(&mut self.pending);
+        pending.extend_from_slice(bytes);
+        let (mut from, mut to, mut ends) = (0, 0, Vec::new());
+        while let Some((kind, length)) = self.format.next(pending.get(to..).unwrap_or_default()) {
+            let block = pending.get(to..to + length).unwrap_or_default();
+            if self.is_sealed || self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
+                self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+                ends.clear();
+                from = to;
+                self.begin_next()?;
+            }
+            match kind {
+                Kind::Section => self.preamble = block.to_vec(),
+                Kind::Preamble if self.preamble.len() + length <= PREAMBLE_LIMIT => {
+                    self.preamble.extend_from_slice(block);
+                }
+                Kind::Names if self.preamble.len() + length <= PREAMBLE_LIMIT / 2 => {
+                    self.preamble.extend_from_slice(block);
+                }
+                // Packets would refer to interfaces that their file doesn't describe.
+                Kind::Preamble if self.ring.is_some() => {
+                    let message = "too many interfaces for a ring of files";
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+                }
+                _ => self.has_packets |= kind == Kind::Packet,
+            }
+            to += length;
+            ends.push(to - from);
+        }
+        self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+        pending.drain(..to);
+        self.pending = pending;
+        // Their reader lags behind, so some were in the previous file although they are only known now.
+        if self.is_sealed { Ok(()) } else { self.write_hellos() }
+    }
+
+    fn write_hellos(&mut self) -> io::Result<()> {
+        let (Format::PcapNg(order), true) = (self.format, self.number != self.first_number) else { return Ok(()) };
+        let lines = self.hellos.lines(&mut self.seen_hellos);
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let block = pcapng::hellos(&lines, order);
+        self.hello_bytes += block.len() as u64;
+        self.write(&block, &[])
+    }
+
+    fn is_full(&self, more: u64) -> bool {
+        let size = self.written.saturating_sub(self.hello_bytes).saturating_add(more);
+        self.has_packets && self.ring.is_some_and(|ring| size > ring.size)
+    }
+
+    /// Counts the current file, and deletes those that it pushes out.
+    fn add_to_ring(&mut self) {
+        self.files.push_back(self.number);
+        let Some(max_files) = self.ring.and_then(|ring| ring.files) else { return };
+        for oldest in self.files.drain(..self.files.len().saturating_sub(max_files.max(1) as usize)) {
+            // Someone else may have removed it.
+            let _ = std::fs::remove_file(numbered(&self.path, oldest));
+        }
+    }
+
+    fn path_of(&self, number: u64) -> PathBuf {
+        if self.ring.is_none() && number == self.first_number {
+            self.path.clone()
+        } else {
+            numbered(&self.path, number)
+        }
+    }
+
+    fn begin_next(&mut self) -> io::Result<()> {
+        self.number += 1;
+        // A name that was taken in the meantime must not end a recording of hours.
+        while self.path_of(self.number).symlink_metadata().is_ok() {
+            self.number += 1;
+        }
+        let path = self.path_of(self.number);
+        let (file, lock) = create(self.readers, &path, Replace::Nothing)?;
+        (self.file, self.lock) = (Some(file), lock);
+        self.add_to_ring();
+        (self.written, self.has_packets, self.is_sealed) = (0, false, false);
+        if let Err(error) = self.write(&self.preamble.clone(), &[]) {
+            // Without its header, it would be no capture.
+            let _ = std::fs::remove_file(path);
+            return Err(error);
+        }
+        (self.seen_hellos, self.hello_bytes) = (0, 0);
+        self.write_hellos()?;
+        self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
+    }
+
+    /// Writes blocks that end at these positions.
+    fn write(&mut self, bytes: &[u8], ends: &[usize]) -> io::Result<()> {
+        let Some(file) = &mut self.file else { return Ok(()) };
+        if let Err(error) = file.write_all(bytes).and_then(|()| file.flush()) {
+            // First, because it tries to write its buffer once more.
+            self.file = None;
+            // A reader would report the incomplete block as damage, and go on.
+            let _ = self.truncate(ends);
+            return Err(error);
+        }
+        self.written += bytes.len() as u64;
+        Ok(())
+    }
+
+    fn truncate(&self, ends: &[usize]) -> io::Result<()> {
+        // Opening a pipe would wait for its reader.
+        let Some(path) = Some(self.path_of(self.number)).filter(|path| path.is_file()) else { return Ok(()) };
+        let file = std::fs::OpenOptions::new().write(true).open(path)?;
+        let length = file.metadata()?.len();
+        let mut ends = [0].iter().chain(ends).map(|end| self.written + *end as u64);
+        ends.rfind(|end| *end <= length).map_or(Ok(()), |end| file.set_len(end))
+    }
+}
+
+fn create(readers: Readers, path: &Path, replace: Replace) -> io::Result<(Output, Option<Lock>)> {
+    let mut file = Output::create_for(readers, path, replace)?;
+    let lock = file.lock();
+    file.publish()?;
+    Ok((file, lock))
+}
+
+fn create_single(readers: Readers, path: &Path, overwrite: bool) -> io::Result<(Output, Option<Lock>)> {
+    let created = create(readers, path, if overwrite { Replace::Anything } else { Replace::Nothing });
+    created.map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => {
+            io::Error::new(error.kind(), format!("{} exists already; --force overwrites it", path.display()))
+        }
+        _ => error,
+    })
+}

@@ -1,0 +1,267 @@
+//! Receives messages on the reading thread, selects them, and puts them into batches if there are workers.
+
+use std::io;
+
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::Marks;
+use kafkascope_protocol::protocol::{Catalog, Plan};
+use kafkascope_protocol::repair::RepairBudget;
+use kafkascope_query::filter::{Known, Matcher};
+use kafkascope_query::history::{Historian, History, NewHistorian, Patience};
+use kafkascope_traffic::capture::is_process_stamp;
+use kafkascope_traffic::conversation::{
+    ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
+};
+
+use super::batch::Batch;
+use super::filtering::Tracker;
+use super::rendering::{Demands, Destination};
+use super::{Selection, Summary, UNKNOWN_PROTOCOL, Unit};
+
+/// Larger messages are rendered by the reading thread, so that only one of them is in memory.
+const MAX_BATCHED: usize = 16 << 20;
+
+pub(super) struct Collector<'q, 'p> {
+    pub(super) destination: &'q mut dyn Destination<'p>,
+    demands: Demands,
+    pub(super) selection: Selection,
+    filter: Option<Tracker<'p>>,
+    historian: Option<Box<dyn Historian<'p> + 'p>>,
+    repairs: Option<RepairBudget<'p>>,
+    batch: Batch<'p>,
+    /// The buffer that the next frames may be in.
+    buffer: Option<SharedBuffer>,
+    pub(super) summary: Summary,
+    /// For a report with a period: the time from which on its next tick is due.
+    pub(super) next_tick: Option<Time>,
+}
+
+impl<'q, 'p> Collector<'q, 'p> {
+    pub(super) fn new(
+        destination: &'q mut dyn Destination<'p>,
+        catalog: &'p Catalog,
+        selection: Selection,
+        filter: Option<Matcher<'p>>,
+        new_historian: Option<NewHistorian>,
+    ) -> io::Result<Self> {
+        let demands = destination.demands();
+        let needs_history = matches!(demands.unit, Unit::Records | Unit::Partitions { needs_history: true });
+        if needs_history && new_historian.is_none() {
+            return Err(io::Error::other("the offsets of records can't be found without a historian"));
+        }
+        // Filters can search the summaries of messages.
+        let searches_repairs = demands.searches_repairs || filter.is_some();
+        Ok(Self {
+            repairs: searches_repairs.then(|| RepairBudget::new(catalog)),
+            next_tick: None,
+            destination,
+            demands,
+            selection,
+            filter: filter.map(|filter| Tracker::new(filter, demands.unit != Unit::Records)),
+            historian: new_historian.filter(|_| needs_history).map(|new| new(catalog)),
+            batch: Batch::default(),
+            buffer: None,
+            summary: Summary::default(),
+        })
+    }
+
+    pub(super) fn explain_no_match(&self) -> Option<String> {
+        // Only the report knows whether there were records.
+        self.filter.as_ref().filter(|_| self.demands.unit != Unit::Records)?.matcher.explain_no_match()
+    }
+
+    /// Writes everything that is left.
+    pub(super) fn finish(&mut self) -> io::Result<Summary> {
+        self.release(Patience::None);
+        self.summary.limits.extend(self.historian.iter().flat_map(|historian| historian.limits()));
+        self.summary.unsearched = self.repairs.as_ref().map_or(0, RepairBudget::skipped);
+        self.settle();
+        self.destination.finish(&mut self.summary)?;
+        Ok(std::mem::take(&mut self.summary))
+    }
+
+    pub(super) fn event(&mut self, event: Event) {
+        if !self.wants_more() {
+            return;
+        }
+        match &mut self.historian {
+            Some(historian) => {
+                historian.event(&event, self.demands.unit != Unit::Records);
+                self.release(Patience::Full);
+            }
+            None => self.render_event(event),
+        }
+    }
+
+    pub(super) fn tick(&mut self, time: Time) {
+        self.settle();
+        self.destination.tick(time);
+    }
+
+    fn render_event(&mut self, event: Event) {
+        if self.demands.has_workers {
+            self.batch.push(Item::Event(event));
+            if self.batch.is_full() {
+                self.destination.submit(&mut self.batch);
+            }
+        } else {
+            self.destination.event(&event);
+        }
+    }
+
+    #[inline]
+    pub(super) fn wants_more(&self) -> bool {
+        (!self.selection.is_done() || self.is_waiting()) && self.destination.wants_more()
+    }
+
+    /// Whether messages wait for their history.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.historian.as_ref().is_some_and(|historian| !historian.is_empty())
+    }
+
+    /// Renders the messages that have waited enough for their history.
+    pub(super) fn release(&mut self, patience: Patience) {
+        while let Some(item) = self.historian.as_mut().and_then(|historian| historian.pop(patience)) {
+            match item {
+                Item::Message(mut kept) => {
+                    let history = Box::new(std::mem::take(&mut kept.history));
+                    let known = std::mem::take(&mut kept.known);
+                    self.render(&kept.message(), kept.buffer(), known, Some(history));
+                }
+                Item::Event(event) => self.render_event(event),
+                Item::Comment(_) => {}
+            }
+        }
+    }
+
+    /// Returns the conditions that are known so far, unless the report has no use for a message.
+    #[inline]
+    fn select(&mut self, message: &Message<'_, 'p>) -> Option<Known> {
+        let is_selected = self.selection.includes(message.index);
+        let Demands { unit, bits, .. } = self.demands;
+        let has_use = unit != Unit::Records || message.layout.body.is_some_and(Plan::has_records);
+        let Some(tracker) = &mut self.filter else {
+            if is_selected {
+                self.selection.count();
+            }
+            return (is_selected && has_use).then(Known::default);
+        };
+        // Responses may need what the filter finds out about requests that aren't selected.
+        let known = tracker.message(message);
+        let (matcher, conditions) = (&mut tracker.matcher, known.conditions);
+        let is_needed = match unit {
+            Unit::Partitions { .. } => matcher.filter().is_in_range(conditions),
+            _ => matcher.filter().evaluate(bits.loosen(conditions)) != Some(false),
+        };
+        if !is_needed {
+            matcher.skip(conditions);
+        }
+        // Messages must be counted in order.
+        if is_selected
+            && is_needed
+            && self.selection.is_counted()
+            && matcher.matches(message, conditions, known.request.as_deref())
+        {
+            self.selection.count();
+        }
+        (is_selected && is_needed && has_use).then_some(known)
+    }
+
+    /// `buffer` is that of a message that was kept.
+    #[inline]
+    fn render(
+        &mut self,
+        message: &Message<'_, 'p>,
+        buffer: Option<&SharedBuffer>,
+        known: Known,
+        history: Option<Box<History>>,
+    ) {
+        let mut unsearched;
+        let message = match self.refuse_repair(message) {
+            Some(marks) => {
+                unsearched = *message;
+                unsearched.envelope.layout.marks = marks;
+                &unsearched
+            }
+            None => message,
+        };
+        if self.demands.has_workers {
+            if message.frame.len() <= MAX_BATCHED {
+                self.batch.push_message(message, buffer.or(self.buffer.as_ref()), known, history);
+                if self.batch.is_full() {
+                    self.destination.submit(&mut self.batch);
+                }
+                return;
+            }
+            self.settle();
+        }
+        self.destination.message(message, (&known, history.as_deref()));
+    }
+
+    /// Returns other marks for a malformed message if the budget has no search for it.
+    #[inline]
+    fn refuse_repair(&mut self, message: &Message<'_, 'p>) -> Option<Marks> {
+        let client_id = message.client_id().unwrap_or_default();
+        self.repairs.as_mut()?.refuse(&message.layout, message.frame, client_id, message.time)
+    }
+
+    /// Merges everything that has arrived so far.
+    pub(super) fn settle(&mut self) {
+        if !self.batch.is_empty() {
+            self.destination.submit(&mut self.batch);
+        }
+        self.destination.settle();
+    }
+}
+
+impl<'p> MessageSink<'p> for Collector<'_, 'p> {
+    fn message(&mut self, message: &Message<'_, 'p>) {
+        if !self.wants_more() {
+            return;
+        }
+        let known = self.select(message);
+        if let Some(historian) = &mut self.historian {
+            historian.message(message, self.buffer.as_ref(), known);
+            self.release(Patience::Full);
+        } else if let Some(known) = known {
+            self.render(message, None, known, None);
+        }
+    }
+
+    fn buffer(&mut self, buffer: Option<&SharedBuffer>) {
+        self.buffer = buffer.cloned();
+    }
+
+    fn request_tag(&mut self) -> u64 {
+        self.filter.as_ref().map_or(0, |tracker| tracker.tag)
+    }
+
+    fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        if let Some(tracker) = &mut self.filter {
+            tracker.unanswered(request);
+        }
+        self.event(Event::Unanswered(request, reason, time));
+    }
+
+    fn comment(&mut self, _: u64, text: &str) {
+        // Comments on packets without matching messages would only distract.
+        if !self.wants_more() || self.filter.is_some() || is_process_stamp(text) {
+            return;
+        }
+        if self.demands.has_workers {
+            self.batch.push(Item::Comment(text.into()));
+        } else {
+            self.destination.comment(text);
+        }
+    }
+
+    fn connection(&mut self, event: &ConnectionEvent) {
+        if let ConnectionEventKind::OtherProtocol { name, .. } = event.kind
+            && name != Some(TLS)
+        {
+            // TLS is counted by the reason why it wasn't decrypted.
+            self.summary.count_other(name.unwrap_or(UNKNOWN_PROTOCOL));
+        }
+        self.event(Event::Connection(*event));
+    }
+}

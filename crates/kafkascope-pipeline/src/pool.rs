@@ -1,0 +1,369 @@
+//! Worker threads that process batches and return the results in order.
+
+use std::collections::VecDeque;
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread;
+
+/// Batches in flight for each job.
+const BATCHES_PER_JOB: usize = 4;
+/// Size of the large results, for each job, that may be ready before it is their turn.
+const RESULTS_PER_JOB: usize = 4 << 20;
+/// More workers would only take memory: one thread finds their messages.
+const MAX_JOBS: usize = 32;
+
+/// What the thread that adds batches does in between.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feeder {
+    /// It takes a core itself, and does the work alone if there is only one job.
+    Busy,
+    /// It waits for results.
+    Idle,
+}
+
+/// The position of a batch among all batches.
+#[derive(Debug, Clone, Copy)]
+pub struct Turn(u64);
+
+/// Batches of type `B` on their way to the workers, and results of type `P` on their way back.
+#[derive(Debug)]
+pub struct Pool<B, P> {
+    state: Mutex<State<B, P>>,
+    // Separate condition variables avoid needless wake-ups.
+    /// There is another batch, or the pool was closed.
+    work: Condvar,
+    /// There is another result, or one was taken.
+    results: Condvar,
+    jobs: usize,
+    feeder: Feeder,
+    /// A worker panicked: its result will never arrive. Outside the lock, since it is checked for every packet.
+    has_failed: AtomicBool,
+}
+
+#[derive(Debug)]
+struct State<B, P> {
+    slots: VecDeque<Slot<B, P>>,
+    /// Number of the first slot.
+    first: u64,
+    /// Batches whose buffers can be used again.
+    spare: Vec<B>,
+    /// Merged results whose buffers can be used again.
+    spare_parts: Vec<P>,
+    is_closed: bool,
+    /// The feeder waits for results, so its core is free.
+    is_waiting: bool,
+}
+
+#[derive(Debug)]
+struct Slot<B, P> {
+    /// None once a worker has taken it.
+    batch: Option<B>,
+    /// Results that were not merged yet.
+    parts: Vec<P>,
+    /// The size that was [reserved](Pool::reserve) for them.
+    reserved: usize,
+    /// For how many batches it counts.
+    weight: usize,
+    is_done: bool,
+}
+
+impl<B: Default, P: Default> Pool<B, P> {
+    pub fn new(jobs: NonZeroUsize, feeder: Feeder) -> Self {
+        let state = State {
+            slots: VecDeque::new(),
+            first: 0,
+            spare: Vec::new(),
+            spare_parts: Vec::new(),
+            is_closed: false,
+            is_waiting: false,
+        };
+        Self {
+            state: Mutex::new(state),
+            work: Condvar::new(),
+            results: Condvar::new(),
+            jobs: jobs.get().min(MAX_JOBS),
+            feeder,
+            has_failed: AtomicBool::new(false),
+        }
+    }
+
+    /// The number of workers to pass to [`Pool::run`].
+    pub fn workers(&self) -> usize {
+        if self.jobs == 1 && self.feeder == Feeder::Busy { 0 } else { self.jobs }
+    }
+
+    /// Runs `feed`, and each worker on a thread of its own until `feed` returns.
+    pub fn run<T>(&self, workers: Vec<impl FnMut(Turn, &mut B) -> P + Send>, feed: impl FnOnce() -> T) -> T
+    where
+        B: Send,
+        P: Send,
+    {
+        thread::scope(|scope| {
+            let _close = CloseGuard(self);
+            for (number, mut work) in (1..).zip(workers) {
+                // A busy feeder takes a core as well, so the last worker only helps out when batches pile up.
+                let backlog = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
+                let work = move || {
+                    let _close = CloseGuard(self);
+                    while let Some((turn, mut batch)) = self.take(backlog) {
+                        let result = work(turn, &mut batch);
+                        self.finish(turn, result, batch);
+                    }
+                };
+                spawn(scope, Box::new(work));
+            }
+            feed()
+        })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State<B, P>> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a batch and returns an empty one. The pool must not be [full](Pool::is_full).
+    pub fn push(&self, batch: B) -> B {
+        self.push_weighted(batch, 1)
+    }
+
+    /// Like [`Pool::push`], for a batch that is as large as several.
+    pub fn push_weighted(&self, batch: B, weight: usize) -> B {
+        let mut state = self.lock();
+        state.slots.push_back(Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, is_done: false });
+        let next = state.spare.pop().unwrap_or_default();
+        drop(state);
+        self.work.notify_all();
+        next
+    }
+
+    /// Batches in flight at most.
+    fn limit(&self) -> usize {
+        self.jobs.saturating_mul(BATCHES_PER_JOB)
+    }
+
+    pub fn is_full(&self) -> bool {
+        let slots = &self.lock().slots;
+        slots.len() > self.jobs && slots.iter().map(|slot| slot.weight).sum::<usize>() >= self.limit()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.lock().slots.is_empty()
+    }
+
+    /// Returns the next results in capture order. Can wait for results if any batches are in flight.
+    pub fn pop(&self, may_wait: bool) -> Vec<P> {
+        let mut state = self.lock();
+        loop {
+            let Some(slot) = state.slots.front_mut() else { return Vec::new() };
+            let parts = std::mem::take(&mut slot.parts);
+            if !parts.is_empty() {
+                slot.reserved = 0;
+            }
+            let is_done = slot.is_done;
+            if is_done {
+                state.slots.pop_front();
+                state.first += 1;
+            }
+            if is_done || !parts.is_empty() {
+                drop(state);
+                self.results.notify_all();
+                return parts;
+            }
+            if !may_wait || self.has_failed() {
+                return parts;
+            }
+            state.is_waiting = true;
+            if state.slots.iter().any(|slot| slot.batch.is_some()) {
+                self.work.notify_all();
+            }
+            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state.is_waiting = false;
+        }
+    }
+
+    /// Lets the workers end when all batches are taken.
+    fn close(&self) {
+        self.lock().is_closed = true;
+        self.work.notify_all();
+    }
+
+    /// Waits until at least `backlog` batches have no worker, or any while the feeder waits. Returns the first of them
+    /// with its turn, or None when the pool is closed.
+    fn take(&self, backlog: usize) -> Option<(Turn, B)> {
+        let mut state = self.lock();
+        loop {
+            let (first, backlog) = (state.first, if state.is_waiting { 1 } else { backlog });
+            let mut waiting = state.slots.iter_mut().enumerate().filter(|(_, slot)| slot.batch.is_some());
+            if let Some((at, slot)) = waiting.next()
+                && waiting.map(|(_, slot)| slot.weight).sum::<usize>() + slot.weight >= backlog
+                && let Some(batch) = slot.batch.take()
+            {
+                return Some((Turn(first + at as u64), batch));
+            }
+            if state.is_closed {
+                return None;
+            }
+            state = self.work.wait(state).unwrap_or_else(PoisonError::into_inner);
+        }
+    }
+
+    /// Waits until there is room for a large result of a batch, or it is next to be merged. This limits the memory of
+    /// results that are much larger than their batches.
+    pub fn reserve(&self, Turn(number): Turn, size: usize) {
+        let mut state = self.lock();
+        loop {
+            let reserved: usize = state.slots.iter().map(|slot| slot.reserved).sum();
+            let is_next = state.first == number && state.slots.front().is_some_and(|slot| slot.parts.is_empty());
+            if is_next || reserved + size <= self.jobs.saturating_mul(RESULTS_PER_JOB) || self.has_failed() {
+                break;
+            }
+            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
+        }
+        let position = (number - state.first) as usize;
+        if let Some(slot) = state.slots.get_mut(position) {
+            slot.reserved += size;
+        }
+    }
+
+    /// Hands over a part of a batch's result.
+    pub fn submit_result(&self, Turn(number): Turn, part: P) {
+        let mut state = self.lock();
+        state.add(number, part, false);
+        drop(state);
+        self.results.notify_all();
+    }
+
+    /// Hands over the last part of a batch's result, and the batch to be used again.
+    fn finish(&self, Turn(number): Turn, part: P, batch: B) {
+        let mut state = self.lock();
+        state.add(number, part, true);
+        state.spare.push(batch);
+        drop(state);
+        self.results.notify_all();
+    }
+
+    /// An empty result, with the buffers of an earlier one if possible.
+    pub fn spare_part(&self) -> P {
+        self.lock().spare_parts.pop().unwrap_or_default()
+    }
+
+    /// Returns the buffers of a merged result.
+    pub fn recycle(&self, part: P) {
+        let spare = &mut self.lock().spare_parts;
+        if spare.len() <= self.limit() {
+            spare.push(part);
+        }
+    }
+
+    /// Reports that a worker panicked.
+    fn fail(&self) {
+        // The lock keeps threads that are about to wait from missing the notification.
+        let _state = self.lock();
+        self.has_failed.store(true, Ordering::Relaxed);
+        self.results.notify_all();
+    }
+
+    pub fn has_failed(&self) -> bool {
+        self.has_failed.load(Ordering::Relaxed)
+    }
+}
+
+/// Starting a thread takes much code, which the box keeps from being compiled for each kind of work.
+fn spawn<'scope>(scope: &'scope thread::Scope<'scope, '_>, work: Box<dyn FnOnce() + Send + 'scope>) {
+    scope.spawn(work);
+}
+
+/// Ends the workers when a thread has finished, and keeps the others from waiting for one that panicked.
+struct CloseGuard<'a, B: Default, P: Default>(&'a Pool<B, P>);
+
+impl<B: Default, P: Default> Drop for CloseGuard<'_, B, P> {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.0.fail();
+        }
+        self.0.close();
+    }
+}
+
+impl<B, P> State<B, P> {
+    fn add(&mut self, number: u64, part: P, is_done: bool) {
+        if let Some(slot) = self.slots.get_mut((number - self.first) as usize) {
+            slot.parts.push(part);
+            slot.is_done = is_done;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::panic::catch_unwind;
+    use std::sync::mpsc::channel;
+    use std::time::Duration;
+
+    use super::*;
+
+    fn pool() -> Pool<u32, u32> {
+        Pool::new(NonZeroUsize::new(2).unwrap(), Feeder::Idle)
+    }
+
+    /// Whether a function ends with a panic instead of hanging.
+    fn panics(function: fn()) -> bool {
+        let (done, ended) = channel();
+        thread::spawn(move || done.send(catch_unwind(function).is_err()));
+        ended.recv_timeout(Duration::from_mins(2)) == Ok(true)
+    }
+
+    #[test]
+    fn results_are_in_order() {
+        let (pool, second_is_done) = (pool(), AtomicBool::new(false));
+        let work = |_, batch: &mut u32| {
+            while *batch == 1 && !second_is_done.load(Ordering::Relaxed) {
+                thread::yield_now();
+            }
+            second_is_done.store(true, Ordering::Relaxed);
+            *batch * 10
+        };
+        let results = pool.run(vec![work; 2], || {
+            (1..=3).for_each(|batch| _ = pool.push(batch));
+            (1..=3).flat_map(|_| pool.pop(true)).collect::<Vec<_>>()
+        });
+        assert_eq!(results, [10, 20, 30]);
+    }
+
+    #[test]
+    fn heavy_batches_fill_the_pool_once_all_workers_have_one() {
+        for (weight, expected) in [(1, 8), (2, 4), (100, 3)] {
+            let pool = pool();
+            let pushed = (0..100).take_while(|_| !pool.is_full()).map(|batch| pool.push_weighted(batch, weight));
+            assert_eq!(pushed.count(), expected);
+        }
+    }
+
+    #[test]
+    fn a_panic_of_the_feeder_ends_waiting_workers() {
+        assert!(panics(|| {
+            let pool = pool();
+            let work = |turn, _: &mut u32| {
+                // The first batch is never merged, so the second one never has its turn.
+                pool.reserve(turn, usize::MAX / 2);
+                0
+            };
+            pool.run(vec![work; 2], || {
+                pool.push(1);
+                pool.push(2);
+                panic!("while reading");
+            });
+        }));
+    }
+
+    #[test]
+    fn a_panic_of_a_worker_ends_the_waiting_feeder() {
+        assert!(panics(|| {
+            let pool = pool();
+            pool.run(vec![|_, _: &mut u32| panic!("while working"); 2], || {
+                pool.push(1);
+                pool.pop(true);
+            });
+        }));
+    }
+}

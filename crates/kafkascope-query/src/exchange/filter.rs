@@ -1,0 +1,71 @@
+//! Selects exchanges: a condition is met if the request or the response meets it.
+
+use super::{Exchange, Link};
+use crate::filter::{Conditions, ConnectionConditions, Field, Filter};
+
+/// Evaluates a filter on exchanges whose links have the conditions of their messages.
+#[derive(Debug)]
+pub struct ExchangeFilter<'f> {
+    filter: &'f Filter,
+    /// Conditions by their fields, as bits.
+    unanswered: u64,
+    resent: u64,
+    /// Conditions that select one message of an exchange.
+    separate: u64,
+    connections: ConnectionConditions,
+}
+
+impl<'f> ExchangeFilter<'f> {
+    pub fn new(filter: &'f Filter) -> Self {
+        Self {
+            filter,
+            unanswered: filter.conditions_on(&Field::Unanswered),
+            resent: filter.conditions_on(&Field::Resent),
+            separate: filter.bits(|condition| {
+                matches!(condition.field, Field::Side | Field::Index | Field::Packet | Field::Wireshark(_))
+            }),
+            connections: ConnectionConditions::new(filter),
+        }
+    }
+
+    /// Applies conditions on the time to each message alone. Otherwise, a range matches all exchanges that overlap it.
+    #[must_use]
+    pub fn with_separate_times(self) -> Self {
+        Self { separate: self.separate | self.filter.conditions_on(&Field::Time), ..self }
+    }
+
+    /// Whether the result depends on resends.
+    pub fn needs_resends(&self) -> bool {
+        self.unanswered | self.resent != 0
+    }
+
+    /// Adds the conditions that hold for the connection of a message. To be called for all messages, in order.
+    pub fn add_connection(&mut self, link: &mut Link) {
+        self.connections.apply(link.connection, &mut link.conditions);
+    }
+
+    /// Whether a request matches by itself, before its outcome is known.
+    pub fn matches_already(&self, request: &Link) -> bool {
+        let Link { conditions, elements, .. } = request;
+        self.filter.evaluate(*conditions) == Some(true)
+            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, [elements])
+    }
+
+    pub fn matches<T>(&self, exchange: &Exchange<T>) -> bool {
+        self.filter.matches(self.conditions(exchange), exchange.halves().map(|half| &half.link.elements))
+    }
+
+    /// Whether one message of an exchange matches: conditions on its type and number apply to it alone.
+    pub fn matches_half<T>(&self, exchange: &Exchange<T>, half: &Link) -> bool {
+        let both = self.conditions(exchange);
+        let met = both.met & !self.separate | half.conditions.met & self.separate;
+        self.filter.matches(Conditions { met, ..both }, exchange.halves().map(|half| &half.link.elements))
+    }
+
+    fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {
+        let unanswered = if exchange.is_unanswered() { self.unanswered } else { 0 };
+        let resent = if exchange.resends.is_some() { self.resent } else { 0 };
+        let own = Conditions { evaluated: self.unanswered | self.resent, met: unanswered | resent };
+        exchange.halves().fold(own, |all, half| all | half.link.conditions)
+    }
+}
