@@ -178,13 +178,16 @@ fn saves_tables_of_several_captures() {
 
 #[test]
 fn shows_piped_input_immediately() {
+    let folder = tempfile::tempdir().unwrap();
+    let (wait, send_rest) = gate(folder.path());
     // Unlike a pipe, process substitution doesn't wait for the input after the program has ended.
-    let command = "bash -c 'kafkascope - \
-         < <(head -c 20000 captures/tour.pcapng; sleep 1; tail -c +20001 captures/tour.pcapng; sleep 30)'";
-    let Some(terminal) = Terminal::start("pipe", (120, 40), command) else { return };
+    let input = format!("head -c 20000 captures/tour.pcapng; {wait}; tail -c +20001 captures/tour.pcapng; sleep 60");
+    let command = format!("bash -c \"kafkascope - < <({input})\"");
+    let Some(terminal) = Terminal::start("pipe", (120, 40), &command) else { return };
     terminal.expect(&["standard input", "live", "messages"]);
     // The newest message is followed by default for live input.
     terminal.expect(&["following"]);
+    send_rest();
     // All complete messages are shown before the input ends.
     terminal.expect(&["/341  following"]);
     terminal.quit();
@@ -193,18 +196,26 @@ fn shows_piped_input_immediately() {
 /// Messages that the other side of the pipe prints on the terminal are overwritten.
 #[test]
 fn overwrites_output_of_other_programs() {
-    let write = |text: &str| format!("printf '{text}\\n%.0s' 1 2 3 4 5 6 7 8 >&2");
-    let (begin, end) = (write("LISTENING"), write("RECEIVED"));
-    // The last text must come after the redraw that follows the start of the input by a second.
-    let input = format!("(sleep 1; {begin}; sleep 1; cat captures/tour.pcapng; sleep 2; {end}; sleep 1)");
-    let command = format!("{input} | kafkascope -");
+    // The texts are written until the test has seen them, because a redraw may remove them at any time.
+    let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [(before_input, begin_input), (pause, end_pause), (after_input, end_input)] =
+        folders.each_ref().map(|folder| gate(folder.path()));
+    let writing = |wait: &str, text: &str| wait.replace("do sleep", &format!("do echo {text} >&2; sleep"));
+    let (begin, end) = (writing(&before_input, "LISTENING"), writing(&after_input, "RECEIVED"));
+    let command = format!("({begin}; cat captures/tour.pcapng; {pause}; {end}) | kafkascope -");
     let Some(terminal) = Terminal::start("others", (120, 40), &command) else { return };
-    for text in ["LISTENING", "RECEIVED"] {
-        terminal.expect(&[text]);
-        terminal.expect_gone(text);
-        let screen = terminal.expect(&["? help"]);
-        assert!(screen.starts_with(" 1 messages"), "{screen}");
-    }
+    terminal.wait("the UI doesn't start", |_| terminal.tmux(&["display", "-p", "#{alternate_on}"]).stdout == b"1\n");
+    terminal.expect(&["LISTENING"]);
+    begin_input();
+    terminal.expect_gone("LISTENING");
+    let screen = terminal.expect(&["? help"]);
+    assert!(screen.starts_with(" 1 messages"), "{screen}");
+    end_pause();
+    terminal.expect(&["RECEIVED"]);
+    end_input();
+    terminal.expect_gone("RECEIVED");
+    let screen = terminal.expect(&["? help"]);
+    assert!(screen.starts_with(" 1 messages"), "{screen}");
     terminal.quit();
 }
 
