@@ -32,12 +32,7 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("chain", targets::proxy::chain),
         ("rewrite", targets::proxy::response),
     ];
-    let test = |(target, run)| {
-        Trial::test(format!("fuzz/corpus/{target}"), move || {
-            replay(target, run);
-            Ok(())
-        })
-    };
+    let test = |(target, run)| crate::trial(format!("fuzz/corpus/{target}"), move || replay(target, run));
     targets.into_iter().map(test).collect()
 }
 

@@ -63,11 +63,10 @@ pub(crate) fn check(path: &Path) -> bool {
 }
 
 pub(crate) fn test() -> Trial {
-    Trial::test("names that come late are only learned once", || {
+    crate::trial("names that come late are only learned once".into(), || {
         assert!(check(&project_path("captures/topic-ids.pcap.gz")));
         for name in ["topics/recreated", "clusters/two", "clusters/mirror-middle", "clusters/relay-middle"] {
             check(&project_path(&format!("tests/data/{name}.pcap.gz")));
         }
-        Ok(())
     })
 }

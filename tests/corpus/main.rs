@@ -28,6 +28,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Output};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
 
 use common::{compare, indexing, json, roundtrip, support};
 use json::Json;
@@ -57,19 +58,10 @@ fn main() -> ExitCode {
         let name = path.strip_prefix(&folder).unwrap_or(&path).display().to_string();
         let totals = Arc::clone(&totals);
         let copy = path.clone();
-        let later = Trial::test(format!("{name} started later"), move || {
-            midstream::check(&copy);
-            Ok(())
-        });
+        let later = trial(format!("{name} started later"), move || midstream::check(&copy));
         let copy = path.clone();
-        let observed = Trial::test(format!("{name} as models see it"), move || {
-            observations::check(&copy);
-            Ok(())
-        });
-        let whole = Trial::test(name, move || {
-            check(&path, is_own, &totals);
-            Ok(())
-        });
+        let observed = trial(format!("{name} as models see it"), move || observations::check(&copy));
+        let whole = trial(name, move || check(&path, is_own, &totals));
         [whole, later, observed]
     };
     let mut tests: Vec<Trial> = captures.into_iter().flat_map(test).collect();
@@ -83,6 +75,18 @@ fn main() -> ExitCode {
     println!("checked {captures} captures in {}: {messages} messages", folder.display());
     println!("compared {exchanges} exchanges with request logs\n");
     conclusion.exit_code()
+}
+
+/// Makes a test of a function that panics if it fails. With `KAFKASCOPE_TIMES`, it prints its time as libtest does.
+fn trial(name: String, run: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name.clone(), move || {
+        let start = Instant::now();
+        run();
+        if std::env::var_os("KAFKASCOPE_TIMES").is_some() {
+            println!("\ntest {name} ... ok <{:.3}s>", start.elapsed().as_secs_f64());
+        }
+        Ok(())
+    })
 }
 
 /// Totals for the captures that passed.

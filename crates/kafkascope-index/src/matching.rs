@@ -225,6 +225,8 @@ impl<'a, 'p> Report<'p> for FilterReport<'a, 'p> {
 impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
     type Part = Vec<Link>;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

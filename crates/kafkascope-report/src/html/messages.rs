@@ -202,6 +202,8 @@ struct SectionRenderer<'s, 'p> {
 impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
     type Part = Sections;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

@@ -74,6 +74,8 @@ struct Copier<'p> {
 impl<'p> Renderer<'p> for Copier<'p> {
     type Part = Messages<'p>;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

@@ -194,16 +194,19 @@ impl ConnectionContext {
     /// Notes that complete requests were missed, which may have started a SASL authentication.
     pub(super) fn miss_requests(&mut self) {
         (self.may_authenticate, self.may_use_sasl) = (true, true);
+        // The tokens may have been among them.
+        self.tokens_due = 0;
     }
 
     pub(super) fn fetch_session(&self) -> Option<FetchSession> {
         self.fetch_session
     }
 
-    /// Forgets what lost requests may have changed. Fetch sessions are recognized by their id, so they stay.
+    /// Forgets what lost requests may have changed. Fetch sessions are recognized by their id, so they stay. So do the
+    /// tokens that are due, because the request that the gap cuts off may be one.
     pub(super) fn requests_lost(&mut self) {
-        let Self { fetch_session, may_authenticate, may_use_sasl, .. } = *self;
-        *self = Self { fetch_session, may_authenticate, may_use_sasl, ..Self::default() };
+        let Self { fetch_session, may_authenticate, may_use_sasl, tokens_due, .. } = *self;
+        *self = Self { fetch_session, may_authenticate, may_use_sasl, tokens_due, ..Self::default() };
     }
 
     pub(super) fn learn_fetch_session(&mut self, version: i16, id: Option<i64>) {

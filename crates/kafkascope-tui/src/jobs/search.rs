@@ -226,6 +226,8 @@ impl<'a, 'p> Report<'p> for SearchReport<'a, 'p> {
 impl<'p> Renderer<'p> for SearchRenderer<'_, 'p> {
     type Part = Matches;
 
+    const SEARCHES_REPAIRS: bool = true;
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,

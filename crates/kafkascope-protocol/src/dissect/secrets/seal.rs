@@ -8,12 +8,13 @@
 use super::garbled::is_client_id;
 use super::lookalike::find_token;
 use super::{matches_layout, matches_request_with_secrets};
+use crate::dissect::decode::Skipping;
 use crate::dissect::primitive::primitive;
 use crate::dissect::skip::after_outline;
 use crate::dissect::state::SecretPolicy;
 use crate::dissect::walk::{MessageLayout, Walker};
 use crate::dissect::{DecodeContext, DecodeOptions, Fault, FaultKind, Marks, Member, Part, RequestHead, Scope};
-use crate::dissect::{Value, Visitor};
+use crate::dissect::{Value, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, Plan, Secret, Side};
 use crate::wire::{self, Bytes, WireErrorKind};
 
@@ -48,7 +49,7 @@ pub fn screen_request(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8
     let lacks_size = layout.marks.has(Marks::UNSIZED);
     let message = if layout.has_size && !lacks_size { frame.get(4..).unwrap_or_default() } else { frame };
     let has_header = starts_with_header(message);
-    if !has_header && (is_token_due || is_bare_token(frame)) || has_token_in_header(message) {
+    if !has_header && (is_token_due || is_bare_token(frame)) || has_token_in_header(layout, message) {
         return Screening::BareToken;
     }
     if !has_header && starts_with_text(message) {
@@ -113,16 +114,29 @@ fn starts_with_text(message: &[u8]) -> bool {
 
 /// Whether a request doesn't fit its own layout, but that of a request with a secret.
 fn is_mislabelled<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, message: &[u8]) -> bool {
-    let rest =
-        layout.header.zip(layout.body).and_then(|(header, body)| after_outline(body, after_outline(header, message)?));
-    layout.truncated == 0
-        && !rest.is_some_and(<[u8]>::is_empty)
-        && matches_request_with_secrets(options, layout, message)
+    layout.truncated == 0 && !fits_exactly(layout, message) && matches_request_with_secrets(options, layout, message)
+}
+
+/// Whether a complete request has a known layout, and ends where that does.
+fn fits_exactly(layout: &MessageLayout<'_>, message: &[u8]) -> bool {
+    let Some((header, body)) = layout.header.zip(layout.body) else { return false };
+    match after_outline(header, message).and_then(|rest| after_outline(body, rest)) {
+        Some(rest) => rest.is_empty(),
+        // The few layouts with nullable structs have no outline.
+        None => dissect::<dyn Visitor>(layout, message, &mut Skipping).is_exact(),
+    }
 }
 
 /// Whether a token starts in the place of the correlation id.
-fn has_token_in_header(message: &[u8]) -> bool {
-    message.get(4..).and_then(find_token).is_some_and(|offset| offset < 4)
+fn has_token_in_header(layout: &MessageLayout<'_>, message: &[u8]) -> bool {
+    if message.get(4..).and_then(find_token).is_none_or(|offset| offset >= 4) {
+        return false;
+    }
+    // A correlation id and a long client id also look like the user and password of PLAIN, if little or nothing follows.
+    let Some((&[.., high, low], rest)) = message.split_first_chunk::<FIXED_HEADER>() else { return true };
+    let length = usize::from(u16::from_be_bytes([high, low]));
+    let has_room = (1..=rest.len() + layout.truncated as usize).contains(&length);
+    !(has_room && high < b' ' && is_client_id(rest.get(..length).unwrap_or(rest)))
 }
 
 /// The body of a request, with the tagged fields of its header. Whether it has these depends on its API key.

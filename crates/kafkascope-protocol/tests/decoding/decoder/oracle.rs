@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope_protocol::dissect::{Member, Part, Scope, Span, Visitor};
+use kafkascope_protocol::dissect::{Member, Part, Scope, Screening, Span, Visitor, fit_request, screen_request};
 use kafkascope_protocol::encode::{self, Collector, Datum};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Prefix, Side};
 use kafkascope_testing::{data, hex};
@@ -75,6 +75,44 @@ fn decodes_and_reencodes_all_messages() {
         unknown_tags += line.check_unknown_tags();
     }
     assert!(unknown_tags > 1000, "{unknown_tags}");
+}
+
+#[test]
+fn valid_requests_are_not_taken_for_secrets() {
+    let catalog = Catalog::builtin();
+    let screen = |line: &Line<'_>, frame: &[u8], missing: usize| {
+        let captured = &frame[..frame.len() - missing];
+        let fit = fit_request(&catalog, line.key, line.version, captured, true, missing as u32);
+        screen_request(&catalog, &fit.layout, captured, false)
+    };
+    let all = ["minimal", "messages"].map(|name| Line::all(&catalog, &format!("oracle/{name}.jsonl.gz")));
+    // Only ControlledShutdown v0 has no client id.
+    let has_client_id = |line: &&Line<'_>| line.side == Side::Request && line.value["header_version"] != 0;
+    // These headers look like a token of PLAIN: a NUL and characters, and then a NUL and more characters.
+    let client_id = b"connector-consumer-orders-sink-0";
+    for line in all.iter().flatten().filter(has_client_id) {
+        let name = line.subject.name();
+        assert_eq!(screen(line, &line.frame, 0), Screening::Harmless, "{name}");
+
+        let old_length = line.value["client_id"].as_str().map_or(0, str::len);
+        for correlation_id in [b"\0\0\0 ", b"\0\0ab", b"\0abc"] {
+            let message = [&line.frame[4..8], correlation_id, b"\0\x20", client_id, &line.frame[14 + old_length..]];
+            let message = message.concat();
+            let frame = [&(message.len() as u32).to_be_bytes()[..], &message].concat();
+            assert_eq!(screen(line, &frame, 0), Screening::Harmless, "{name}");
+            let cut_in_client_id = screen(line, &frame, frame.len() - 30);
+            assert!(matches!(cut_in_client_id, Screening::Harmless | Screening::Sealed), "{name}");
+        }
+    }
+}
+
+#[test]
+fn valid_request_that_also_fits_an_api_with_secrets_is_shown() {
+    // DescribeTopicPartitions of the topic "t1". It is also a RenewDelegationToken v2 with an HMAC of one byte.
+    let frame = b"\0\0\0\x17\0\x4b\0\0\0\0\0\x05\0\x01a\0\x02\x03t1\0\0\0\x07\xd0\xff\0";
+    let catalog = Catalog::builtin();
+    let fit = fit_request(&catalog, ApiKey(75), 0, frame, true, 0);
+    assert_eq!(screen_request(&catalog, &fit.layout, frame, false), Screening::Harmless);
 }
 
 impl Line<'_> {
