@@ -248,7 +248,7 @@ fn results_of_live_input_are_written_immediately() {
 fn special_files_never_block() {
     let folder = Folder::new();
     folder.fifo("nobody");
-    for (arguments, message) in [
+    let cases = [
         ("list tour.pcapng --keylog /dev/zero", "cannot read the key log /dev/zero: larger than"),
         ("list tour.pcapng --keylog nobody", "cannot read the key log nobody: it isn't a regular file"),
         ("list tour.pcapng --schemas nobody", "cannot read nobody"),
@@ -256,11 +256,18 @@ fn special_files_never_block() {
         ("list /dev/zero", "not a capture file"),
         ("list tour.pcapng -o .", "cannot write .: it is a folder"),
         ("list tour.pcapng -o no/such/file", "cannot write no/such/file: no such folder"),
-    ] {
-        let (code, error) = folder.run(arguments);
-        assert_eq!(code, Some(2), "{arguments}: {error}");
-        assert!(error.contains(message), "{arguments}: {error}");
-    }
+    ];
+    // In parallel, because some wait until the program gives up.
+    thread::scope(|scope| {
+        for (arguments, message) in cases {
+            let folder = &folder;
+            scope.spawn(move || {
+                let (code, error) = folder.run(arguments);
+                assert_eq!(code, Some(2), "{arguments}: {error}");
+                assert!(error.contains(message), "{arguments}: {error}");
+            });
+        }
+    });
     let child = folder.command("list tour.pcapng").env("SSLKEYLOGFILE", "nobody").spawn().unwrap();
     assert_eq!(finish(child).status.code(), Some(0));
     let reader = thread::spawn({

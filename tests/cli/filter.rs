@@ -106,7 +106,7 @@ fn selects_the_same_messages_as_the_json() {
         let expected = all.iter().filter(|message| own.contains(&number(message)) || is_answer(message));
         let expected: Vec<&Value> = expected.collect();
         assert!(!expected.is_empty(), "{filter}");
-        for jobs in ["1", "2", "7"] {
+        for jobs in ["7", "2", "1"].into_iter().step_by(support::step(2)) {
             let selected = messages(&["export", "-f", filter, "--jobs", jobs, &capture]);
             assert!(selected.iter().eq(expected.iter().copied()), "{filter}, {jobs} threads");
             let first = messages(&["export", "-f", filter, "--jobs", jobs, "--count", "3", &capture]);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::support::{capture_path, listed_captures};
+use crate::support::{capture_path, listed_captures, step};
 use crate::{kafkascope, stdout};
 
 fn capture(name: &str) -> String {
@@ -76,7 +76,7 @@ fn the_first_screen_shows_where_records_stop() {
 #[test]
 fn what_is_marked_is_a_finding_and_the_reverse() {
     let mut verdicts = [0; 2];
-    for row in listed_captures("Known outcomes") {
+    for row in listed_captures("Known outcomes").into_iter().step_by(step(4)) {
         let name = row[0].as_str();
         let (findings, text) = (parsed(&["check"], name), run(&["describe"], name));
         let marked: Vec<_> = rows(&findings).iter().filter(|it| it["is_marked"] == true).collect();
@@ -87,7 +87,7 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
         assert!(marked.is_empty() || !text.contains("problems found"), "{name}: {text}");
         verdicts[usize::from(marked.is_empty())] += 1;
     }
-    assert!(verdicts.iter().all(|count| *count >= 5), "{verdicts:?}");
+    assert!(verdicts.iter().all(|count| *count >= 5 / step(4)), "{verdicts:?}");
 }
 
 #[test]

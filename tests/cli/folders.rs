@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use kafkascope_testing::lines;
+use kafkascope_testing::{lines, step};
 use tempfile::tempdir;
 
 use crate::common::encapsulation::pcap_records;
@@ -27,7 +27,7 @@ fn output(folder: &Path, arguments: &str) -> Vec<u8> {
 
 #[test]
 fn commands_read_many_files_like_one() {
-    for (rounds, is_compressed) in [(1, false), (2, false), (2, true)] {
+    for (rounds, is_compressed) in [(2, true), (2, false), (1, false)].into_iter().step_by(step(3)) {
         let files = Files { rounds, is_compressed, ..ROTATED };
         let folder = tempdir().unwrap();
         let path = folder.path();

@@ -19,7 +19,7 @@ fn output_is_the_same_for_any_number_of_threads() {
         .collect();
     captures.sort();
     // Together they fill several batches.
-    for command in [
+    let commands = [
         &["list"][..],
         &["list", "--exchanges"],
         &["show"],
@@ -33,7 +33,8 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["describe", "--format", "json"],
         &["stats", "--by", "partition", "--format", "json"],
         &["check", "--format", "sarif"],
-    ] {
+    ];
+    for command in commands.into_iter().step_by(step(3)) {
         let output = |jobs: &str| {
             let mut program = cargo_bin_cmd!("kafkascope");
             let output = program.args(command).args(["--jobs", jobs]).args(&captures).output().unwrap();

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::capture::Capture;
 use crate::json::Json;
-use crate::support::{export, key_log_option, project_path};
+use crate::support::{export, key_log_option, project_path, step};
 use crate::{frame, kafkascope, stdout};
 
 /// Different clients, protocols of groups, record formats, errors and gaps.
@@ -438,7 +438,7 @@ fn tables_have_a_maximum_size() {
     let table = Json::read(expected.as_bytes()).unwrap();
     assert_eq!(table.elements().len(), (1 << 16) + 1);
     assert_eq!(*table.elements().last().unwrap().at("others"), Json::Bool(true));
-    assert!(print("2") == expected && print("7") == expected);
+    assert!(["7", "2"].into_iter().step_by(step(2)).all(|jobs| print(jobs) == expected));
     let notes = kafkascope(&["stats", "--by", "topic", path]).output().unwrap().stderr;
     assert!(String::from_utf8(notes).unwrap().contains("too many topics to track"));
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
+use kafkascope::dissect::{DecodeOptions, Marks, MessageLayout, dissect, dissect_payload};
 use kafkascope::explain::{Explained, Finding, Hint, explain};
 use kafkascope::output::json::JsonWriter;
 use kafkascope::protocol::{ApiKey, Catalog, Plan, Side};
@@ -120,7 +120,11 @@ fn answers_are_right_or_marked_as_guesses() {
         let count = counts.entry((situation, kind, least)).or_default();
         count[0] += 1;
         count[1] += usize::from(is_right);
-        if !is_right && !answer.guessed && !matches!(answer.finding, Finding::Unknown) {
+        let claims_nothing = match answer.finding {
+            Finding::Message { fit, .. } => fit.layout.body.is_none() && fit.layout.marks.has(Marks::SEALED),
+            finding => matches!(finding, Finding::Unknown),
+        };
+        if !is_right && !answer.guessed && !claims_nothing {
             wrong.push(format!("{situation} {sample}: {:?}", answer.remarks));
         }
     }

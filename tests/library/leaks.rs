@@ -292,9 +292,12 @@ fn secrets_stay_hidden_in_damaged_captures() {
     for path in captures() {
         let name = path.file_name().unwrap().display();
         let pcap = std::fs::read(&path).unwrap();
+        if pcap.len() > (1 << 20) / crate::support::step(16) {
+            continue;
+        }
         let parts = read(&catalog, &pcap, Secrets(decoding, HashSet::new()), |sink| &mut sink.1);
         let mut leaks = Leaks::new(parts);
-        if leaks.parts.is_empty() || pcap.len() > (1 << 20) / crate::support::step(16) {
+        if leaks.parts.is_empty() {
             continue;
         }
         // Anything that is shown for the undamaged capture isn't secret: a name can be part of a password.

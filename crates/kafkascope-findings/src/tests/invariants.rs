@@ -1,13 +1,15 @@
 //! How a capture was taken changes no fact, and less evidence gives fewer claims.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{LazyLock, OnceLock};
 
 use kafkascope_models::description::Description;
 use kafkascope_models::model::Fate;
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_testing::{capture_path, listed_captures, read, report, thoroughness};
+use kafkascope_testing::{capture_path, listed_captures, read, report, step, thoroughness};
 
 use super::{Link, Scenario, analyze_files};
 use crate::{Severity, Thresholds};
@@ -52,28 +54,38 @@ impl Pcap<'_> {
     }
 }
 
-/// Compares each recorded cause and incident with a changed copy of it.
-fn compare(holds: fn(&Said, &Said) -> bool, change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>) {
-    let (mut wrong, mut count) = (Vec::new(), 0);
+/// A recorded cause or incident.
+struct Recording {
+    path: PathBuf,
+    bytes: Vec<u8>,
+    /// What is said about the unchanged capture. The first test that needs it finds it out for all.
+    said: OnceLock<Said>,
+}
+
+static RECORDINGS: LazyLock<Vec<Recording>> = LazyLock::new(|| {
     let rows = ["Provoked problems", "First finding"].map(listed_captures);
-    for path in rows.iter().flatten().map(|row| capture_path(&row[0])) {
-        let bytes = read(&path);
-        // Of the large ones, this has findings that rest on the round trip of a handshake.
-        let is_sampled = bytes.len() < 400_000 || path.ends_with("no-wscale.pcap.gz") || thoroughness() > 1;
-        if !matches!(word(&bytes), 0xa1b2_c3d4 | 0xa1b2_3c4d) || !is_sampled {
-            continue;
-        }
+    let paths = rows.iter().flatten().map(|row| capture_path(&row[0]));
+    let all = paths.map(|path| Recording { bytes: read(&path), path, said: OnceLock::new() });
+    // Of the large ones, this has findings that rest on the round trip of a handshake.
+    let is_sampled = |it: &Recording| it.bytes.len() < 400_000 || it.path.ends_with("no-wscale.pcap.gz");
+    let is_pcap = |it: &Recording| matches!(word(&it.bytes), 0xa1b2_c3d4 | 0xa1b2_3c4d);
+    all.filter(|it| is_pcap(it) && (thoroughness() > 1 || is_sampled(it))).collect()
+});
+
+/// Compares each recording with a changed copy of it.
+fn compare(holds: fn(&Said, &Said) -> bool, change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>) {
+    assert!(RECORDINGS.len() > 40, "{}", RECORDINGS.len());
+    let mut wrong = Vec::new();
+    for Recording { path, bytes, said: whole } in RECORDINGS.iter().step_by(step(2)) {
         let (header, mut rest) = bytes.split_at(24);
         let packets = std::iter::from_fn(|| rest.split_off(..16 + word(rest.get(8..12)?) as usize)).collect();
-        let (pcap, whole) = (Pcap { header, packets }, said(vec![bytes.clone()]));
-        let changed = said(change(&pcap, &mut fastrand::Rng::with_seed(0)));
-        if !holds(&whole, &changed) {
+        let whole = whole.get_or_init(|| said(vec![bytes.clone()]));
+        let changed = said(change(&Pcap { header, packets }, &mut fastrand::Rng::with_seed(0)));
+        if !holds(whole, &changed) {
             wrong.push(format!("{}: {changed:?} instead of {whole:?}", path.display()));
         }
-        count += 1;
     }
     report(&wrong);
-    assert!(count > 40, "{count}");
 }
 
 /// Without its cause, a problem may get another name. Slow responses can be a larger share of a part.
@@ -114,7 +126,7 @@ fn another_clock_changes_nothing() {
             all.map(|delays| [50, 95, 100].map(|percent| delays.percentile(percent))).collect::<Vec<_>>()
         })
     };
-    for shift in [300, -300] {
+    for shift in [300, -300].into_iter().step_by(step(2)) {
         compare(Said::eq, |pcap, _| {
             let mut file = pcap.header.to_vec();
             for packet in &pcap.packets {

@@ -2,7 +2,7 @@
 
 use super::readings::{Form, Reading};
 use super::{Finding, Hint, Ranked};
-use crate::dissect::{LayoutMatch, PayloadVersion, payload_version};
+use crate::dissect::{LayoutMatch, Marks, PayloadVersion, payload_version};
 use crate::other_protocols::{self, OtherProtocol};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 use crate::wire;
@@ -143,6 +143,11 @@ fn version_remark(catalog: &Catalog, key: ApiKey, version: i16, fit: &LayoutMatc
         (Some(assumed), _) => Some(format!(
             "{} version {version} is newer than the known versions ({known}); decoded as version {assumed}, which \
              matches all bytes",
+            api.name
+        )),
+        (None, None) if fit.layout.marks.has(Marks::SEALED) => Some(format!(
+            "unknown {} version {version}; the body may hold a secret, so it isn't decoded as one of the known versions \
+             ({known})",
             api.name
         )),
         (None, None) => Some(format!(

@@ -75,7 +75,7 @@ fn border_stays_where_it_is() {
 /// No worker can be waited for between the keys, because nothing is drawn.
 #[test]
 fn keys_typed_ahead_do_the_same_as_slow_ones() {
-    for keys in [
+    let scripts = [
         "4 j enter enter",
         "3 j j enter enter G",
         r#": "20" enter : "0x2a" enter : "+4" enter V l l"#,
@@ -88,7 +88,8 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
         "6 j j enter j",
         "P 8 j j enter",
         r#"3 : "0x8" enter"#,
-    ] {
+    ];
+    for keys in scripts.into_iter().step_by(kafkascope_testing::step(2)) {
         let screen = |after_each| {
             with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
                 ui.press_with(keys, if after_each { TestUi::settle } else { |_| {} });

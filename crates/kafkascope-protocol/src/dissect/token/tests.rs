@@ -209,9 +209,9 @@ fn oauthbearer_examples_from_rfc_7628() {
         ]
     );
     let [header, claims, signature] = JWT;
-    // With extensions as in KIP-342. A pair may start with a comma.
+    // With an extension as in KIP-342. Unlike in SCRAM, a comma ends nothing.
     assert_eq!(
-        describe(&format!("n,,\x01auth=bearer {header}.{claims}.{signature}\x01,x=\x01\x01"))[1..],
+        describe(&format!("n,,\x01auth=bearer {header}.{claims}.{signature}\x01x=,\x01\x01"))[1..],
         [
             "channelBindingFlag n".to_owned(),
             "name auth".to_owned(),
@@ -219,8 +219,8 @@ fn oauthbearer_examples_from_rfc_7628() {
             format!("header {header}"),
             format!("claims {claims}"),
             format!("signature {signature}"),
-            "name ,x".to_owned(),
-            "value ".to_owned(),
+            "name x".to_owned(),
+            "value ,".to_owned(),
         ]
     );
     // An unsecured token (RFC 7519, section 6) has no signature.
