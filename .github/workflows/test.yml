@@ -22,7 +22,6 @@ env:
   RUSTUP_TOOLCHAIN: "1.95"
   # Everything is built once.
   CARGO_INCREMENTAL: 0
-  CARGO_PROFILE_DEV_DEBUG: 0
 
 jobs:
   test:
@@ -69,6 +68,7 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y libpcap-dev
       - run: cargo fmt --all --check
+      - run: .ci/crates
       - run: cargo clippy --locked --workspace --all-targets -- -D warnings
       - run: cargo clippy --locked -p kafkascope --no-default-features -- -D warnings
       - run: RUSTDOCFLAGS='-D warnings' cargo doc --locked --no-deps
