@@ -219,6 +219,7 @@ impl Part<'_> {
         }
         let response = self.paired.map(|it| explain_response(catalog, self.bytes, it.call, it.has_size));
         let others = response.is_none().then(|| explain(catalog, self.bytes, hint)).transpose()?;
+        let others = others.map(|messages| messages.showing_secrets(decoding.show_secrets));
         let mut findings = response.into_iter().chain(others.into_iter().flatten()).peekable();
         // A guess is less likely than a value that the user has schemas for.
         let is_open = |explained: &Explained<'_>| explained.guessed || matches!(explained.finding, Finding::Unknown);

@@ -276,8 +276,13 @@ fn twins_have_the_same_messages() {
 }
 
 #[test]
-fn twins_have_the_same_packets_and_slices() {
-    assert_same_output(&["packets", "show --packet 1-", "slice", "slice --redact all"]);
+fn twins_have_the_same_packets() {
+    assert_same_output(&["packets", "show --packet 1-"]);
+}
+
+#[test]
+fn twins_have_the_same_slices() {
+    assert_same_output(&["slice", "slice --redact all"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope::dissect::{DecodeOptions, Marks, MessageLayout, dissect, dissect_payload};
+use kafkascope::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
 use kafkascope::explain::{Explained, Finding, Hint, explain};
 use kafkascope::output::json::JsonWriter;
 use kafkascope::protocol::{ApiKey, Catalog, Plan, Side};
@@ -108,8 +108,8 @@ fn answers_are_right_or_marked_as_guesses() {
             continue;
         }
         // Unknown versions of payloads are errors.
-        let Ok(mut answers) = explain(&catalog, &bytes, &hint) else { continue };
-        let answer = answers.next().unwrap();
+        let Ok(answers) = explain(&catalog, &bytes, &hint) else { continue };
+        let answer = answers.showing_secrets(true).next().unwrap();
         assert!(answer.candidates.len() <= 5);
         let is_right = truth.is_answer(&catalog, &bytes, &answer);
         let (kind, least) = match truth {
@@ -120,11 +120,7 @@ fn answers_are_right_or_marked_as_guesses() {
         let count = counts.entry((situation, kind, least)).or_default();
         count[0] += 1;
         count[1] += usize::from(is_right);
-        let claims_nothing = match answer.finding {
-            Finding::Message { fit, .. } => fit.layout.body.is_none() && fit.layout.marks.has(Marks::SEALED),
-            finding => matches!(finding, Finding::Unknown),
-        };
-        if !is_right && !answer.guessed && !claims_nothing {
+        if !is_right && !answer.guessed && !matches!(answer.finding, Finding::Unknown) {
             wrong.push(format!("{situation} {sample}: {:?}", answer.remarks));
         }
     }

@@ -290,6 +290,9 @@ fn secrets_stay_hidden_in_damaged_captures() {
     let decoding = DecodeOptions::new(&catalog);
     let (mut found, mut with_secrets) = (Vec::new(), 0);
     for path in captures() {
+        if with_secrets == 4 && cases == 1 && crate::support::thoroughness() == 1 {
+            break;
+        }
         let name = path.file_name().unwrap().display();
         let pcap = std::fs::read(&path).unwrap();
         if pcap.len() > (1 << 20) / crate::support::step(16) {

@@ -137,8 +137,16 @@ const RECORD_BATCH: &str = "record-batch";
 /// Identifies the messages in the input. Each one is processed when the iterator reaches it.
 pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
     let responses = ResponseLayouts::new(catalog);
-    let mut messages =
-        Messages { responses, bytes, hint, at: 0, is_chain: is_chain(bytes), payload: None, searches: MAX_SEARCHES };
+    let mut messages = Messages {
+        responses,
+        bytes,
+        hint,
+        at: 0,
+        is_chain: is_chain(bytes),
+        payload: None,
+        searches: MAX_SEARCHES,
+        show_secrets: false,
+    };
     if let Hint::Payload(name, version) = hint {
         messages.payload = Some(match (name.as_str(), version) {
             (RECORD_BATCH, Some(_)) => return Err(HintError::UnexpectedVersion(RECORD_BATCH)),
@@ -181,6 +189,7 @@ pub struct Messages<'p, 'b> {
     payload: Option<Explained<'p>>,
     /// Number of further messages that may be compared with all schemas.
     searches: u32,
+    show_secrets: bool,
 }
 
 impl<'p> Iterator for Messages<'p, '_> {
@@ -199,7 +208,8 @@ impl<'p> Iterator for Messages<'p, '_> {
         }
         // Split off a frame only if others follow. Otherwise, the rest is a single message.
         let length = self.leading_frame(rest).unwrap_or(rest.len());
-        let mut explained = identify(&self.responses, rest.get(..length).unwrap_or_default(), self.hint);
+        let mut explained =
+            identify(&self.responses, rest.get(..length).unwrap_or_default(), self.hint, self.show_secrets);
         self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
         explained.start += start;
         explained.end += start;
@@ -209,6 +219,12 @@ impl<'p> Iterator for Messages<'p, '_> {
 }
 
 impl Messages<'_, '_> {
+    /// With `true`, requests that may hold a secret are compared with other versions and layouts, like all others.
+    #[must_use]
+    pub fn showing_secrets(self, show_secrets: bool) -> Self {
+        Self { show_secrets, ..self }
+    }
+
     /// Returns the length of the first frame if only complete frames follow it, or if it is one of two requests.
     fn leading_frame(&self, rest: &[u8]) -> Option<usize> {
         let first = frame_length(rest).filter(|length| *length < rest.len())?;
@@ -251,15 +267,16 @@ fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item
     ranked
 }
 
-fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint) -> Explained<'p> {
-    identify_among(layouts, bytes, hint, &framings(bytes))
+fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, show_secrets: bool) -> Explained<'p> {
+    let framings = framings(bytes);
+    let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
+    secrets::explain_secret(layouts.catalog(), bytes, hint, &framings)
+        .filter(|explained| !show_secrets || is_token(explained))
+        .unwrap_or_else(|| identify_among(layouts, bytes, hint, &framings))
 }
 
 fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
     let catalog = layouts.catalog();
-    if let Some(explained) = secrets::explain_secret(catalog, bytes, hint, framings) {
-        return explained;
-    }
     let known: Vec<Reading<'_>> = match hint {
         Hint::ResponseOf(key, version) => {
             framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()
@@ -437,7 +454,7 @@ fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explain
             let is_packet = |bytes| matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::Packet(_)));
             // Packets in packets could exhaust the stack.
             let payload = bytes.get(start..).filter(|payload| !payload.is_empty() && !is_packet(payload))?;
-            let mut explained = identify(layouts, payload, &Hint::None);
+            let mut explained = identify(layouts, payload, &Hint::None, false);
             explained.remarks.insert(0, format!("skipped {start} bytes of packet headers, as printed by tcpdump -X"));
             explained.start += start;
             explained.end += start;

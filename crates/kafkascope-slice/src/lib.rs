@@ -120,11 +120,14 @@ pub fn write<'p>(
     Err("nothing written: some messages can't be redacted completely".to_owned())
 }
 
-/// Identifies a message in the original and the result.
-type MessageKey = (Time, SocketAddr, SocketAddr, Side);
+/// Identifies a packet of a message in the original and the result.
+type PacketKey = (Time, SocketAddr, SocketAddr, Side);
 
-fn key(message: &Message<'_, '_>) -> MessageKey {
-    (message.time, message.client, message.broker, message.side())
+/// Messages are matched by any of their packets, because a damaged one may start or end elsewhere in the result.
+fn packet_keys<'m>(message: &'m Message<'_, '_>) -> impl Iterator<Item = PacketKey> + 'm {
+    let times = message.chunks.iter().map(|chunk| chunk.time).chain([message.time]);
+    let (client, broker, side) = (message.client, message.broker, message.side());
+    times.map(move |time| (time, client, broker, side))
 }
 
 /// Writes redacted messages to a temporary file.
@@ -134,8 +137,8 @@ struct Packets<'r> {
     comments: &'r [String],
     /// The ports of all brokers.
     ports: BTreeSet<u16>,
-    /// Messages of which only the length is written.
-    removed: &'r HashSet<MessageKey>,
+    /// The packets of messages of which only the length is written.
+    removed: &'r HashSet<PacketKey>,
     /// Connections whose last message wasn't written, with its number. They aren't closed, or they would seem to have
     /// been idle.
     unfinished: HashMap<ConnectionId, u64>,
@@ -178,7 +181,7 @@ impl Packets<'_> {
             if std::mem::take(&mut redactor.has_seen_secret) {
                 redactor.learn(&message);
             }
-            if self.removed.contains(&key(&message)) {
+            if packet_keys(&message).any(|key| self.removed.contains(&key)) {
                 frame.clear();
                 after_gap.clear();
                 redactor.withheld.add_truncated(number);

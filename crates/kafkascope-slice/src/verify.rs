@@ -15,9 +15,9 @@ use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
 use super::secrets::Secrets;
-use super::{MessageKey, Redactor, key};
+use super::{PacketKey, Redactor, packet_keys};
 
-/// Returns the number of messages, and those that still have something to withhold: a damaged message can change how
+/// Returns the number of messages, and the packets of those that still have something to withhold: a damaged message can change how
 /// the ones after it are read.
 pub(super) fn verify<'p>(
     file: &mut File,
@@ -25,7 +25,7 @@ pub(super) fn verify<'p>(
     (catalog, jobs): (&'p Catalog, NonZeroUsize),
     ports: BTreeSet<u16>,
     comments: &[String],
-) -> Result<(u64, Vec<MessageKey>), String> {
+) -> Result<(u64, Vec<PacketKey>), String> {
     let failed = |error: &dyn std::fmt::Display| format!("cannot read the result again: {error}");
     // A password can be a word of the file header, which is constant apart from names that were searched before.
     let mut header = Vec::new();
@@ -78,7 +78,7 @@ fn contains_secret(file: &mut File, redactor: &Redactor<'_>) -> io::Result<bool>
 /// Redacts messages that were redacted before.
 struct Verifier<'r, 'p> {
     redactor: &'r Redactor<'p>,
-    changed: Vec<MessageKey>,
+    changed: Vec<PacketKey>,
 }
 
 impl<'p> Report<'p> for Verifier<'_, 'p> {
@@ -99,7 +99,7 @@ impl<'p> Report<'p> for Verifier<'_, 'p> {
 struct Checker<'p>(Redactor<'p>);
 
 #[derive(Default)]
-struct Changed(Vec<MessageKey>);
+struct Changed(Vec<PacketKey>);
 
 impl Part for Changed {
     fn size(&self) -> usize {
@@ -117,7 +117,7 @@ impl<'p> Renderer<'p> for Checker<'p> {
         _: &mut dyn FnMut(&mut Changed),
     ) -> FaultSummary {
         if self.0.redact(message, &mut Vec::new()) != message.frame {
-            part.0.push(key(message));
+            part.0.extend(packet_keys(message));
         }
         FaultSummary::default()
     }

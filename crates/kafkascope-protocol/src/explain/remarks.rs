@@ -146,8 +146,8 @@ fn version_remark(catalog: &Catalog, key: ApiKey, version: i16, fit: &LayoutMatc
             api.name
         )),
         (None, None) if fit.layout.marks.has(Marks::SEALED) => Some(format!(
-            "unknown {} version {version}; the body may hold a secret, so it isn't decoded as one of the known versions \
-             ({known})",
+            "unknown {} version {version}; the body may hold a secret, so comparing it with the known versions \
+             ({known}) needs --show-secrets",
             api.name
         )),
         (None, None) => Some(format!(

@@ -19,7 +19,7 @@ const TABLES: [(&str, &str); 9] = [
 #[test]
 fn all_views_have_the_same_keys() {
     let folder = tempfile::tempdir().unwrap();
-    for (number, (keys, text)) in TABLES.into_iter().enumerate() {
+    for (number, (keys, text)) in TABLES.into_iter().enumerate().step_by(kafkascope_testing::step(3)) {
         with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
             ui.press(&format!("{keys} G"));
             let (view, (row, rows)) = (ui.app.views.shown, ui.place());
