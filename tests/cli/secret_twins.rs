@@ -197,10 +197,24 @@ fn mistakes(catalog: &Catalog) -> Vec<Twins> {
                     all.push(twins);
                 }
             }
+            all.extend(rare_mistakes(&valid));
             all.push(valid);
         }
     }
     all
+}
+
+/// Mistakes that the seeded ones seldom include.
+fn rare_mistakes(valid: &Twins) -> Vec<Twins> {
+    let mut ends_in_header = valid.clone();
+    ends_in_header.splice(0..4, &9_u32.to_be_bytes(), "size");
+    // A broker's error starts with a brace.
+    let like_error = valid.frames[0].windows(4).position(|bytes| bytes == b"n,,\x01").map(|start| {
+        let mut twins = valid.clone();
+        twins.splice(start..start + 1, b"{", "number");
+        twins
+    });
+    [ends_in_header].into_iter().chain(like_error).collect()
 }
 
 /// A capture with a connection for each request. Every other request comes in two packets, and is followed by another.

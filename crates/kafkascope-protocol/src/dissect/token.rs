@@ -64,6 +64,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             ("SaslOauthbearer", [flag, authorization, pairs]) => {
                 self.oauthbearer(&mut reader, plan, flag, authorization, pairs)
             }
+            // Only brokers send errors, and JSON has no 0x01. So this is a client's token with a wrong first byte.
+            ("SaslOauthbearerError", [error]) if self.is_request || reader.remaining().contains(&PAIR_SEPARATOR) => {
+                self.unexpected(&mut reader, error, "a GS2 header from a client, or JSON from a broker")
+            }
             (_, [all, ..]) => {
                 let length = reader.remaining().len();
                 self.emit_text(&mut reader, all, length)

@@ -48,8 +48,24 @@ impl KafkaConnection {
         }
         match bytes.get(4..) {
             _ if bytes.len() < NEEDED => Err(Detection::NeedMore(NEEDED)),
-            Some(message) if starts_with_header(message) || is_bare_token(bytes) => Ok(()),
+            Some(message) if starts_with_header(message) => self.expect_same_client(message, size),
+            _ if is_bare_token(bytes) => Ok(()),
             _ => Err(Detection::No),
         }
+    }
+
+    /// After a sealed request, fails if a header has another client id than the first request had. The numbers and lengths
+    /// in the rest of the sealed request easily pass for an API key and a version.
+    fn expect_same_client(&self, message: &[u8], size: u32) -> Result<(), Detection> {
+        /// Where the client id starts, after its length.
+        const CLIENT_ID: usize = 10;
+        let first = self.client_ids.get(&StoredId::First).filter(|id| !id.is_empty() && is_client_id(id));
+        let Some(first) = first.filter(|_| self.follows_sealed && size as usize > CLIENT_ID) else { return Ok(()) };
+        let Some((&[.., high, low], id @ [_, ..])) = message.split_first_chunk::<CLIENT_ID>() else {
+            return Err(Detection::NeedMore(4 + CLIENT_ID + 1));
+        };
+        // The capture may have cut off either id.
+        let is_same = i16::from_be_bytes([high, low]) > 0 && id.iter().zip(first).all(|(own, first)| own == first);
+        if is_same { Ok(()) } else { Err(Detection::No) }
     }
 }
