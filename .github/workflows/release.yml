@@ -61,7 +61,7 @@ jobs:
           maturin build "${options[@]}"
       - name: Build the archive for cargo binstall
         run: |
-          python .ci/pack.py "target/package/kafkascope-$VERSION-$TARGET.tar.gz" \
+          python .ci/archive.py "target/package/kafkascope-$VERSION-$TARGET.tar.gz" \
             "$PROGRAMS/kafkascope$SUFFIX" "$PROGRAMS/kafkascope-capture$SUFFIX"
       - name: Build the Debian package
         if: runner.os == 'Linux'
@@ -80,7 +80,7 @@ jobs:
           .ci/static
           cp LICENSE-APACHE LICENSE-MIT target/static/programs
           cp /usr/share/doc/libc6/copyright target/static/programs/LICENSE-glibc
-          python .ci/pack.py "target/package/kafkascope-$VERSION-$TARGET-static.tar.gz" target/static/programs/*
+          python .ci/archive.py "target/package/kafkascope-$VERSION-$TARGET-static.tar.gz" target/static/programs/*
       - name: Install the packages, and open a capture
         run: |
           pip install --no-index target/package/*.whl

@@ -30,7 +30,7 @@ fn archives_have_only_files_that_belong_to_root() {
         fs::set_permissions(file, fs::Permissions::from_mode(mode)).unwrap();
     }
     let pack =
-        |files: &[&Path]| Command::new("python3").arg(project_path(".ci/pack.py")).arg(&archive).args(files).output();
+        |files: &[&Path]| Command::new("python3").arg(project_path(".ci/archive.py")).arg(&archive).args(files).output();
     let Ok(packed) = pack(&[&program, &license]) else { return kafkascope_testing::skip("python3 is not installed") };
     assert!(packed.status.success());
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""pack.py ARCHIVE FILE...: packs files into a .tar.gz that is safe to unpack as root.
+"""archive.py ARCHIVE FILE...: packs files into a .tar.gz that is safe to unpack as root.
 
 tar gives what it unpacks for root the owner and mode in the archive, also a folder that exists. So the archive has no
 folders, its files belong to root, and only their owner may write to them.
