@@ -29,8 +29,9 @@ fn archives_have_only_files_that_belong_to_root() {
         _ = std::os::unix::fs::chown(file, Some(1001), Some(1001));
         fs::set_permissions(file, fs::Permissions::from_mode(mode)).unwrap();
     }
-    let pack =
-        |files: &[&Path]| Command::new("python3").arg(project_path(".ci/archive.py")).arg(&archive).args(files).output();
+    let pack = |files: &[&Path]| {
+        Command::new("python3").arg(project_path(".ci/archive.py")).arg(&archive).args(files).output()
+    };
     let Ok(packed) = pack(&[&program, &license]) else { return kafkascope_testing::skip("python3 is not installed") };
     assert!(packed.status.success());
 

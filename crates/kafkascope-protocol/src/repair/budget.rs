@@ -20,15 +20,16 @@ const SEARCHES_PER_SERIES: u32 = 16;
 const TOTAL_STEPS: u64 = 1 << 26;
 /// A live capture gets a new budget after this much capture time.
 const PERIOD: i64 = 3600 * Time::SECOND;
-/// Most captures have no malformed message. Until the first is found, only the first messages are checked, and then a sample.
-const ALWAYS_CHECKED: u64 = 256;
-const SAMPLE_RATE: u64 = 16;
+/// Most captures have no malformed message. Until the first is found, only the first bytes are checked, and then a sample.
+const ALWAYS_CHECKED: u64 = 16 << 10;
+const SAMPLE_RATE: u64 = 64;
 
 /// Grants searches for repairs.
 #[derive(Debug)]
 pub struct RepairBudget<'p> {
     catalog: &'p Catalog,
-    messages: u64,
+    /// The size of all messages so far.
+    bytes: u64,
     has_seen_misfit: bool,
     /// The period of capture time that `spent` is for.
     period: i64,
@@ -65,7 +66,7 @@ struct Series {
 impl<'p> RepairBudget<'p> {
     /// Creates the budget of a run.
     pub fn new(catalog: &'p Catalog) -> Self {
-        Self { catalog, messages: 0, has_seen_misfit: false, period: 0, spent: Spent::default(), skipped: 0 }
+        Self { catalog, bytes: 0, has_seen_misfit: false, period: 0, spent: Spent::default(), skipped: 0 }
     }
 
     /// The number of malformed messages that got no search.
@@ -82,10 +83,10 @@ impl<'p> RepairBudget<'p> {
         client_id: ClientId<'_>,
         time: Time,
     ) -> Option<Marks> {
-        self.messages += 1;
+        self.bytes += frame.len() as u64;
         // Traffic is periodic, so the sample mustn't be.
-        let is_sampled = || FixedState::default().hash_one(self.messages).is_multiple_of(SAMPLE_RATE);
-        if !(self.has_seen_misfit || self.messages <= ALWAYS_CHECKED || is_sampled()) {
+        let is_sampled = || FixedState::default().hash_one(self.bytes).is_multiple_of(SAMPLE_RATE);
+        if !(self.has_seen_misfit || self.bytes <= ALWAYS_CHECKED || is_sampled()) {
             return None;
         }
         let outcome = self.misfit(layout, frame)?;

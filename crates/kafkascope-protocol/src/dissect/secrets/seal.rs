@@ -129,14 +129,14 @@ fn fits_exactly(layout: &MessageLayout<'_>, message: &[u8]) -> bool {
 
 /// Whether a token starts in the place of the correlation id.
 fn has_token_in_header(layout: &MessageLayout<'_>, message: &[u8]) -> bool {
-    if message.get(4..).and_then(find_token).is_none_or(|offset| offset >= 4) {
-        return false;
-    }
     // A correlation id and a long client id also look like the user and password of PLAIN, if little or nothing follows.
-    let Some((&[.., high, low], rest)) = message.split_first_chunk::<FIXED_HEADER>() else { return true };
-    let length = usize::from(u16::from_be_bytes([high, low]));
-    let has_room = (1..=rest.len() + layout.truncated as usize).contains(&length);
-    !(has_room && high < b' ' && is_client_id(rest.get(..length).unwrap_or(rest)))
+    let has_client_id = || {
+        let Some((&[.., high, low], rest)) = message.split_first_chunk::<FIXED_HEADER>() else { return false };
+        let length = usize::from(u16::from_be_bytes([high, low]));
+        let has_room = (1..=rest.len() + layout.truncated as usize).contains(&length);
+        has_room && high < b' ' && is_client_id(rest.get(..length).unwrap_or(rest))
+    };
+    !has_client_id() && message.get(4..).and_then(find_token).is_some_and(|offset| offset < 4)
 }
 
 /// The body of a request, with the tagged fields of its header. Whether it has these depends on its API key.
