@@ -178,8 +178,9 @@ fn ui_forgets_with_its_ring_and_says_when_that_fails() {
 
     fs::rename(interface.path("ring"), interface.path("moved")).unwrap();
     interface.send(20);
-    let screen = terminal.wait("still following", |screen| !screen.contains("following"));
-    assert!(screen.contains("recording failed"), "{screen}");
+    // The screen is blank for a moment while it is drawn again, so the absence of a word proves nothing.
+    let has_failed = |screen: &str| screen.contains("recording failed") && !screen.contains("following");
+    let screen = terminal.wait("the status doesn't say that recording failed", has_failed);
     assert!(!["recording to", " live ", "damaged"].iter().any(|claim| screen.contains(claim)), "{screen}");
     terminal.press(&["q"]);
     terminal.expect(&["no such folder", "ENDED 3"]);
