@@ -561,7 +561,9 @@ impl MessageIndex<'_> {
                 }
                 (state.page_of_kept(next).filter(|page| page.contains(next))?, state.forgotten.messages)
             };
-            while let Some((record, _)) = page.get(next).filter(|_| next > forgotten) {
+            while next > forgotten
+                && let Some((record, _)) = page.get(next)
+            {
                 if wanted.matches(&record.entry) && condition(&record.entry) {
                     return Some(next);
                 }

@@ -11,7 +11,10 @@ pub(super) fn unsealed<'p>(layout: &MessageLayout<'p>) -> MessageLayout<'p> {
 /// A copy of a `SaslAuthenticate` request with asterisks for its token, in which repairs can be searched. `None` for
 /// other requests, and if the token isn't found: their secrets may be anywhere.
 pub(super) fn with_blank_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<Vec<u8>> {
-    let start = token_offset(layout, frame).filter(|_| is_login(layout))?;
+    if !is_login(layout) {
+        return None;
+    }
+    let start = token_offset(layout, frame)?;
     // The zeros at the end are tagged fields, or surplus.
     let end = frame.iter().rposition(|byte| *byte != 0)? + 1;
     let mut blank = frame.to_vec();

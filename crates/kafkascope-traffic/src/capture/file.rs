@@ -21,10 +21,10 @@ const SAMPLE: u64 = 4096;
 #[derive(Debug)]
 pub(super) struct CaptureFile {
     access: Access,
-    /// When it was first opened.
+    /// The state of the file when it was first opened.
     state: FileState,
-    /// Of its first and last bytes at that time. Inode numbers wouldn't do: a ring overwrites its files in place, and
-    /// new files get the numbers of removed ones.
+    /// A hash of the file's first and last bytes at that time, which identifies it later. Its inode number can't: a ring
+    /// overwrites its files in place, and new files get the numbers of removed ones.
     digest: u64,
 }
 

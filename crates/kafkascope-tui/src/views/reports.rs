@@ -176,7 +176,8 @@ impl Reports {
         }
         let question = asked.map(|(_, time)| self.question(time));
         let analyst = if is_filtered { &mut self.filtered } else { &mut self.whole };
-        let basis = (filter.text.clone().filter(|_| is_filtered), self.revisions);
+        let applied_filter = if is_filtered { filter.text.clone() } else { None };
+        let basis = (applied_filter, self.revisions);
         let is_new_basis = analyst.basis != basis;
         let is_new = asked.is_some() && analyst.asked != asked || is_new_basis && is_filtered;
         if analyst.worker.is_busy() && !is_new {

@@ -43,7 +43,10 @@ impl GzipMembers {
 
 impl Read for GzipMembers {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let Some(decoder) = self.decoder.as_mut().filter(|_| !buffer.is_empty()) else { return Ok(0) };
+        if buffer.is_empty() {
+            return Ok(0);
+        }
+        let Some(decoder) = self.decoder.as_mut() else { return Ok(0) };
         let result = read_members(decoder, buffer);
         let is_over = match &result {
             Ok(count) => *count == 0,

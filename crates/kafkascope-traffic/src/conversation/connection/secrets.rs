@@ -59,8 +59,11 @@ impl KafkaConnection {
     fn expect_same_client(&self, message: &[u8], size: u32) -> Result<(), Detection> {
         /// Where the client id starts, after its length.
         const CLIENT_ID: usize = 10;
+        if !self.follows_sealed || size as usize <= CLIENT_ID {
+            return Ok(());
+        }
         let first = self.client_ids.get(&StoredId::First).filter(|id| !id.is_empty() && is_client_id(id));
-        let Some(first) = first.filter(|_| self.follows_sealed && size as usize > CLIENT_ID) else { return Ok(()) };
+        let Some(first) = first else { return Ok(()) };
         let Some((&[.., high, low], id @ [_, ..])) = message.split_first_chunk::<CLIENT_ID>() else {
             return Err(Detection::NeedMore(4 + CLIENT_ID + 1));
         };

@@ -32,7 +32,7 @@ pub(super) struct Matching {
     holds: BTreeSet<(Time, ConnectionId)>,
     /// Connections that weren't found, with the number of secrets that were tried.
     missed: BTreeMap<ConnectionId, u64>,
-    /// The same for those that were skipped.
+    /// Connections whose search was skipped, with the number of secrets that were tried.
     skipped: BTreeMap<ConnectionId, u64>,
     /// The bytes of TLS and the time that were added to the allowance so far.
     counted_bytes: u64,
@@ -87,7 +87,9 @@ impl Matching {
     pub(super) fn refill(&mut self, bytes: u64, now: Time) {
         let allowance = &mut self.searcher.get_or_insert_default().allowance;
         allowance.add_bytes(bytes.saturating_sub(self.counted_bytes));
-        if let Some(since) = self.counted_time.filter(|_| self.is_live) {
+        if self.is_live
+            && let Some(since) = self.counted_time
+        {
             allowance.add_time(since, now);
         }
         self.counted_bytes = bytes;
