@@ -11,9 +11,13 @@ use crate::{Area, Info, infos, page};
 const RULES: &str = "crates/kafkascope-findings/src/rules";
 const INTRODUCTION: &str = "# Findings
 
-What [`check`](diagnose.md#read-the-findings) can report. Each page says why it matters, what to do, which thresholds it has, and what it
-can follow from. `kafkascope check --explain NAME` prints its main parts. In advice, `{linger.ms}` stands for the name of
-that setting in the client's library, and `[KafkaJS]` limits a sentence to some libraries.
+These are the findings that [`check`](diagnose.md#read-the-findings) can report. The page of each finding says why it matters,
+what to do, which thresholds it has, and what can cause it. `kafkascope check --explain NAME` prints the main parts of a page.
+
+The tables give each finding's usual severity. In a capture, it can be higher or lower, depending on how much harm is seen.
+
+In the advice on these pages, `{linger.ms}` stands for the name of that setting in the client's library, and `[KafkaJS]` marks
+a sentence that only applies to that library.
 ";
 
 /// Without the extension.
