@@ -12,7 +12,7 @@ use std::{io, thread};
 use anyhow::bail;
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_live::{Keeper, Recorder, Relay, Ring};
+use kafkascope_live::{Keeper, Recorder, Relay, Ring, Switch};
 use kafkascope_os::files::find_same;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_report::findings::{self, Watching};
@@ -38,6 +38,8 @@ pub(super) struct Recording {
     pub(super) hellos: OpenHellos,
     /// Reads the source that saves the packets, so that it never waits for their viewer.
     pub(super) relay: Relay,
+    /// With it, the user of the terminal UI stops and starts the recording.
+    pub(super) switch: Switch,
 }
 
 /// The terminal UI's copy of a ring is as large as the ring, within these limits.
@@ -66,6 +68,7 @@ impl Recording {
             keeper: Arc::default(),
             hellos: OpenHellos::default(),
             relay: Relay::default(),
+            switch: Switch::default(),
         }))
     }
 
@@ -73,6 +76,7 @@ impl Recording {
     pub(super) fn start(&self) -> io::Result<Recorder> {
         let mut recorder = Recorder::create(&self.path, self.ring, self.overwrite)?;
         recorder.repeat(self.hellos.clone());
+        recorder.obey(self.switch.clone());
         self.keeper.get_or_init(|| recorder.keeper());
         Ok(recorder)
     }

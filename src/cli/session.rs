@@ -168,9 +168,10 @@ impl<'a> Session<'a> {
         let Self { arguments, common, .. } = *self;
         let name = subject.name.clone();
         let relay = self.recording.as_ref().map(|recording| &recording.relay);
+        let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
         let open = || {
             let (feed, control) = start()?;
-            let captures = self.open(&name, feed, Reread::Yes);
+            let captures = self.open(&name, switch.control(feed), Reread::Yes);
             watch(control.clone(), arguments.duration, None);
             let leave = move || match relay {
                 Some(relay) => complete(relay, &control),
@@ -189,6 +190,7 @@ impl<'a> Session<'a> {
         let subject = Subject {
             recording: recording
                 .map(|recording| RecordingInfo { name: recording.name(), relay: recording.relay.clone() }),
+            switch: Some(switch.clone()),
             is_transient: recording.is_none(),
             inputs: common.inputs.iter().chain(&arguments.write).cloned().collect(),
             ..subject

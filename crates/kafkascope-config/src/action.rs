@@ -53,6 +53,8 @@ pub enum Action {
     Mouse,
     Follow,
     Pause,
+    Stop,
+    Start,
     Sort,
     Copy,
     Save,
@@ -64,6 +66,16 @@ pub enum Action {
 }
 
 impl Action {
+    /// Its name in the settings and after `:`.
+    pub fn name(self) -> &'static str {
+        all().find(|entry| entry.action == self).map_or("", |entry| entry.name)
+    }
+
+    /// What it does, in one line.
+    pub fn help(self) -> &'static str {
+        all().find(|entry| entry.action == self).map_or("", |entry| entry.help)
+    }
+
     /// Whether the action is newer than the first settings files, which may have bound its default keys to others.
     pub(crate) fn yields_keys(self) -> bool {
         matches!(
@@ -72,6 +84,8 @@ impl Action {
                 | Self::Repair
                 | Self::Packet
                 | Self::FieldColumn
+                | Self::Stop
+                | Self::Start
                 | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events | ViewKind::Packets)
         )
     }
@@ -84,6 +98,8 @@ impl Action {
                 | Self::Filter
                 | Self::Follow
                 | Self::Pause
+                | Self::Stop
+                | Self::Start
                 | Self::TimeFormat
                 | Self::Mouse
                 | Self::Help
@@ -134,22 +150,6 @@ impl ViewKind {
     pub fn is_list(self) -> bool {
         matches!(self, Self::Messages | Self::Exchanges)
     }
-
-    /// The name in narrow windows. The overview and the findings are named after the commands that print them.
-    pub fn short_name(self) -> &'static str {
-        match self {
-            Self::Messages => "msgs",
-            Self::Exchanges => "exch",
-            Self::Overview => "stats",
-            Self::Findings => "check",
-            Self::Ladder => "ladder",
-            Self::Connections => "conns",
-            Self::Traffic => "traffic",
-            Self::Records => "recs",
-            Self::Events => "events",
-            Self::Packets => "pkts",
-        }
-    }
 }
 
 /// A movement in the focused pane.
@@ -187,7 +187,7 @@ const fn entry(action: Action, name: &'static str, keys: &'static [&'static str]
 use Action::{Move, Show};
 
 /// All actions by topic, in the order of the help.
-pub const TOPICS: [(&str, &[Entry]); 8] = [
+pub const TOPICS: [(&str, &[Entry]); 9] = [
     (
         "Movement",
         &[
@@ -213,9 +213,9 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
                 "Go to the beginning; in the bytes: of the row",
             ),
             entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end; in the bytes: of the row"),
-            entry(Action::NextPane, "next-pane", &["tab"], "Next pane"),
+            entry(Action::NextPane, "next-pane", &["tab"], "Next pane: list, tree, bytes"),
             entry(Action::PreviousPane, "previous-pane", &["shift-tab"], "Previous pane"),
-            entry(Action::GoTo, "go-to", &[":"], "Go to a message, time, correlation id or offset (0x2a)"),
+            entry(Action::GoTo, "go-to", &[":"], "Run any action by name, or go to a message, time or offset"),
             entry(Action::Back, "back", &["ctrl-o"], "Go back to where you were before a jump"),
         ],
     ),
@@ -254,9 +254,7 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
             entry(Action::PreviousMessage, "previous-message", &["K", "shift-up"], "Previous message, from any pane"),
             entry(Action::SetMark, "set-mark", &["m"], "Mark the message with a letter"),
             entry(Action::GoToMark, "go-to-mark", &["'"], "Go to the message marked with a letter"),
-            entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
             entry(Action::Sort, "sort", &["S"], "Sort by delay or size; in a table: by the next column"),
-            entry(Action::Pause, "pause", &["P"], "Pause or resume; new messages are kept"),
         ],
     ),
     (
@@ -274,8 +272,8 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
     (
         "Search",
         &[
-            entry(Action::Search, "search", &["/"], "Search for text, 0x00ff or /regex/"),
-            entry(Action::SearchNext, "search-next", &["n"], "Next match"),
+            entry(Action::Search, "search", &["/"], "Search for text, hex bytes (6b 65 79) or /regex/"),
+            entry(Action::SearchNext, "search-next", &["n"], "Next match; in the list: next message with one"),
             entry(Action::SearchPrevious, "search-previous", &["N"], "Previous match"),
             entry(Action::Filter, "filter", &["f"], "List only messages that match a filter"),
             entry(Action::Include, "include", &["a"], "Add the selected value to the filter"),
@@ -301,10 +299,19 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
         ],
     ),
     (
+        "Live capture",
+        &[
+            entry(Action::Stop, "stop", &["x", "ctrl-e"], "Stop capturing; new packets are discarded"),
+            entry(Action::Start, "start", &["X", "ctrl-r"], "Start capturing again; the messages stay"),
+            entry(Action::Pause, "pause", &["P"], "Pause or resume the display; new messages are kept"),
+            entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
+        ],
+    ),
+    (
         "Copy and save",
         &[
             entry(Action::Copy, "copy", &["c"], "Copy a field, a range of bytes, a row or a table"),
-            entry(Action::Save, "save", &["s"], "Save messages or a table to a file"),
+            entry(Action::Save, "save", &["s"], "Save messages or a table: pcapng, JSON, CSV, Parquet"),
         ],
     ),
     (
@@ -320,7 +327,7 @@ pub const TOPICS: [(&str, &[Entry]); 8] = [
     ),
 ];
 
-/// What people come to do, and the actions that it takes. The help starts with them.
+/// What people come to do, and the actions that it takes. The help lists them.
 pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
     ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
     ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
@@ -355,78 +362,65 @@ pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
     ),
 ];
 
-/// Keys for the bottom line, the most useful first.
+/// The keys of a pane, the most useful first. The bottom line has the first ones, and the help starts with all of them.
 type Hints<const N: usize> = [(Action, &'static str); N];
 
-pub const LIST_HINTS: Hints<17> = [
+/// They end the bottom line of every pane.
+pub const GENERAL_HINTS: Hints<3> = [(Action::GoTo, "more"), (Action::Help, "help"), (Action::Quit, "quit")];
+pub const LIST_HINTS: Hints<12> = [
     (Action::Open, "open"),
     (Action::Filter, "filter"),
     (Action::Search, "search"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-    (Action::NextProblem, "problem"),
-    (Action::Packet, "packet"),
-    (Action::View, "view"),
-    (Action::Pair, "pair"),
+    (Action::NextProblem, "next error"),
     (Action::SideBySide, "side by side"),
-    (Action::Sort, "sort"),
+    (Action::NextPane, "pane"),
     (Action::Save, "save"),
-    (Action::GoTo, "go to"),
+    (Action::SearchNext, "next match"),
+    (Action::Pair, "pair"),
+    (Action::Sort, "sort"),
     (Action::Toggle, "select"),
-    (Action::NextPane, "pane"),
-    (Action::Follow, "follow"),
-    (Action::CycleLayout, "layout"),
+    (Action::Escape, "back"),
 ];
-pub const BYTES_HINTS: Hints<13> = [
-    (Action::Detail, "read as int, varint…"),
-    (Action::GoTo, "offset"),
-    (Action::SelectRange, "select"),
-    (Action::Help, "help"),
-    (Action::Packet, "packet"),
-    (Action::Copy, "copy"),
-    (Action::Escape, "list"),
-    (Action::Quit, "quit"),
-    (Action::Offsets, "frame, stream or file"),
-    (Action::NextPane, "pane"),
-    (Action::NextBuffer, "decompressed"),
-    (Action::HexWidth, "width"),
-    (Action::Zoom, "zoom"),
-];
-/// While a range of bytes is selected.
-pub const RANGE_HINTS: Hints<6> = [
-    (Action::Move(Motion::Right), "extend"),
-    (Action::Copy, "copy"),
-    (Action::Detail, "read as int, varint…"),
-    (Action::Escape, "clear"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
-];
-pub const TREE_HINTS: Hints<16> = [
+pub const TREE_HINTS: Hints<13> = [
     (Action::Open, "unfold"),
-    (Action::View, "view"),
-    (Action::Copy, "copy"),
     (Action::Search, "search"),
-    (Action::Packet, "packet"),
-    (Action::Escape, "list"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
     (Action::NextPane, "bytes"),
+    (Action::Escape, "list"),
+    (Action::Detail, "details"),
+    (Action::Copy, "copy"),
+    (Action::Zoom, "zoom"),
+    (Action::View, "view"),
+    (Action::ToggleAll, "unfold all"),
+    (Action::NextProblem, "next error"),
     (Action::NextMessage, "next message"),
     (Action::Include, "filter by value"),
-    (Action::FieldColumn, "as column"),
-    (Action::Pair, "pair"),
+    (Action::Packet, "packet"),
+];
+pub const BYTES_HINTS: Hints<10> = [
+    (Action::Detail, "read as int, varint…"),
+    (Action::Search, "search"),
+    (Action::Escape, "list"),
+    (Action::SelectRange, "select"),
+    (Action::Copy, "copy"),
+    (Action::Packet, "packet"),
     (Action::Zoom, "zoom"),
-    (Action::Detail, "detail"),
+    (Action::Offsets, "frame, stream or file"),
     (Action::NextBuffer, "decompressed"),
+    (Action::HexWidth, "width"),
+];
+/// While a range of bytes is selected.
+pub const RANGE_HINTS: Hints<4> = [
+    (Action::Move(Motion::Right), "extend"),
+    (Action::Copy, "copy"),
+    (Action::Escape, "clear"),
+    (Action::Detail, "read as int, varint…"),
 ];
 /// For all tables. Each view adds keys of its own.
-pub const TABLE_HINTS: Hints<8> = [
-    (Action::Search, "search"),
-    (Action::Sort, "sort"),
+pub const TABLE_HINTS: Hints<6> = [
     (Action::Filter, "filter"),
+    (Action::Search, "search"),
     (Action::Escape, "back"),
-    (Action::Help, "help"),
-    (Action::Quit, "quit"),
+    (Action::Sort, "sort"),
     (Action::Copy, "copy"),
     (Action::Save, "save"),
 ];

@@ -83,6 +83,10 @@ impl Key {
         (self.code, self.modifiers.contains(KeyModifiers::CONTROL))
     }
 
+    pub fn has_shift(self) -> bool {
+        self.modifiers.contains(KeyModifiers::SHIFT)
+    }
+
     /// The character that the key types.
     pub fn letter(self) -> Option<char> {
         match self.code {
@@ -230,6 +234,11 @@ impl Keymap {
     /// Whether a key is bound to an action on its own.
     pub fn is_bound(&self, key: Key, action: Action) -> bool {
         self.bindings.iter().any(|(keys, entry)| entry.action == action && keys.0 == [key])
+    }
+
+    /// The first key of an action, as text. The user may have removed all of them.
+    pub fn key_of(&self, action: Action) -> Option<String> {
+        self.keys_of(action).into_iter().next()
     }
 
     /// The keys of an action, as text.

@@ -24,6 +24,5 @@ pub mod tree_text;
 /// Formats of `export` and `live --export`.
 ///
 /// To add a format, write a module with a `FORMAT` and a [`Renderer`](kafkascope_pipeline::Renderer), like
-/// [`ndjson`], and list it here. The accepted values of `--format` and the menu of the terminal UI come from this
-/// table.
+/// [`ndjson`], and list it here. The accepted values of `--format` come from this table.
 pub static EXPORT_FORMATS: &[&format::Format] = &[&ndjson::FORMAT, &tree_json::FORMAT];

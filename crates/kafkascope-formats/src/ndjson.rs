@@ -18,7 +18,7 @@ use kafkascope_traffic::stream::Tls;
 use super::format::{Format, write_text};
 
 /// One line of JSON per message.
-pub(crate) static FORMAT: Format = Format {
+pub static FORMAT: Format = Format {
     name: "ndjson",
     about: "One line of JSON per message, structured like Kafka's own JSON",
     write: |input, options, out| write_text(input, || NdjsonWriter::new(options.decoding), out),

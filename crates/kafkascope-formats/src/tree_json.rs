@@ -15,7 +15,7 @@ use super::format::{Format, write_text};
 use super::ndjson::{write_envelope, write_faults};
 
 /// One line of JSON per message, as nested nodes with byte ranges.
-pub(crate) static FORMAT: Format = Format {
+pub static FORMAT: Format = Format {
     name: "tree",
     about: "One line of JSON per message, as nested nodes with byte ranges",
     write: |input, options, out| write_text(input, || TreeJsonWriter::new(options.decoding), out),

@@ -4,7 +4,7 @@
 //! `kafkascope-capture`, which is installed next to this program; if it is missing or was built without libpcap,
 //! dumpcap or tcpdump is used. [`Live::start`] starts it and returns its output as a [`Feed`], which can also be
 //! saved to files. [`Live::start_in`] does the same in the network namespace of a [`Process`], and [`Remote`] on another
-//! host. A [`Relay`] keeps a recording independent of whatever shows its packets.
+//! host. A [`Relay`] keeps a recording independent of whatever shows its packets, and a [`Switch`] stops and starts both.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
@@ -17,6 +17,7 @@ mod program;
 mod recorder;
 mod relay;
 mod remote;
+mod switch;
 mod tool;
 
 use std::io::{self, Cursor, Read};
@@ -32,6 +33,7 @@ use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
 pub use relay::{Relay, RelayState, Relayed};
 pub use remote::Remote;
+pub use switch::{Switch, Switched};
 use tool::Tool;
 
 #[cfg(test)]

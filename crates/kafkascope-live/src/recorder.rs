@@ -16,7 +16,7 @@ use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
 use super::blocks::{Format, Kind};
-use super::lock;
+use super::{Switch, lock};
 
 /// Writes a live capture to a file or a ring of files.
 ///
@@ -53,6 +53,8 @@ struct Writer {
     seen_hellos: u64,
     /// Their bytes don't count for the size of the ring: they could leave no room for packets.
     hello_bytes: u64,
+    /// No packets are written while it is stopped.
+    switch: Switch,
     /// An incomplete block.
     pending: Vec<u8>,
 }
@@ -105,6 +107,7 @@ impl Recorder {
             hellos: OpenHellos::default(),
             seen_hellos: 0,
             hello_bytes: 0,
+            switch: Switch::default(),
             pending: Vec::new(),
         };
         writer.add_to_ring();
@@ -142,6 +145,11 @@ impl Recorder {
         lock(&self.0).hellos = hellos;
     }
 
+    /// Writes no packets while this switch is stopped.
+    pub fn obey(&mut self, switch: Switch) {
+        lock(&self.0).switch = switch;
+    }
+
     /// Returns a handle for taking files out of the ring.
     pub fn keeper(&self) -> Keeper {
         Keeper(self.0.clone())
@@ -166,6 +174,15 @@ impl Writer {
         let (mut from, mut to, mut ends) = (0, 0, Vec::new());
         while let Some((kind, length)) = self.format.next(pending.get(to..).unwrap_or_default()) {
             let block = pending.get(to..to + length).unwrap_or_default();
+            if kind == Kind::Packet && self.switch.is_stopped() {
+                if from < to {
+                    self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+                    ends.clear();
+                }
+                to += length;
+                from = to;
+                continue;
+            }
             if self.is_sealed || self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
                 self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
                 ends.clear();

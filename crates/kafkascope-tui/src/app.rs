@@ -1,7 +1,6 @@
 //! The state of the UI, and what keys do to it.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::ops::Range;
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::Duration;
 
@@ -10,7 +9,6 @@ use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
 use kafkascope_config::screen::Arrangement;
-use kafkascope_formats::tables::TableFormat;
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::matching::Matches as FilterReply;
 use kafkascope_index::{Forgotten, MessageIndex, Status, Step};
@@ -27,12 +25,13 @@ use typeahead::Typeahead;
 use self::rate::Rate;
 use super::draw::layout::{Layout, Pane, Panes};
 use super::draw::theme::Theme;
+use super::input::command::Command;
 use super::input::piped::PipedInput;
 use super::input::prompt::{Input, Prompt, Question};
 use super::input::seen::{Collector, SeenValues};
 use super::jobs::filter::{self, ActiveFilter};
 use super::jobs::rows;
-use super::jobs::save::{Export, Saver, Selection};
+use super::jobs::save::{Export, Saver};
 use super::jobs::search::{self, Search};
 use super::jobs::selected;
 use super::jobs::sort::{self, SortBy, SortJob};
@@ -41,8 +40,10 @@ use super::jobs::worker::{Threads, Worker};
 use super::message::condition::Condition;
 use super::message::dissection::packet::Packet;
 use super::message::pattern::Pattern;
+use super::panes::buttons::{Buttons, unbound_hint};
 use super::panes::help::Help;
 use super::panes::list::ListPane;
+use super::panes::save_dialog::SaveDialog;
 use super::panes::view::MessagePanes;
 use super::table::scan::{Reader, Snapshot};
 use super::views::{Readiness, View, ViewKind, Views};
@@ -108,8 +109,7 @@ pub(super) struct App<'b, 'p> {
     leaving: Leaving,
     recording: Recording,
     renaming: Renaming,
-    /// Keys in the bottom line: their columns and actions.
-    hints: Vec<(Range<u16>, Action)>,
+    buttons: Buttons,
 }
 
 /// Progress of reading the capture.
@@ -189,10 +189,8 @@ pub(super) enum Mode {
     /// Asks which condition to add to the filter, or (true) to exclude.
     ConditionMenu(Vec<(char, Condition)>, bool),
     SaveMenu,
-    /// Asks for the format of the selected messages, for which a file name is proposed.
-    FormatMenu(Selection, String),
-    /// Asks which table of them to save in a format.
-    TableMenu(Selection, String, TableFormat),
+    /// Asks for the format of the selected messages.
+    Save(SaveDialog),
     /// Asks whether to lose a live capture.
     Leave,
     /// Asks whether to replace a file.
@@ -303,7 +301,7 @@ impl<'b, 'p> App<'b, 'p> {
             leaving: Leaving::default(),
             recording: Recording::default(),
             renaming: Renaming::default(),
-            hints: Vec::new(),
+            buttons: Buttons::default(),
         };
         app.message.hex.width = config.hex_width;
         app.set_filter(options.filter.clone());
@@ -313,23 +311,23 @@ impl<'b, 'p> App<'b, 'p> {
     fn press(&mut self, key: Key) {
         self.notice = None;
         match std::mem::replace(&mut self.mode, Mode::Normal) {
-            Mode::Normal => {
-                if let Pressed::Action(action) = self.keymap.press(key) {
-                    self.submit(action);
+            Mode::Normal => match self.keymap.press(key) {
+                Pressed::Action(action) => _ = self.submit(action),
+                // Esc has only cancelled a sequence of keys.
+                Pressed::Unbound if !self.keymap.is_bound(key, Action::Escape) => {
+                    self.notify(unbound_hint(&key.to_string(), &self.keymap));
                 }
-            }
-            Mode::Help(mut help) => match self.keymap.press(key) {
-                Pressed::Action(Action::Move(motion)) if !matches!(motion, Motion::Left | Motion::Right) => {
-                    help.apply(motion);
+                Pressed::Unbound | Pressed::Pending => {}
+            },
+            Mode::Help(mut help) => {
+                if help.press(key, &mut self.keymap) {
                     self.mode = Mode::Help(help);
                 }
-                Pressed::Pending => self.mode = Mode::Help(help),
-                Pressed::Action(_) | Pressed::Unbound => {}
-            },
+            }
             Mode::Prompt(mut prompt) => match prompt.press(key) {
                 Input::Edited => {
                     self.mode = Mode::Prompt(prompt);
-                    self.check_filter();
+                    self.suggest();
                 }
                 Input::Entered(text) => {
                     self.remember(prompt.question, &text);
@@ -351,10 +349,7 @@ impl<'b, 'p> App<'b, 'p> {
                         }
                     }
                     (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
-                    (Mode::FormatMenu(selection, name), Some(letter)) => self.select_format(selection, name, letter),
-                    (Mode::TableMenu(selection, name, format), Some(letter)) => {
-                        self.select_table(selection, &name, format, letter);
-                    }
+                    (Mode::Save(dialog), Some(letter)) => self.select_format(dialog, letter),
                     (Mode::Replace(target), Some('y' | 'Y')) => self.save(target),
                     (Mode::Replace(_), _) => {
                         self.leaving.on_success = false;
@@ -371,7 +366,7 @@ impl<'b, 'p> App<'b, 'p> {
     fn insert(&mut self, text: &str) {
         if let Mode::Prompt(prompt) = &mut self.mode {
             prompt.paste(text);
-            self.check_filter();
+            self.suggest();
         }
     }
 
@@ -452,24 +447,25 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Columns => self.mode = Mode::ColumnMenu,
             Action::FieldColumn => self.toggle_selected_field(),
             Action::Mouse => self.toggle_mouse(),
+            Action::Stop => self.set_capturing(false),
+            Action::Start => self.set_capturing(true),
             Action::Follow => self.toggle_follow(),
             Action::Pause => {
                 self.capture.paused = !self.capture.paused;
                 self.notify(if self.capture.paused { "paused; new messages are kept" } else { "resumed" });
             }
-            Action::Help => self.mode = Mode::Help(Help::default()),
+            Action::Help => self.mode = Mode::Help(Help::new(self.help_subject())),
             Action::Redraw => self.request = Some(Request::Redraw),
             Action::Suspend => self.suspend(),
             Action::Cancel if self.cancel() => {}
             Action::Cancel | Action::Quit => self.leave(),
             Action::Search => self.ask(Question::Search, ""),
-            Action::SearchNext => self.search(true),
-            Action::SearchPrevious => self.search(false),
+            Action::SearchNext => self.search_next(true),
+            Action::SearchPrevious => self.search_next(false),
             Action::Filter => {
                 let text = self.filter.text.clone().unwrap_or_default();
                 self.ask(Question::Filter, &text);
                 self.seen.worker.start(());
-                self.check_filter();
             }
             Action::Include => self.filter_by_selection(false),
             Action::Exclude => self.filter_by_selection(true),
@@ -499,6 +495,7 @@ impl<'b, 'p> App<'b, 'p> {
         let earlier = self.answers.iter().filter(|(answered, _)| *answered == question);
         let history = earlier.map(|(_, answer)| answer.clone()).collect();
         self.mode = Mode::Prompt(Prompt::new(question, proposal, history));
+        self.suggest();
     }
 
     /// Keeps an answer, so that the user can recall it.
@@ -512,12 +509,10 @@ impl<'b, 'p> App<'b, 'p> {
 
     fn answer(&mut self, question: Question, text: String) {
         match question {
-            Question::Message | Question::Offset => {
-                self.submit_place(text.trim().to_owned(), question == Question::Offset);
-            }
+            Question::Message | Question::Offset | Question::Element => self.run_command(question, text.trim()),
             Question::Search if text.is_empty() && self.is_in_table() => self.search_table(None, true),
-            Question::Search if text.is_empty() => self.search(true),
-            Question::Search => match Pattern::parse(&text) {
+            Question::Search if text.is_empty() => self.search_next(true),
+            Question::Search => match Pattern::parse(&text, self.panes.focus == Pane::Hex) {
                 Ok(pattern) if self.reading.viewer.is_some() => {
                     let found = self.reading.viewer.as_mut().map(|viewer| viewer.search(&text, &pattern));
                     match found {
@@ -528,11 +523,10 @@ impl<'b, 'p> App<'b, 'p> {
                 Ok(pattern) if self.is_in_table() => self.search_table(Some((text, pattern)), true),
                 Ok(pattern) => {
                     self.search.pattern = Some((text, pattern));
-                    self.search(true);
+                    self.search_first();
                 }
                 Err(error) => self.fail(error),
             },
-            Question::Element => self.go_to_element(text.trim()),
             Question::Filter => self.filter_in_place(|app| app.enter_filter(text.trim())),
             Question::File | Question::LargeFile => match self.target(text.trim()) {
                 Ok(target) if target.exists => self.mode = Mode::Replace(target),
@@ -541,6 +535,32 @@ impl<'b, 'p> App<'b, 'p> {
             },
         }
     }
+
+    /// Does what was typed after `:`.
+    fn run_command(&mut self, question: Question, text: &str) {
+        if text.is_empty() {
+            return;
+        }
+        let in_bytes = question == Question::Offset;
+        match Command::parse(text, in_bytes) {
+            Ok(Command::Run(action)) => _ = self.submit(action),
+            Ok(Command::Answer(action, answer)) => self.submit_with_answer(action, answer),
+            Ok(Command::Table(heading)) => {
+                self.reading.close();
+                self.show(ViewKind::Overview);
+                self.views.reports.go_to_table(heading);
+            }
+            Ok(Command::OpenFile(path)) => self.open_file(path),
+            Ok(Command::Place) if question == Question::Element => self.go_to_element(text),
+            Ok(Command::Place) => {
+                self.reading.close();
+                self.submit_place(text.to_owned(), in_bytes);
+            }
+            Err(error) => self.fail(error),
+        }
+    }
+
+    fn open_file(&mut self, _path: &str) {}
 
     fn motion(&mut self, motion: Motion) {
         let (areas, hex) = (self.panes.areas, self.message.hex);

@@ -1,5 +1,6 @@
 //! What all parts of the screen are drawn with.
 
+pub(crate) mod charset;
 pub(crate) mod layout;
 pub(crate) mod scroll;
 pub(crate) mod text;

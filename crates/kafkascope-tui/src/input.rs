@@ -1,5 +1,6 @@
 //! What the user types, and input from pipes.
 
+pub(crate) mod command;
 pub(crate) mod completion;
 pub(crate) mod piped;
 pub(crate) mod place;

@@ -10,7 +10,7 @@
 use std::path::PathBuf;
 
 use kafkascope_config::Config;
-use kafkascope_live::Relay;
+use kafkascope_live::{Relay, Switch};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -44,6 +44,8 @@ pub struct Subject {
     pub searches: kafkascope_traffic::stream::Searches,
     /// Set if live packets are saved.
     pub recording: Option<RecordingInfo>,
+    /// Stops a live capture, and starts it again.
+    pub switch: Option<Switch>,
     /// The input can't be read again, so the messages are lost when the UI ends.
     pub is_transient: bool,
     /// Files that the user can't save to because they are in use.

@@ -1,5 +1,6 @@
 //! The parts of the screen that show messages, and popups.
 
+pub(crate) mod buttons;
 pub(crate) mod columns;
 pub(crate) mod comparison;
 pub(crate) mod detail;
@@ -7,8 +8,12 @@ pub(crate) mod field_columns;
 pub(crate) mod help;
 pub(crate) mod hex;
 pub(crate) mod inspector;
+pub(crate) mod legend;
 pub(crate) mod list;
+pub(crate) mod live_line;
 pub(crate) mod menu;
+pub(crate) mod palette;
+pub(crate) mod save_dialog;
 pub(crate) mod tree;
 pub(crate) mod view;
 pub(crate) mod viewer;

@@ -213,6 +213,17 @@ impl Table {
         }
     }
 
+    /// Scrolls to the last section whose first column has this title, and unfolds it. Returns false if there is none.
+    pub(crate) fn go_to_section(&mut self, title: &str) -> bool {
+        let has_title = |section: &sheet::Section| section.columns.first().is_some_and(|column| column.title == title);
+        let Some(section) = self.sheet.sections.iter().rposition(has_title) else { return false };
+        self.unfold(section as u64);
+        self.select_rank(self.sheet.positions(section).start);
+        self.scroll.top = self.scroll.cursor;
+        self.reveal();
+        true
+    }
+
     pub(crate) fn unfold(&mut self, fold: u64) {
         self.unfolded.insert(fold);
         self.arrange();

@@ -27,6 +27,7 @@ use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
 use self::signals::{LONGEST_SLEEP, SignalHandler, block_suspend, wake};
 use super::Options;
 use super::app::{App, Request};
+use super::draw::charset::Charset;
 use super::draw::theme::{Theme, detect_background, detect_depth, query_background};
 
 /// Interval between updates while messages keep arriving.
@@ -67,7 +68,9 @@ pub fn run<'scope, 'p: 'scope>(
             detect_background(variable)
         }),
     };
-    let (mut app, workers) = App::new(options, Theme::new(depth, background), index, scope);
+    let mut theme = Theme::new(depth, background);
+    theme.charset = Charset::detect(variable);
+    let (mut app, workers) = App::new(options, theme, index, scope);
     (run_app(&mut app, late_answer), workers)
 }
 

@@ -16,7 +16,6 @@ mod reports;
 pub(super) mod target;
 mod traffic;
 
-use std::ops::Range;
 use std::time::Instant;
 
 pub(super) use kafkascope_config::action::ViewKind;
@@ -124,8 +123,6 @@ pub(super) struct Views {
     pub(super) packets: Packets,
     /// The row whose message is shown below the table, and which of its messages that is.
     pub(super) opened: Option<(Target, usize)>,
-    /// Columns of the views' names in the first line.
-    pub(super) tabs: Vec<(Range<u16>, ViewKind)>,
 }
 
 /// How much of a view has been computed.
@@ -178,7 +175,6 @@ impl Views {
             records: Records::new(records, index, decoding, threads),
             packets: Packets::new(packets, index, threads),
             opened: None,
-            tabs: Vec::new(),
         }
     }
 

@@ -24,7 +24,7 @@ const MAX_FIELDS: usize = 40;
 /// Describes what a node contains; `in_short` if that is visible below it. Empty if there is nothing to say beyond the
 /// node's own line.
 pub fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<Piece> {
-    let mut line = Line { message, pieces: Vec::new(), length: 0 };
+    let mut line = Line { message, pieces: Vec::new(), length: 0, names_numbers: false };
     match message.kind(node) {
         // Keys and values with a schema, and their timestamps and decimals.
         Some(NodeKind::Scope(Scope::Payload(_, plan))) if plan.is_value() && in_short => {}
@@ -33,7 +33,10 @@ pub fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<
         {
             line.value(&text);
         }
-        Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => line.fields(node, in_short),
+        Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => {
+            line.names_numbers = true;
+            line.fields(node, in_short);
+        }
         _ if in_short => {}
         Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
             line.value(&counted(count.into(), "element", "elements"));
@@ -53,6 +56,8 @@ struct Line<'m, 'p> {
     message: &'m DecodedMessage<'p>,
     pieces: Vec<Piece>,
     length: usize,
+    /// A number that identifies a struct has its name. In a list of elements, the names would only repeat.
+    names_numbers: bool,
 }
 
 impl Line<'_, '_> {
@@ -177,7 +182,7 @@ impl Line<'_, '_> {
         if !is_first {
             self.name(" ");
         }
-        if !is_first || !is_clear && !in_short {
+        if !is_first || !is_clear && (self.names_numbers || !in_short) {
             self.name(&format!("{name}="));
         }
         self.value(&text);

@@ -2,7 +2,7 @@
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
-use kafkascope_config::action::Action;
+use kafkascope_config::action::{Action, GENERAL_HINTS};
 use kafkascope_query::filter::find_field;
 use kafkascope_query::row::NO_RESPONSE;
 use ratatui::buffer::Buffer;
@@ -17,12 +17,13 @@ use super::{App, Mode};
 use crate::draw::layout::{Areas, Demands, Pane};
 use crate::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
 use crate::input::prompt::{Prompt, Question};
-use crate::jobs::save::{help_of, name_of, tables};
 use crate::message::condition::Condition;
 use crate::message::copy::copy_menu;
+use crate::panes::buttons::Hint;
 use crate::panes::columns::Columns;
 use crate::panes::list::ListOptions;
-use crate::panes::{detail, inspector, menu};
+use crate::panes::menu::Menu;
+use crate::panes::{detail, inspector, palette};
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
@@ -48,6 +49,10 @@ impl App<'_, '_> {
         // Updates can move the focus, and with it a pane.
         self.resize(buffer.area);
         let areas = self.panes.areas;
+        self.buttons.clear();
+        if let Some(live) = self.live_line() {
+            live.draw(&mut self.buttons, &self.keymap, areas.live, buffer, self.theme);
+        }
         if self.views.shown.is_list() {
             self.draw_list(buffer);
         } else {
@@ -66,13 +71,20 @@ impl App<'_, '_> {
         }
         self.draw_reading(buffer);
         let cursor = self.draw_bottom(areas.bottom, buffer);
-        self.draw_popup(buffer);
+        let cursor = self.draw_popup(buffer).or(cursor);
+        self.theme.charset.apply(buffer);
         cursor
     }
 
     pub(super) fn resize(&mut self, window: Rect) {
-        self.panes
-            .resize(window, Demands { status_line: needs_status_line(window), hex_width: self.message.hex.width });
+        self.panes.resize(
+            window,
+            Demands {
+                status_line: needs_status_line(window),
+                live_line: self.live_line().is_some(),
+                hex_width: self.message.hex.width,
+            },
+        );
     }
 
     fn draw_list(&mut self, buffer: &mut Buffer) {
@@ -144,15 +156,15 @@ impl App<'_, '_> {
             None => String::new(),
         };
         let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
-        view.tree.draw(message, areas.tree, buffer, options.offsets, (theme, has_focus(Pane::Tree)));
+        let style = (theme, has_focus(Pane::Hex));
+        view.hex.draw_ruler(message, areas.ruler, buffer, options, style);
+        let mut legend = view.hex.draw(message, view.tree.selected(), areas.hex, buffer, options, style);
+        view.tree.draw(message, areas.tree, buffer, options.offsets, &mut legend, (theme, has_focus(Pane::Tree)));
+        legend.draw(message, areas.legend, buffer, theme);
         draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
         let (names, at) = view.hex_titles(areas.hex_title.width.into());
         draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
-        let selected = view.tree.selected();
-        let style = (theme, has_focus(Pane::Hex));
-        view.hex.draw_ruler(message, areas.ruler, buffer, options, style);
-        view.hex.draw(message, selected, areas.hex, buffer, options, style);
         let is_list = self.panes.focus == Pane::List && self.views.shown.is_list();
         if is_list && areas.detail.height == 1 {
             self.list.draw_status(areas.detail, buffer, theme);
@@ -168,7 +180,6 @@ impl App<'_, '_> {
         let theme = self.theme;
         let mut pen = Pen::new(buffer, area);
         pen.skip(1);
-        self.hints.clear();
         match (&self.mode, &self.notice) {
             _ if let Some(what) = self.typeahead.obstacle() => {
                 let cancel = self.keymap.keys_of(Action::Cancel).into_iter().next();
@@ -187,6 +198,12 @@ impl App<'_, '_> {
                 pen.put(after, Style::new());
                 if prompt.question == Question::Filter {
                     self.draw_filter_help(prompt, Rect { x: start, width: x - start, ..area }, buffer);
+                } else if prompt.question.takes_commands() {
+                    let top = self.panes.areas.status_bar.bottom();
+                    let above = Rect { y: top, height: area.y.saturating_sub(top), ..area };
+                    palette::draw(prompt, &self.keymap, above, buffer, theme);
+                } else if prompt.question == Question::Search && prompt.text().is_empty() {
+                    pen.put(" text, hex bytes such as 6b 65 79, or /regex/", theme.faint());
                 }
                 return Some(Position::new(x, area.y));
             }
@@ -195,23 +212,19 @@ impl App<'_, '_> {
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
             (Mode::Leave, _) => {
                 let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
-                let text = format!("the captured messages aren't saved: w save and quit, {quit} quit, esc stay");
+                let text = format!("the captured messages aren't saved: s save and quit, {quit} quit, esc stay");
                 pen.put(&text, theme.warning());
             }
             (Mode::Replace(target), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
             _ => {
-                for (action, hint) in self.hints() {
-                    let key = self.keymap.keys_of(action).into_iter().next();
-                    let Some(key) = key.filter(|_| !self.is_for_messages(action)) else { continue };
-                    if usize::from(pen.room()) < key.width() + hint.len() + 3 {
-                        break;
-                    }
-                    let start = area.right() - pen.room();
-                    pen.put(&key, theme.heading());
-                    pen.put(&format!(" {hint}  "), theme.faint());
-                    self.hints.push((start..area.right() - pen.room(), action));
-                }
+                // While something is read, the key that quits only closes it.
+                let general =
+                    GENERAL_HINTS.iter().filter(|(action, _)| *action != Action::Quit || !self.reading.is_open());
+                let general: Vec<Hint> = general.copied().collect();
+                let mut wanted = self.hints();
+                wanted.retain(|(action, _)| general.iter().all(|(other, _)| other != action));
+                self.buttons.draw_hints(&wanted, &general, &self.keymap, &mut pen, theme);
             }
         }
         None
@@ -261,53 +274,33 @@ impl App<'_, '_> {
         }
     }
 
-    fn draw_popup(&mut self, buffer: &mut Buffer) {
-        let theme = self.theme;
-        let items = |items: &[(char, &str)]| items.iter().map(|(key, text)| (*key, (*text).to_owned())).collect();
-        let (title, items, note): (_, Vec<_>, _) = match &mut self.mode {
-            Mode::Help(help) => {
-                help.draw(&self.keymap, self.subject.proxy.as_ref(), buffer, theme);
-                return;
-            }
+    /// Draws the help or a menu. Returns the position of the text cursor.
+    fn draw_popup(&mut self, buffer: &mut Buffer) -> Option<Position> {
+        let menu = match &mut self.mode {
+            Mode::Help(help) => return help.draw(&self.keymap, self.subject.proxy.as_ref(), buffer, self.theme),
             Mode::CopyMenu => {
-                let Some(view) = self.message.shown() else { return };
+                let view = self.message.shown()?;
                 let source = self.copy_source(view);
-                let menu = copy_menu(source, self.message.packet.is_some());
                 let title = format!("Copy {}", sanitize(&source.label(&view.message)));
-                (title, items(&menu), "capital letter: save to a file; Esc: close")
+                Menu::new(title, copy_menu(source, self.message.packet.is_some()))
+                    .with_note("capital letter: save to a file")
             }
             Mode::ColumnMenu => {
-                let mut items = Columns::menu(self.list.layout().as_ref());
-                items.extend(self.list.fields.menu());
-                ("Columns".to_owned(), items, "drag a header to resize its column; Esc: close")
+                let items = Columns::menu(self.list.layout().as_ref()).into_iter().chain(self.list.fields.menu());
+                Menu::new("Columns", items).with_note("drag a header to resize its column")
             }
             Mode::ConditionMenu(conditions, is_excluded) => {
                 let title = if *is_excluded { "Exclude messages with" } else { "List only messages with" };
                 let item =
                     |(key, condition): &(char, Condition)| (*key, format!("{} {}", condition.field, condition.value));
-                (title.to_owned(), conditions.iter().map(item).collect(), "Esc: close")
+                Menu::new(title, conditions.iter().map(item))
             }
-            Mode::TableCopyMenu => ("Copy".to_owned(), items(&super::tabling::COPY_MENU), "Esc: close"),
-            Mode::SaveMenu => {
-                let menu: Vec<_> = SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter)).collect();
-                ("Save".to_owned(), items(&menu), "Esc: close")
-            }
-            Mode::FormatMenu(_, name) => {
-                let name = name.clone();
-                let items = self
-                    .formats()
-                    .into_iter()
-                    .map(|(key, format)| (key, format!("{:8} {}", format.name(), format.about())));
-                (format!("Save {name}"), items.collect(), "Esc: close")
-            }
-            Mode::TableMenu(_, name, format) => {
-                let items = tables()
-                    .into_iter()
-                    .map(|(key, table)| (key, format!("{:10} {}", name_of(&table), help_of(&table))));
-                (format!("Save {name} as {}", name_of(format)), items.collect(), "Esc: close")
-            }
-            _ => return,
+            Mode::TableCopyMenu => Menu::new("Copy", super::tabling::COPY_MENU),
+            Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter))),
+            Mode::Save(dialog) => dialog.menu(),
+            _ => return None,
         };
-        menu::draw(&title, &items, note, buffer, theme);
+        menu.draw(buffer, self.theme);
+        None
     }
 }

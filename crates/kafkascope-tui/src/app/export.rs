@@ -2,17 +2,16 @@
 
 use kafkascope_base::units::counted;
 use kafkascope_formats::ndjson::NdjsonWriter;
-use kafkascope_formats::tables::TableFormat;
 use kafkascope_index::MessageBuffer;
 use kafkascope_os::files::{Readers, Replace};
-use kafkascope_slice::Level;
 
 use super::{App, Mode, Request};
 use crate::input::prompt::Question;
 use crate::jobs::messages::MessageList;
-use crate::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection, formats, name_of, tables};
+use crate::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection};
 use crate::jobs::target::Target;
 use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu, node_json};
+use crate::panes::save_dialog::{Choice, SaveDialog};
 use crate::panes::view::AnyView;
 
 impl App<'_, '_> {
@@ -130,14 +129,9 @@ impl App<'_, '_> {
             }
             _ => return,
         };
-        self.mode = Mode::FormatMenu(selection, name);
-    }
-
-    /// The formats of the menu. Secrets that went through a proxy are only saved with `--show-secrets`.
-    pub(super) fn formats(&self) -> Vec<(char, SaveFormat)> {
-        let has_secrets = |format: &SaveFormat| matches!(format, SaveFormat::Pcapng(Level::None));
+        // Secrets that went through a proxy are only saved with `--show-secrets`.
         let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
-        formats().into_iter().filter(|(_, format)| allows_secrets || !has_secrets(format)).collect()
+        self.mode = Mode::Save(SaveDialog::new(selection, name, allows_secrets));
     }
 
     /// The file with the name that the user has entered.
@@ -150,28 +144,14 @@ impl App<'_, '_> {
         Ok(target)
     }
 
-    pub(super) fn select_format(&mut self, selection: Selection, name: String, letter: char) {
-        let Some((_, format)) = self.formats().into_iter().find(|(key, _)| *key == letter) else { return };
-        if let SaveFormat::Table(format, _) = format {
-            self.mode = Mode::TableMenu(selection, name, format);
-        } else {
-            self.ask_for_file(selection, &name, format);
+    pub(super) fn select_format(&mut self, dialog: SaveDialog, letter: char) {
+        match dialog.choose(letter) {
+            Choice::Ask(dialog) => self.mode = Mode::Save(dialog),
+            Choice::Done { selection, format, name } => {
+                self.export.pending = Some(Pending::Messages(selection, format));
+                self.ask(Question::File, &name);
+            }
         }
-    }
-
-    pub(super) fn select_table(&mut self, selection: Selection, name: &str, format: TableFormat, letter: char) {
-        let Some((_, table)) = tables().into_iter().find(|(key, _)| *key == letter) else { return };
-        let name = match name_of(&table) {
-            // That is the name for all of them.
-            table if name == "messages" => table,
-            table => format!("{name}-{table}"),
-        };
-        self.ask_for_file(selection, &name, SaveFormat::Table(format, table));
-    }
-
-    fn ask_for_file(&mut self, selection: Selection, name: &str, format: SaveFormat) {
-        self.export.pending = Some(Pending::Messages(selection, format));
-        self.ask(Question::File, &format!("{name}.{}", format.name()));
     }
 
     /// Saves to the file name that the user has entered.

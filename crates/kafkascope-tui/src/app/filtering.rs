@@ -6,9 +6,11 @@ use kafkascope_query::filter::Filter;
 
 use super::{App, Mode};
 use crate::draw::layout::Pane;
+use crate::input::command;
 use crate::input::completion::Completion;
 use crate::input::prompt::Question;
 use crate::message::condition::Condition;
+use crate::panes::help::{self, Help};
 
 impl App<'_, '_> {
     /// Lists only matching messages; all if the filter is empty.
@@ -32,6 +34,10 @@ impl App<'_, '_> {
 
     /// Parses a filter and applies it. An invalid one is shown for correction.
     pub(super) fn enter_filter(&mut self, text: &str) {
+        if text == "help" {
+            self.mode = Mode::Help(Help::new(help::Subject::FilterFields));
+            return;
+        }
         match Filter::parse(text, self.decoding.catalog, &self.list.zone) {
             Ok(filter) => self.set_filter(Some(filter).filter(|_| !text.is_empty())),
             Err(error) => {
@@ -40,7 +46,7 @@ impl App<'_, '_> {
                 if let Mode::Prompt(prompt) = &mut self.mode {
                     prompt.is_selected = false;
                 }
-                self.check_filter();
+                self.suggest();
             }
         }
     }
@@ -51,10 +57,12 @@ impl App<'_, '_> {
         self.enter_filter(text);
     }
 
-    /// Updates what the prompt shows while a filter is typed.
-    pub(super) fn check_filter(&mut self) {
+    /// Updates what the prompt shows while a filter or a command is typed.
+    pub(super) fn suggest(&mut self) {
         let Mode::Prompt(prompt) = &mut self.mode else { return };
-        if prompt.question == Question::Filter {
+        if prompt.question.takes_commands() && prompt.completion.selected.is_none() {
+            prompt.completion = command::completion(prompt.parts().0, prompt.question == Question::Offset);
+        } else if prompt.question == Question::Filter {
             let catalog = self.decoding.catalog;
             prompt.error = Filter::parse(prompt.text(), catalog, &self.list.zone).err();
             if prompt.completion.selected.is_none() {
@@ -66,7 +74,7 @@ impl App<'_, '_> {
     pub(super) fn take_seen_values(&mut self) {
         for values in self.seen.worker.replies() {
             self.seen.values = values;
-            self.check_filter();
+            self.suggest();
         }
     }
 

@@ -32,7 +32,7 @@ impl App<'_, '_> {
 
     /// Handles the answer to the question whether to save.
     pub(super) fn confirm_leaving(&mut self, key: Key) {
-        if key.letter() == Some('w') {
+        if matches!(key.letter(), Some('s' | 'w')) {
             let messages = MessageList::all(self.index);
             let level = if self.decoding.show_secrets { Level::None } else { Level::Secrets };
             self.export.pending = Some(Pending::Messages(Selection::Messages(messages), SaveFormat::Pcapng(level)));

@@ -1,7 +1,5 @@
 //! Mouse input.
 
-use std::ops::Range;
-
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
 use kafkascope_config::action::Action;
 use ratatui::layout::Position;
@@ -29,7 +27,9 @@ impl App<'_, '_> {
             }
             return;
         }
-        if is_click && self.click_hint(at) {
+        if is_click && let Some(action) = self.buttons.at(at) {
+            self.notice = None;
+            self.submit(action);
             return;
         }
         if self.reading.is_open() {
@@ -64,10 +64,7 @@ impl App<'_, '_> {
     fn click(&mut self, at: Position) {
         self.notice = None;
         let areas = self.panes.areas;
-        let tab = self.views.tabs.iter().find(|(columns, _)| at.y == areas.status_bar.y && columns.contains(&at.x));
-        if let Some((_, view)) = tab {
-            self.show(*view);
-        } else if areas.divider.contains(at) {
+        if areas.divider.contains(at) {
             self.panes.dragged = Some(Border::RightOfTree);
         } else if !areas.list.is_empty() && areas.tree_title.union(areas.hex_title).contains(at) {
             self.panes.dragged = Some(Border::BelowList).filter(|_| at.y == areas.list.bottom());
@@ -119,17 +116,6 @@ impl App<'_, '_> {
             }
             _ => {}
         }
-    }
-
-    /// Runs the action of a key in the bottom line.
-    fn click_hint(&mut self, at: Position) -> bool {
-        let is_hit = |columns: &Range<u16>| self.panes.areas.bottom.contains(at) && columns.contains(&at.x);
-        let Some(action) = self.hints.iter().find(|(columns, _)| is_hit(columns)).map(|(_, action)| *action) else {
-            return false;
-        };
-        self.notice = None;
-        self.submit(action);
-        true
     }
 
     /// Handles a click if a table is there. One on a title sorts by its column.

@@ -205,7 +205,7 @@ impl App<'_, '_> {
             Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.index.len())),
             Some(Place::Correlation(id)) => {
                 self.search.pattern = Some((format!("correlation id {id}"), Pattern::Correlation(id)));
-                self.search(true);
+                self.search_first();
             }
             Some(Place::Time(time)) => match message_at(self.index, time) {
                 Some(number) => {

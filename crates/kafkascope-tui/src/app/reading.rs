@@ -42,7 +42,6 @@ const VIEWER_HINTS: &Hints = &[
     (Action::SearchNext, "next match"),
     (Action::NextMessage, "next value"),
     (Action::PreviousMessage, "previous value"),
-    (Action::GoTo, "go to value"),
     (Action::Copy, "copy"),
 ];
 const COMPARISON_HINTS: &Hints = &[
@@ -68,6 +67,16 @@ impl<'p> Reading<'p> {
 
     pub(super) fn is_open(&self) -> bool {
         self.viewer.is_some() || self.comparison.is_some()
+    }
+
+    pub(super) fn close(&mut self) {
+        self.viewer = None;
+        self.comparison = None;
+    }
+
+    /// Says that a key isn't for the viewer or the comparison.
+    fn refusal(action: Action) -> String {
+        format!("{} doesn't apply here; Esc closes this", action.name())
     }
 
     pub(super) fn scroll(&mut self, down: bool, rows: u64) {
@@ -108,10 +117,13 @@ impl App<'_, '_> {
         let Some(number) = self.selected() else { return };
         let Some(view) = self.message.decoded(number) else { return };
         let node = view.tree.selected();
-        // An error code stands for the text next to it.
         let field = view.message.kind(node).and_then(NodeKind::member).and_then(Member::field);
-        let scope = view.message.parent(node).filter(|_| field.is_some_and(|field| field.is_error_code));
-        if let Some(found) = readable(&view.message, scope.unwrap_or(node)) {
+        if field.is_some_and(|field| field.is_error_code) {
+            match error_message(&view.message, node) {
+                Some(found) => self.open_value(found),
+                None => self.notify("the broker sent no error message with this code"),
+            }
+        } else if let Some(found) = readable(&view.message, node) {
             self.open_value(found);
         } else {
             let name = view.message.name(node);
@@ -212,8 +224,20 @@ impl App<'_, '_> {
 
     /// Runs an action in the viewer or comparison. Returns false if it's the same as elsewhere.
     pub(super) fn act_while_reading(&mut self, action: Action) -> bool {
-        let is_general =
-            matches!(action, Action::Help | Action::Mouse | Action::Redraw | Action::Suspend | Action::Cancel);
+        if matches!(action, Action::Show(_)) {
+            self.reading.close();
+        }
+        let is_general = matches!(
+            action,
+            Action::Help
+                | Action::Mouse
+                | Action::Redraw
+                | Action::Suspend
+                | Action::Cancel
+                | Action::Stop
+                | Action::Start
+                | Action::Pause
+        );
         if is_general || !self.reading.is_open() {
             return false;
         }
@@ -240,7 +264,8 @@ impl App<'_, '_> {
             Action::SearchPrevious if comparison.next_difference(false) => {}
             Action::SearchNext | Action::SearchPrevious => self.notify("no more differences"),
             Action::Escape | Action::Quit | Action::SideBySide | Action::Compare => self.reading.comparison = None,
-            _ => {}
+            Action::GoTo => self.ask(Question::Message, ""),
+            _ => self.notify(Reading::refusal(action)),
         }
         true
     }
@@ -249,9 +274,8 @@ impl App<'_, '_> {
         let Some(viewer) = &mut self.reading.viewer else { return false };
         match action {
             // The value may be of a message that isn't selected.
-            Action::NextMessage | Action::PreviousMessage | Action::GoTo | Action::Copy
-                if self.reading.comparison.is_some() =>
-            {
+            Action::GoTo if self.reading.comparison.is_some() => self.ask(Question::Message, ""),
+            Action::NextMessage | Action::PreviousMessage | Action::Copy if self.reading.comparison.is_some() => {
                 self.notify("close the comparison first");
             }
             Action::Move(motion) => viewer.apply(motion),
@@ -270,7 +294,7 @@ impl App<'_, '_> {
             }
             Action::GoTo => self.ask(Question::Element, ""),
             Action::Search | Action::Copy | Action::Offsets => return false,
-            _ => {}
+            _ => self.notify(Reading::refusal(action)),
         }
         true
     }
@@ -279,6 +303,15 @@ impl App<'_, '_> {
 /// Whether a node has a text or bytes to read.
 fn is_readable(message: &DecodedMessage<'_>, node: u32) -> bool {
     message.content(node).is_some_and(|content| !content.is_empty())
+}
+
+/// The text that belongs to an error code: `ErrorMessage` for `ErrorCode`, `AcknowledgeErrorMessage` for
+/// `AcknowledgeErrorCode`.
+fn error_message(message: &DecodedMessage<'_>, code: u32) -> Option<u32> {
+    let parent = message.parent(code)?;
+    let wanted = format!("{}Message", message.name(code).trim_end_matches("Code"));
+    let siblings = message.tree.children(parent as usize).map(|sibling| sibling as u32);
+    siblings.filter(|sibling| is_readable(message, *sibling)).find(|sibling| message.name(*sibling) == wanted)
 }
 
 /// The value to open for a node: itself, or the value of the first record in it, or the longest text.

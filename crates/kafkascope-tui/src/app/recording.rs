@@ -1,6 +1,6 @@
-//! What the UI knows of the recording of `-w`, which runs without it.
+//! What the UI knows of the recording of `-w`, which runs without it, and stopping a capture.
 
-use kafkascope_live::RelayState;
+use kafkascope_live::{RelayState, Switch};
 
 use super::{App, Request};
 
@@ -43,6 +43,27 @@ impl App<'_, '_> {
     pub(super) fn lacks_copy(&self) -> bool {
         let status = &self.capture.status;
         self.index.is_out_of_space() || self.subject.recording.is_some() && status.finished && !status.opened
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.subject.switch.as_ref().is_some_and(Switch::is_stopped)
+    }
+
+    /// Stops a live capture and its recording, or starts them again.
+    pub(super) fn set_capturing(&mut self, is_wanted: bool) {
+        let Some(switch) = &self.subject.switch else {
+            return self.notify("only the captures of `live` and `proxy` can be stopped and started");
+        };
+        if self.capture.has_ended && !self.is_recording() {
+            return self.notify("the capture has ended");
+        }
+        if is_wanted {
+            switch.start();
+            self.notify("capturing");
+        } else {
+            switch.stop();
+            self.notify("stopped; new packets are neither shown nor saved");
+        }
     }
 
     /// A suspended process saves nothing, so with a recording the user has to ask twice.

@@ -5,18 +5,40 @@ use kafkascope_base::units::counted;
 use super::App;
 use crate::draw::layout::Pane;
 use crate::jobs::messages::MessageList;
-use crate::jobs::search::{Count, CountJob, CountReply, SearchJob, SearchReply};
+use crate::jobs::search::{Count, CountJob, CountReply, Extent, SearchJob, SearchReply};
+use crate::message::pattern::Spot;
 use crate::panes::view::Destination;
 
 impl App<'_, '_> {
-    /// Searches for the last pattern.
-    pub(super) fn search(&mut self, forward: bool) {
+    /// Searches for a new pattern, from the cursor on.
+    pub(super) fn search_first(&mut self) {
+        let in_start = self.extent_from_cursor(true);
+        self.search(in_start, true);
+    }
+
+    /// Goes to the next match of the last pattern. In the list, that is in another message.
+    pub(super) fn search_next(&mut self, forward: bool) {
+        let in_start = if self.panes.focus == Pane::List { Extent::Nothing } else { self.extent_from_cursor(forward) };
+        self.search(in_start, forward);
+    }
+
+    fn extent_from_cursor(&mut self, forward: bool) -> Extent {
+        let Some(view) = self.list.selected().and_then(|number| self.message.decoded(number)) else {
+            return Extent::All;
+        };
+        let node = view.tree.selected();
+        Extent::From(match self.panes.focus {
+            Pane::Hex => Spot { node, offset: view.hex.cursor },
+            Pane::List | Pane::Tree => Spot::beyond(node, forward),
+        })
+    }
+
+    fn search(&mut self, in_start: Extent, forward: bool) {
         let Some(start) = self.selected() else { return };
         let Some((text, pattern)) = self.search.pattern.clone() else {
             self.notify("no previous search");
             return;
         };
-        let node = self.message.decoded(start).map(|view| view.tree.selected());
         let of = (text.clone(), self.list.messages.len());
         let known = self.search.count.as_ref().filter(|count| count.of == of);
         let messages = match known.and_then(|count| count.matches.all.clone()) {
@@ -29,7 +51,7 @@ impl App<'_, '_> {
             }
             _ => self.list.messages.in_capture_order(),
         };
-        self.search.worker.start(SearchJob { pattern, start, node, forward, messages });
+        self.search.worker.start(SearchJob { pattern, start, in_start, forward, messages });
         self.search.progress = 0;
         self.notify(format!("searching for {text}"));
     }
@@ -63,13 +85,13 @@ impl App<'_, '_> {
         for reply in self.search.worker.replies() {
             match reply {
                 SearchReply::Progress(progress) => self.search.progress = progress,
-                SearchReply::Found { message, node, wrapped } => {
+                SearchReply::Found { message, found, wrapped } => {
                     self.count_matches();
                     self.notice = None;
                     if wrapped {
                         self.notify("search wrapped around");
                     }
-                    self.message.destination = Some((message, Destination::Node(node)));
+                    self.message.destination = Some((message, Destination::Match(found)));
                     self.jump(message);
                     let areas = self.panes.areas;
                     self.message.go_to_destination(areas.tree.height);

@@ -45,6 +45,8 @@ impl App<'_, '_> {
                 self.sorting.rows.insert(number);
             }
         }
+        // The selected rows would scroll away.
+        self.capture.follow = false;
         self.move_in_list(kafkascope_config::action::Motion::Down);
         let count = counted(self.sorting.rows.len() as u64, "message", "messages");
         self.notify(format!("{count} selected; s saves, Esc clears the selection"));

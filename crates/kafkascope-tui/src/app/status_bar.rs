@@ -3,8 +3,7 @@
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_base::width::start;
-use kafkascope_config::action::Action;
-use kafkascope_live::RelayState;
+use kafkascope_live::{RelayState, Switch};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -12,31 +11,23 @@ use unicode_width::UnicodeWidthStr;
 
 use super::App;
 use crate::draw::text::{Pen, keep_end};
+use crate::panes::buttons::TABS_WIDTH;
+use crate::panes::live_line::{Display, LiveLine, Source};
+use crate::views::View;
 use crate::views::findings::severity_style;
-use crate::views::{View, ViewKind};
 
 /// Priority of the number of messages. What has a higher one matters more than the name of the capture.
 const TOTAL: u8 = 20;
 /// Priority of the number of connections.
 const CONNECTIONS: u8 = 10;
 /// Columns that the status needs beside the views.
-const STATUS: usize = 60;
+const STATUS: u16 = 60;
+/// Columns for the tab of the shown view and `: more`.
+const ONE_TAB: u16 = 23;
 /// Less of the capture's name wouldn't identify it.
 const MIN_NAME: usize = 8;
 /// This much of the name is kept when it competes with minor problems.
 const SHORT_NAME: usize = 16;
-
-/// How the views are named. It doesn't depend on the status, so that they stay in their places.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Tabs {
-    None,
-    /// Only the shown view has a name.
-    Keys,
-    Short,
-    /// Only the longest name is shortened.
-    Long,
-    Full,
-}
 
 /// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
 pub(super) fn needs_status_line(window: Rect) -> bool {
@@ -46,58 +37,38 @@ pub(super) fn needs_status_line(window: Rect) -> bool {
 impl App<'_, '_> {
     pub(super) fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
         buffer.set_style(area, self.theme.status_bar());
-        // The status needs the rest of a line that it shares.
-        let room = usize::from(area.width).saturating_sub(if area.height > 1 { 0 } else { STATUS });
-        let fits =
-            |tabs: &Tabs| self.tab_texts(*tabs).map(|(_, key, name)| key.width() + name.width()).sum::<usize>() <= room;
-        let tabs = [Tabs::Full, Tabs::Long, Tabs::Short].into_iter().find(fits).unwrap_or(Tabs::Keys);
-        let tabs = if area.width < 60 { Tabs::None } else { tabs };
-        let mut status = Rect { height: area.height.min(1), ..area };
-        let used = self.draw_tabs(tabs, status, buffer);
+        let line = Rect { height: area.height.min(1), ..area };
         if area.height > 1 {
-            status.y += 1;
-        } else if used > 0 {
-            let rest = Rect { x: area.x + used, width: area.width - used, ..status };
-            Pen::new(buffer, rest).put("│", self.theme.faint());
-            status = Rect { x: rest.x + 1, width: rest.width.saturating_sub(1), ..rest };
+            self.buttons.draw_tabs(self.views.shown, &self.keymap, line, buffer, self.theme);
+            return self.draw_status(Rect { y: line.y + 1, ..line }, buffer);
         }
-        self.draw_status(status, buffer);
+        // The width of the tabs doesn't depend on the view, so that the status stays in its place.
+        let width = match area.width {
+            ..STATUS => return self.draw_status(line, buffer),
+            window if window >= TABS_WIDTH + STATUS => TABS_WIDTH,
+            _ => ONE_TAB,
+        };
+        self.buttons.draw_tabs(self.views.shown, &self.keymap, Rect { width, ..line }, buffer, self.theme);
+        Pen::new(buffer, Rect { x: line.x + width, width: 1, ..line }).put("│", self.theme.faint());
+        self.draw_status(Rect { x: line.x + width + 1, width: line.width - width - 1, ..line }, buffer);
     }
 
-    /// The key and the name of each view, with the spaces around them.
-    fn tab_texts(&self, tabs: Tabs) -> impl Iterator<Item = (ViewKind, String, String)> {
-        ViewKind::ALL.into_iter().map(move |(view, name)| {
-            let name = match tabs {
-                Tabs::Keys if view != self.views.shown => String::new(),
-                Tabs::Long if view != ViewKind::Connections => format!(" {name}"),
-                Tabs::Full => format!(" {name} "),
-                _ => format!(" {}", view.short_name()),
-            };
-            (view, format!(" {}", self.keymap.keys_of(Action::Show(view)).into_iter().next().unwrap_or_default()), name)
-        })
-    }
-
-    /// Draws the keys and names of the views, and returns their width.
-    fn draw_tabs(&mut self, tabs: Tabs, area: Rect, buffer: &mut Buffer) -> u16 {
-        self.views.tabs.clear();
-        if tabs == Tabs::None {
-            return 0;
-        }
-        let mut pen = Pen::new(buffer, area);
-        for (view, key, name) in self.tab_texts(tabs).collect::<Vec<_>>() {
-            let start = area.right() - pen.room();
-            pen.put(&key, self.theme.heading());
-            pen.put(&name, Style::new());
-            self.views.tabs.push((start..area.right() - pen.room(), view));
-        }
-        pen.skip(u16::from(tabs != Tabs::Full));
-        let used = area.width - pen.room();
-        if let Some((columns, _)) = self.views.tabs.iter().find(|(_, view)| *view == self.views.shown) {
-            // Without gaps, neighbors share the space between them.
-            let width = columns.end - columns.start + u16::from(tabs != Tabs::Full);
-            buffer.set_style(Rect { x: columns.start, width, ..area }.intersection(area), self.theme.shown_view());
-        }
-        used
+    /// The state of a live capture. `None` for a file.
+    pub(super) fn live_line(&self) -> Option<LiveLine> {
+        let source = match &self.subject.switch {
+            None if !self.capture.piped.is_live => return None,
+            Some(switch) if switch.is_stopped() && (!self.capture.has_ended || self.is_recording()) => Source::Stopped,
+            _ if self.capture.has_ended && self.is_recording() => Source::OnlyRecording,
+            _ if self.capture.has_ended => Source::Ended,
+            Some(_) => Source::Capturing,
+            None => Source::Piped,
+        };
+        let display = match (self.capture.paused, self.capture.follow) {
+            (true, _) => Display::Paused(self.index.len().saturating_sub(self.list.messages.total)),
+            (false, true) => Display::Following,
+            (false, false) => Display::NotFollowing,
+        };
+        Some(LiveLine { source, display })
     }
 
     fn draw_status(&mut self, area: Rect, buffer: &mut Buffer) {
@@ -163,6 +134,9 @@ impl App<'_, '_> {
             }
         }
         position += match (self.capture.paused, self.capture.follow && !self.capture.has_ended) {
+            // The last line has the state.
+            _ if !self.panes.areas.live.is_empty() => " ",
+            _ if self.is_stopped() => "  stopped ",
             (true, _) => "  paused ",
             (_, true) => "  following ",
             _ => " ",
@@ -184,7 +158,7 @@ impl App<'_, '_> {
         let reading = || match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,
             Some(total) => Some(progress(status.bytes, total)),
-            None if self.capture.has_ended => None,
+            None if self.capture.has_ended || self.is_stopped() => None,
             None => Some("live".to_owned()),
         };
         let current = match self.export.progress.filter(|_| self.export.worker.is_busy()) {
@@ -249,6 +223,9 @@ impl App<'_, '_> {
             (_, RelayState::Running) if self.capture.has_ended => {
                 add(30, "display stopped, still recording".to_owned(), theme.error());
             }
+            (Some(_), RelayState::Running) if self.is_stopped() => {
+                add(12, "recording stopped".to_owned(), Style::new())
+            }
             (Some(recording), RelayState::Running) => {
                 add(12, format!("recording to {}", sanitize(&recording.name)), Style::new());
             }
@@ -257,6 +234,9 @@ impl App<'_, '_> {
         }
         if self.recording.skipped > 0 {
             add(25, format!("{} not shown", counted(self.recording.skipped, "packet", "packets")), theme.warning());
+        }
+        if let discarded @ 1.. = self.subject.switch.as_ref().map_or(0, Switch::discarded) {
+            add(25, format!("{} missed while stopped", counted(discarded, "packet", "packets")), Style::new());
         }
         if self.list.messages.forgotten > 0 {
             add(24, format!("first {} forgotten", self.list.messages.forgotten), Style::new());

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::Key;
 
-use super::{App, Request};
+use super::{App, Mode, Request};
 use crate::draw::layout::Pane;
 use crate::views::{Readiness, View, ViewKind};
 
@@ -22,6 +22,8 @@ enum Input {
     Action(Action),
     /// An answer to "go to", and whether it was given in the bytes.
     Place(String, bool),
+    /// The answer to the question that the action before it asks.
+    Answer(String),
     Key(Key),
     Paste(String),
 }
@@ -70,7 +72,7 @@ impl App<'_, '_> {
         self.typeahead.queue.iter().any(|input| match input {
             Input::Action(action) => ASKING.contains(action),
             Input::Key(key) => ASKING.iter().any(|action| self.keymap.is_bound(*key, *action)),
-            Input::Place(..) | Input::Paste(_) => false,
+            Input::Place(..) | Input::Answer(_) | Input::Paste(_) => false,
         })
     }
 
@@ -91,6 +93,26 @@ impl App<'_, '_> {
         };
         self.wait(what, Input::Action(action));
         false
+    }
+
+    /// Runs an action, and answers its question.
+    pub(super) fn submit_with_answer(&mut self, action: Action, answer: &str) {
+        self.typeahead.queue.push_front(Input::Answer(answer.to_owned()));
+        self.submit(action);
+    }
+
+    fn give_answer(&mut self, text: String) {
+        match &mut self.mode {
+            Mode::Help(help) => help.search(&text),
+            Mode::Prompt(prompt) => {
+                let question = prompt.question;
+                self.mode = Mode::Normal;
+                self.remember(question, &text);
+                self.answer(question, text);
+            }
+            // The action has said why it asks nothing.
+            _ => {}
+        }
     }
 
     /// Goes to a place, or defers that until it was read. Returns whether it is done.
@@ -130,6 +152,7 @@ impl App<'_, '_> {
                         break;
                     }
                 }
+                Input::Answer(text) => self.give_answer(text),
                 Input::Key(key) => self.press(key),
                 Input::Paste(text) => self.insert(&text),
             }

@@ -9,7 +9,7 @@ use kafkascope_protocol::values::FailureKind;
 use super::{App, DECODE_TIMEOUT, Notice, Request};
 use crate::input::piped::{InputState, Reaction};
 
-/// How often to look for notes of a proxy, and at the state of a recording.
+/// How often to look for notes of a proxy, at the state of a recording, and at a stopped capture.
 const NOTES_INTERVAL: Duration = Duration::from_millis(250);
 /// A view that is due may still have to wait for a filter or a file, which mustn't keep the screen busy.
 const MIN_VIEW_WAIT: Duration = Duration::from_millis(50);
@@ -97,7 +97,8 @@ impl App<'_, '_> {
     /// Time until something changes by itself.
     pub(crate) fn next_update(&mut self, now: Instant) -> Option<Duration> {
         let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
-        let notes = (self.subject.proxy.is_some() || self.is_recording()).then_some(NOTES_INTERVAL);
+        let notes =
+            (self.subject.proxy.is_some() || self.is_recording() || self.is_stopped()).then_some(NOTES_INTERVAL);
         rate.into_iter()
             .chain(self.capture.piped.next_update(now))
             .chain(notes)

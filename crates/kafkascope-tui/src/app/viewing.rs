@@ -11,6 +11,7 @@ use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, draw_title, draw_wrapped};
 use crate::jobs::exchanges;
 use crate::ladder::{self, LadderScope};
+use crate::panes::help;
 use crate::table::Table;
 use crate::table::sheet::Line;
 use crate::views::target::Target;
@@ -94,7 +95,7 @@ impl<'p> App<'_, 'p> {
                 // Two keys of its own, and then those that all views have.
                 let own = if is_evidence { &EVIDENCE_HINTS } else { view.hints() };
                 let (first, rest) = own.split_at(own.len().min(2));
-                let (common, others) = TABLE_HINTS.split_at(5);
+                let (common, others) = TABLE_HINTS.split_at(3);
                 return [first, common, rest, others].concat();
             }
         };
@@ -104,7 +105,23 @@ impl<'p> App<'_, 'p> {
             Action::NextMessage if is_packet => (action, "next packet"),
             _ => (action, hint),
         });
-        own.collect()
+        own.filter(|(action, _)| !self.is_for_messages(*action)).collect()
+    }
+
+    /// What the help starts with: the focused pane and its keys.
+    pub(super) fn help_subject(&mut self) -> help::Subject {
+        let (name, about) = match self.panes.focus {
+            _ if self.reading.viewer.is_some() => ("value", "A long value, above its bytes."),
+            _ if self.reading.is_open() => ("comparison", "Two messages, with matching fields in the same row."),
+            Pane::Tree => ("tree", "Each row is a field: its name, type and value, and [offset, length] of its bytes."),
+            Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
+            Pane::List if self.views.shown == ViewKind::Messages => {
+                ("messages", "Each row is a request (→) or a response (←). ! marks faults and missing bytes.")
+            }
+            Pane::List => (self.views.shown.name(), Action::Show(self.views.shown).help()),
+        };
+        let actions = self.hints().into_iter().map(|(action, _)| action).collect();
+        help::Subject::Pane { name: format!("Keys for the {name}"), about, actions }
     }
 
     pub(super) fn refresh_exchanges(&mut self) {
@@ -182,6 +199,9 @@ impl<'p> App<'_, 'p> {
         {
             self.show(ViewKind::Connections);
             return self.refresh_views();
+        }
+        if let Some(missing) = self.views.reports.take_missing_table() {
+            self.notify(format!("these messages name no {}", missing.to_lowercase()));
         }
         self.take_scans();
         self.load_rows();

@@ -23,10 +23,13 @@ impl Pane {
 
 /// The default for a window size. If the user wants long rows of bytes, they may need the whole width.
 fn fitting_arrangement(window: Rect, hex_width: HexWidth) -> Arrangement {
-    let beside = if matches!(hex_width, HexWidth::Fixed(16..)) { ROW_OF_16 } else { ROW_OF_8 };
+    let beside = match hex_width {
+        HexWidth::Fixed(16..) => ROW_OF_16.least_tree + ROW_OF_16.narrow,
+        _ => NARROW_TREE + NARROW_HEX,
+    };
     match (window.width, window.height) {
         (..40, _) | (_, ..16) => Arrangement::Alone,
-        (width, _) if width >= beside.tree + beside.narrow => Arrangement::Beside,
+        (width, _) if width >= beside => Arrangement::Beside,
         (_, 34..) => Arrangement::Stacked,
         _ => Arrangement::Shared,
     }
@@ -139,6 +142,8 @@ pub(crate) struct Layout {
 pub(crate) struct Demands {
     /// The status has a line of its own below the names of the views.
     pub(crate) status_line: bool,
+    /// The state and the keys of a live capture have the last line.
+    pub(crate) live_line: bool,
     pub(crate) hex_width: HexWidth,
 }
 
@@ -153,40 +158,51 @@ pub(crate) struct Areas {
     /// The column numbers above the bytes. Empty in a low pane.
     pub(crate) ruler: Rect,
     pub(crate) hex: Rect,
+    /// The names of the colors, below the tree and the bytes. Empty in a low window.
+    pub(crate) legend: Rect,
     pub(crate) detail: Rect,
     /// Keys, messages and prompts.
     pub(crate) bottom: Rect,
+    /// The state and the keys of a live capture.
+    pub(crate) live: Rect,
     /// The line between tree and bytes if they are side by side.
     pub(crate) divider: Rect,
 }
 
 /// Window width from which field details have two columns.
 pub(crate) const TWO_COLUMNS: u16 = 100;
-/// Width of the tree from which its rows have room for offsets.
-pub(crate) const WIDE_TREE: u16 = 76;
-/// Width of 8 bytes per row without their text, including the divider.
-const NARROW_HEX: u16 = 32;
+/// Width of 8 bytes per row without their text, including the divider, and what that leaves of 80 columns.
+const NARROW_HEX: u16 = 30;
+const NARROW_TREE: u16 = 50;
 
 /// What rows of bytes with their text need.
 #[derive(Debug, Clone, Copy)]
 struct RowWidth {
     bytes: u32,
-    /// The least that they leave for the tree.
+    /// What they leave for the tree.
     tree: u16,
+    /// What they leave for the tree if the user has asked for them.
+    least_tree: u16,
     /// Their width including the divider, and that with room for gaps or long offsets.
     narrow: u16,
     wide: u16,
 }
 
-const ROW_OF_32: RowWidth = RowWidth { bytes: 32, tree: 48, narrow: 144, wide: 144 };
-/// These two fit into windows of 120 and 80 columns.
-const ROW_OF_16: RowWidth = RowWidth { bytes: 16, tree: 46, narrow: 74, wide: 76 };
-const ROW_OF_8: RowWidth = RowWidth { bytes: 8, tree: 41, narrow: 39, wide: 41 };
+/// They leave room for explanations.
+const ROW_OF_32: RowWidth = RowWidth { bytes: 32, tree: 130, least_tree: 48, narrow: 144, wide: 144 };
+/// They leave room for types and notes on the encoding.
+const ROW_OF_16: RowWidth = RowWidth { bytes: 16, tree: 78, least_tree: 46, narrow: 74, wide: 76 };
+/// They leave room for most names and values. The tree shows the text of the bytes, too.
+const ROW_OF_8: RowWidth = RowWidth { bytes: 8, tree: 61, least_tree: 61, narrow: 39, wide: 41 };
 
 /// Rows that the tree and the bytes keep, with their title, before the list gets more than a third.
 const LOWER_PANES: u16 = 8;
 const MIN_HEIGHT: u16 = 3;
 const MIN_WIDTH: u16 = 20;
+/// Rows of all panes, from which one is spared for the legend.
+const MIN_HEIGHT_FOR_LEGEND: u16 = 18;
+/// In a lower window, only the status says that a capture is paused or stopped.
+const MIN_HEIGHT_FOR_LIVE_LINE: u16 = 10;
 
 impl Layout {
     pub(crate) fn arrangement(&self, window: Rect) -> Arrangement {
@@ -204,6 +220,9 @@ impl Layout {
     fn areas(&self, window: Rect, focus: Pane, lower: Pane) -> Areas {
         let mut areas = Areas::default();
         let (status_bar, rest) = split(window, 1 + u16::from(self.demands.status_line));
+        let has_live_line = self.demands.live_line && window.height >= MIN_HEIGHT_FOR_LIVE_LINE;
+        let (rest, live) = split(rest, rest.height.saturating_sub(has_live_line.into()));
+        areas.live = live;
         let (rest, bottom) = split(rest, rest.height.saturating_sub(1));
         let detail_rows = if window.width >= TWO_COLUMNS { 8 } else { 10 };
         let detail = match self.detail {
@@ -214,6 +233,10 @@ impl Layout {
         let (panes, detail) = split(rest, rest.height.saturating_sub(detail));
         (areas.status_bar, areas.bottom, areas.detail) = (status_bar, bottom, detail);
         let arrangement = self.arrangement(window);
+        let shows_message = arrangement != Arrangement::Alone || focus != Pane::List;
+        let has_legend = shows_message && panes.height >= MIN_HEIGHT_FOR_LEGEND;
+        let (panes, legend) = split(panes, panes.height - u16::from(has_legend));
+        areas.legend = legend;
         if arrangement == Arrangement::Alone {
             areas.place(panes, focus);
             return areas;
@@ -223,7 +246,7 @@ impl Layout {
             Some(list) => (u32::from(panes.height) * u32::from(list) / 1000) as u16,
             None if arrangement == Arrangement::Stacked => panes.height / 3,
             // Details take their rows from the panes above them, unless those get too low.
-            None => (rest.height.saturating_sub(1) * 2 / 5)
+            None => (rest.height.saturating_sub(1) * 3 / 8)
                 .min(panes.height.saturating_sub(LOWER_PANES).max(panes.height / 3)),
         };
         let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
@@ -254,28 +277,30 @@ impl Layout {
     }
 }
 
-/// The width that the bytes leave for the tree. Its offsets matter more than rows of 32 bytes, unless the user has asked
+/// The width that the bytes leave for the tree. Its rows matter more than long rows of bytes, unless the user has asked
 /// for those.
 fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
-    let fits = |row: &RowWidth| match hex_width {
-        HexWidth::Auto if row.bytes > 16 => window >= WIDE_TREE + row.narrow,
-        HexWidth::Fixed(wanted) if row.bytes > wanted => false,
-        _ => window >= row.tree + row.narrow,
-    };
-    match [ROW_OF_32, ROW_OF_16, ROW_OF_8].into_iter().find(fits) {
-        Some(row) => window.saturating_sub(row.wide).max(row.tree),
-        None => window.saturating_sub(NARROW_HEX).max(window / 2),
+    for row in [ROW_OF_32, ROW_OF_16, ROW_OF_8] {
+        let tree = match hex_width {
+            HexWidth::Auto => row.tree,
+            HexWidth::Fixed(wanted) if row.bytes > wanted => continue,
+            HexWidth::Fixed(_) => row.least_tree,
+        };
+        if window >= tree + row.narrow {
+            return window.saturating_sub(row.wide).max(tree);
+        }
     }
+    window.saturating_sub(NARROW_HEX).max(window / 2)
 }
 
 impl Areas {
     /// Rows that the list, the tree and the bytes share.
     fn panes_height(&self) -> u16 {
-        self.bottom.y.saturating_sub(self.status_bar.bottom() + self.detail.height)
+        self.bottom.y.saturating_sub(self.status_bar.bottom() + self.legend.height + self.detail.height)
     }
 
     pub(crate) fn window(&self) -> Rect {
-        self.status_bar.union(self.bottom)
+        self.status_bar.union(self.bottom).union(self.live)
     }
 
     fn place(&mut self, area: Rect, pane: Pane) {
@@ -308,8 +333,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wide_windows_have_room_for_32_bytes() {
-        assert_eq!([152, 219, 220, 300].map(|window| window - tree_width(window, HexWidth::Auto)), [76, 76, 144, 144]);
+    fn long_rows_of_bytes_give_way_to_the_tree() {
+        let trees = [80, 100, 120, 152, 200, 274].map(|window| tree_width(window, HexWidth::Auto));
+        assert_eq!(trees, [50, 61, 79, 78, 124, 130]);
+        assert_eq!(tree_width(120, HexWidth::Fixed(16)), 46);
     }
 
     #[test]
@@ -335,7 +362,7 @@ mod tests {
                 for (list, tree, detail) in
                     [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
                 {
-                    let demands = Demands { status_line: detail, ..Demands::default() };
+                    let demands = Demands { status_line: detail, live_line: detail, ..Demands::default() };
                     let layout = Layout { arrangement, zoomed: false, list, tree, detail, demands };
                     let window = Rect::new(0, 0, width, height);
                     let areas = layout.areas(window, Pane::Tree, Pane::Tree);
@@ -347,7 +374,9 @@ mod tests {
                         areas.hex_title,
                         areas.ruler,
                         areas.hex,
+                        areas.legend,
                         areas.detail,
+                        areas.live,
                         areas.bottom,
                         areas.divider,
                     ];

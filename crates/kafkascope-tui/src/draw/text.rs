@@ -40,9 +40,19 @@ impl<'b> Pen<'b> {
         self.area.right().saturating_sub(self.reserved)
     }
 
+    /// Number of columns in the line, without the reserved ones.
+    pub(crate) fn width(&self) -> u16 {
+        self.area.width - self.reserved
+    }
+
     /// Number of columns left.
     pub(crate) fn room(&self) -> u16 {
         self.end().saturating_sub(self.x)
+    }
+
+    /// The part of the line that is left.
+    pub(crate) fn area_ahead(&self) -> Rect {
+        Rect { x: self.x, width: self.room(), ..self.area }
     }
 
     pub(crate) fn put(&mut self, text: &str, style: Style) {

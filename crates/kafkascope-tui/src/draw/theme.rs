@@ -9,6 +9,8 @@ use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 use terminal_colorsaurus::{Error, QueryOptions, background_color};
 
+use super::charset::Charset;
+
 /// Detects the depth from environment variables, which `variable` looks up.
 pub(crate) fn detect_depth(variable: impl Fn(&str) -> Option<String>) -> ColorDepth {
     let contains =
@@ -52,6 +54,9 @@ type Shades = [Shade; 2];
 
 /// Text on a colored background.
 const TEXT: Shades = [Shade(Color::White, 255, [0xe8, 0xeb, 0xef]), Shade(Color::Black, 234, [0x1c, 0x20, 0x26])];
+/// Text on the background of selected bytes.
+const INVERTED_TEXT: Shades =
+    [Shade(Color::Black, 233, [0x13, 0x16, 0x1c]), Shade(Color::White, 231, [0xff, 0xff, 0xff])];
 const SELECTION: Shades = [Shade(Color::Blue, 24, [0x1f, 0x4e, 0x79]), Shade(Color::Cyan, 153, [0xbb, 0xd9, 0xf7])];
 const UNFOCUSED_SELECTION: Shades =
     [Shade(Color::DarkGray, 238, [0x3a, 0x41, 0x4b]), Shade(Color::Gray, 253, [0xe0, 0xe4, 0xe8])];
@@ -70,11 +75,12 @@ const SELECTED_ERROR: Shades =
 pub(crate) struct Theme {
     depth: ColorDepth,
     background: Background,
+    pub(crate) charset: Charset,
 }
 
 impl Theme {
     pub(crate) const fn new(depth: ColorDepth, background: Background) -> Self {
-        Self { depth, background }
+        Self { depth, background, charset: Charset::Unicode }
     }
 
     fn color(self, [dark, light]: Shades) -> Option<Color> {
@@ -112,7 +118,7 @@ impl Theme {
         highlight_line(line, self.highlight(RELATED, Modifier::BOLD), buffer, same);
     }
 
-    /// Names and bytes, by the part of the message that they belong to.
+    /// Names, by the part of the message that they belong to.
     pub(crate) fn region(self, region: Region) -> Style {
         self.text(match region {
             Region::Frame => {
@@ -134,9 +140,46 @@ impl Theme {
                 [Shade(Color::Cyan, 80, [0x5f, 0xc8, 0xcf]), Shade(Color::Cyan, 30, [0x0b, 0x6f, 0x78])]
             }
             Region::TaggedFields => {
-                [Shade(Color::DarkGray, 146, [0xa9, 0xa7, 0xc4]), Shade(Color::DarkGray, 60, [0x5c, 0x5a, 0x80])]
+                [Shade(Color::DarkGray, 211, [0xea, 0x86, 0xaf]), Shade(Color::DarkGray, 125, [0x8b, 0x18, 0x48])]
             }
         })
+    }
+
+    /// Bytes, on the background that their region has on a web page. With few colors, only the text has one.
+    pub(crate) fn region_bytes(self, region: Region) -> Style {
+        if !self.has_many_colors() {
+            return self.region(region);
+        }
+        let tint = |dark: (u8, [u8; 3]), light: (u8, [u8; 3])| {
+            [dark, light].map(|(index, rgb)| Shade(Color::Reset, index, rgb))
+        };
+        let background = match region {
+            Region::Frame => tint((53, [0x39, 0x1f, 0x4c]), (183, [0xe6, 0xce, 0xf8])),
+            Region::Header => tint((17, [0x1f, 0x30, 0x4c]), (153, [0xce, 0xdd, 0xf8])),
+            Region::RequestBody => tint((22, [0x1f, 0x4c, 0x27]), (194, [0xce, 0xf8, 0xd5])),
+            Region::RecordBatch => tint((94, [0x4c, 0x33, 0x1f]), (223, [0xf8, 0xe0, 0xce])),
+            Region::Record => tint((58, [0x4c, 0x46, 0x1f]), (230, [0xf8, 0xf2, 0xce])),
+            Region::ResponseBody => tint((23, [0x1f, 0x4b, 0x4c]), (195, [0xce, 0xf7, 0xf8])),
+            Region::TaggedFields => tint((89, [0x4c, 0x1f, 0x32]), (218, [0xf8, 0xce, 0xdf])),
+        };
+        self.highlight(background, Modifier::empty())
+    }
+
+    /// Selected bytes whose name has this style: its color becomes their background.
+    pub(crate) fn inverted(self, name: Style) -> Style {
+        if !self.has_many_colors() {
+            return Style::new().add_modifier(Modifier::REVERSED);
+        }
+        Style { bg: name.fg, ..self.text(INVERTED_TEXT) }.add_modifier(Modifier::BOLD)
+    }
+
+    fn has_many_colors(self) -> bool {
+        matches!(self.depth, ColorDepth::Palette | ColorDepth::True)
+    }
+
+    /// What a field means. Terminals with few colors may show italics as another color or reversed.
+    pub(crate) fn explanation(self) -> Style {
+        if self.has_many_colors() { self.faint().add_modifier(Modifier::ITALIC) } else { self.faint() }
     }
 
     /// Secondary text: offsets, types, notes.
@@ -172,17 +215,12 @@ impl Theme {
         style.remove_modifier(Modifier::DIM)
     }
 
-    /// Bytes of the selected node.
+    /// Bytes that match a search in the viewer.
     pub(crate) fn selected_bytes(self) -> Style {
         match self.depth {
             ColorDepth::None | ColorDepth::Named => Style::new().add_modifier(Modifier::REVERSED),
             _ => self.selection(true),
         }
-    }
-
-    /// Bytes of the selected node's parent.
-    pub(crate) fn parent_bytes(self) -> Style {
-        self.highlight(RELATED, Modifier::empty())
     }
 
     /// The byte at the cursor.

@@ -65,10 +65,16 @@ impl Completion {
         Self { start: before.len() - typed.len(), words, selected: None }
     }
 
-    /// Selects the next word.
-    pub(crate) fn next(&mut self) -> Option<String> {
-        let next = self.selected.map_or(0, |at| (at + 1) % self.words.len().max(1));
-        self.selected = Some(next).filter(|next| *next < self.words.len());
+    /// Selects the next or the previous word.
+    pub(crate) fn step(&mut self, is_backward: bool) -> Option<String> {
+        let last = self.words.len().checked_sub(1)?;
+        let next = match (self.selected, is_backward) {
+            (None | Some(0), true) => last,
+            (Some(selected), true) => selected - 1,
+            (Some(selected), false) if selected < last => selected + 1,
+            (_, false) => 0,
+        };
+        self.selected = Some(next);
         self.words.get(next).cloned()
     }
 }

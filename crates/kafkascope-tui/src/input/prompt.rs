@@ -4,6 +4,7 @@ use crossterm::event::KeyCode;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::keys::Key;
 use kafkascope_query::filter::FilterError;
+use tui_input::InputRequest;
 
 use super::completion::Completion;
 
@@ -11,9 +12,7 @@ use super::completion::Completion;
 #[derive(Debug)]
 pub(crate) struct Prompt {
     pub(crate) question: Question,
-    text: String,
-    /// Position in the text, in bytes.
-    cursor: usize,
+    line: tui_input::Input,
     /// The text is selected: typing replaces it.
     pub(crate) is_selected: bool,
     /// Earlier answers, and the one that is being typed while another is shown.
@@ -39,9 +38,11 @@ pub(crate) enum Input {
 /// The subject of a question.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Question {
+    /// The `:` line, in which a number is a message.
     Message,
+    /// The `:` line in the bytes, where a number is an offset.
     Offset,
-    /// The index of an array element, in the viewer.
+    /// The `:` line in the viewer, where a number is the index of an array element.
     Element,
     Search,
     Filter,
@@ -51,11 +52,14 @@ pub(crate) enum Question {
 }
 
 impl Question {
+    /// Whether it is the `:` line.
+    pub(crate) fn takes_commands(self) -> bool {
+        matches!(self, Self::Message | Self::Offset | Self::Element)
+    }
+
     pub(crate) fn label(self) -> &'static str {
         match self {
-            Self::Message => "go to message, time (+1.2s), id (c42) or offset (0x2a): ",
-            Self::Element => "go to record or element, from 0: ",
-            Self::Offset => "go to offset (hex), +4 or -4 bytes, or #message: ",
+            Self::Message | Self::Offset | Self::Element => ":",
             Self::Search => "search: ",
             Self::Filter => "filter: ",
             Self::File => "save as: ",
@@ -73,8 +77,7 @@ impl Prompt {
         history.push(text.to_owned());
         Self {
             question,
-            text: text.to_owned(),
-            cursor: text.len(),
+            line: text.into(),
             is_selected: question == Question::Filter && !text.is_empty(),
             history,
             recalled,
@@ -84,75 +87,65 @@ impl Prompt {
     }
 
     pub(crate) fn text(&self) -> &str {
-        &self.text
+        self.line.value()
     }
 
     /// The text before and after the cursor.
     pub(crate) fn parts(&self) -> (&str, &str) {
-        self.text.split_at_checked(self.cursor).unwrap_or((&self.text, ""))
+        let text = self.text();
+        text.split_at(text.char_indices().nth(self.line.cursor()).map_or(text.len(), |(position, _)| position))
     }
 
     pub(crate) fn press(&mut self, key: Key) -> Input {
         let (code, is_ctrl) = key.code();
         if std::mem::take(&mut self.is_selected) && matches!(code, KeyCode::Char(_)) && !is_ctrl {
-            self.text.clear();
-            self.cursor = 0;
+            self.line.reset();
         }
         if code == KeyCode::Tab {
-            if let Some(word) = self.completion.next() {
-                self.text.replace_range(self.completion.start..self.cursor, &word);
-                self.cursor = self.completion.start + word.len();
-            }
+            self.complete(key.has_shift());
             return Input::Edited;
         }
         self.completion.selected = None;
-        let previous = self.parts().0.chars().next_back().map_or(0, char::len_utf8);
-        let next = self.parts().1.chars().next().map_or(0, char::len_utf8);
         match code {
-            KeyCode::Enter => return Input::Entered(std::mem::take(&mut self.text)),
+            KeyCode::Enter => return Input::Entered(self.line.value_and_reset()),
             KeyCode::Esc => return Input::Cancelled,
             KeyCode::Char('c') if is_ctrl => return Input::Cancelled,
-            KeyCode::Char('u') if is_ctrl => {
-                self.text.drain(..self.cursor);
-                self.cursor = 0;
-            }
-            KeyCode::Char('a') if is_ctrl => self.cursor = 0,
-            KeyCode::Char('e') if is_ctrl => self.cursor = self.text.len(),
-            KeyCode::Char('w') if is_ctrl => {
-                let start = self.parts().0.trim_end().rfind(' ').map_or(0, |at| at + 1);
-                self.text.drain(start..self.cursor);
-                self.cursor = start;
-            }
-            KeyCode::Char(letter) if !is_ctrl => {
-                self.text.insert(self.cursor, letter);
-                self.cursor += letter.len_utf8();
-            }
-            KeyCode::Backspace if self.text.is_empty() => return Input::Cancelled,
-            KeyCode::Backspace => {
-                self.cursor -= previous;
-                self.text.drain(self.cursor..self.cursor + previous);
-            }
-            KeyCode::Delete => drop(self.text.drain(self.cursor..self.cursor + next)),
-            KeyCode::Left => self.cursor -= previous,
-            KeyCode::Right => self.cursor += next,
-            KeyCode::Home => self.cursor = 0,
-            KeyCode::End => self.cursor = self.text.len(),
+            KeyCode::Backspace if self.text().is_empty() => return Input::Cancelled,
             KeyCode::Up => self.recall(self.recalled.checked_sub(1)),
             KeyCode::Down => self.recall(Some(self.recalled + 1)),
-            _ => {}
+            _ => {
+                if let Some(request) = edit(code, is_ctrl) {
+                    self.line.handle(request);
+                }
+            }
         }
         Input::Edited
+    }
+
+    /// Inserts the next or the previous suggestion.
+    fn complete(&mut self, is_backward: bool) {
+        let Some(word) = self.completion.step(is_backward) else { return };
+        self.replace_from(self.completion.start, &word);
+        // The next suggestions are the files in the only folder that fits.
+        if self.completion.words.len() == 1 && word.ends_with('/') {
+            self.completion.selected = None;
+        }
+    }
+
+    /// Replaces the text between a position in bytes and the cursor.
+    fn replace_from(&mut self, start: usize, text: &str) {
+        let (before, after) = self.parts();
+        let before = format!("{}{text}", before.get(..start).unwrap_or(before));
+        self.line = tui_input::Input::new(format!("{before}{after}")).with_cursor(before.chars().count());
     }
 
     /// Inserts pasted text as a single line.
     pub(crate) fn paste(&mut self, text: &str) {
         if std::mem::take(&mut self.is_selected) {
-            self.text.clear();
-            self.cursor = 0;
+            self.line.reset();
         }
         let text: String = sanitize(text.trim_matches(['\r', '\n'])).chars().take(MAX_PASTE).collect();
-        self.text.insert_str(self.cursor, &text);
-        self.cursor += text.len();
+        self.replace_from(self.parts().0.len(), &text);
         self.completion.selected = None;
     }
 
@@ -161,12 +154,32 @@ impl Prompt {
         let Some((position, answer)) = position.and_then(|at| Some((at, self.history.get(at)?.clone()))) else {
             return;
         };
-        let edited = std::mem::replace(&mut self.text, answer);
+        let edited = std::mem::replace(&mut self.line, answer.into());
         if let Some(shown) = self.history.get_mut(self.recalled) {
-            *shown = edited;
+            *shown = edited.into();
         }
-        (self.recalled, self.cursor) = (position, self.text.len());
+        self.recalled = position;
     }
+}
+
+/// What a key does to the line, as in a shell.
+fn edit(code: KeyCode, is_ctrl: bool) -> Option<InputRequest> {
+    Some(match (code, is_ctrl) {
+        (KeyCode::Char(letter), false) => InputRequest::InsertChar(letter),
+        (KeyCode::Backspace, _) | (KeyCode::Char('h'), true) => InputRequest::DeletePrevChar,
+        (KeyCode::Delete, _) | (KeyCode::Char('d'), true) => InputRequest::DeleteNextChar,
+        (KeyCode::Left, true) => InputRequest::GoToPrevWord,
+        (KeyCode::Right, true) => InputRequest::GoToNextWord,
+        (KeyCode::Left, false) | (KeyCode::Char('b'), true) => InputRequest::GoToPrevChar,
+        (KeyCode::Right, false) | (KeyCode::Char('f'), true) => InputRequest::GoToNextChar,
+        (KeyCode::Home, _) | (KeyCode::Char('a'), true) => InputRequest::GoToStart,
+        (KeyCode::End, _) | (KeyCode::Char('e'), true) => InputRequest::GoToEnd,
+        (KeyCode::Char('w'), true) => InputRequest::DeletePrevWord,
+        (KeyCode::Char('u'), true) => InputRequest::DeleteFromStart,
+        (KeyCode::Char('k'), true) => InputRequest::DeleteTillEnd,
+        (KeyCode::Char('y'), true) => InputRequest::Yank,
+        _ => return None,
+    })
 }
 
 #[cfg(test)]

@@ -5,9 +5,9 @@ use std::io;
 use clap::ValueEnum;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
+use kafkascope_formats::exchanges;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
-use kafkascope_formats::{EXPORT_FORMATS, exchanges};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
@@ -51,46 +51,6 @@ impl SaveFormat {
             Self::Table(format, _) => name_of(&format),
         }
     }
-
-    pub(crate) fn about(self) -> &'static str {
-        match self {
-            Self::Pcapng(Level::Secrets) => "A capture without passwords and tokens",
-            Self::Pcapng(Level::Records) => "Without keys, values and headers of records, too",
-            Self::Pcapng(Level::All) => "Without names, too",
-            Self::Pcapng(Level::None) => "Unchanged, with all secrets",
-            Self::Report(format) => format.about,
-            Self::Table(TableFormat::Csv, _) => "A table as comma-separated values…",
-            Self::Table(TableFormat::Ndjson, _) => "A table with one line of JSON per row…",
-            #[cfg(feature = "parquet")]
-            Self::Table(TableFormat::Parquet, _) => "A table as Apache Parquet…",
-        }
-    }
-}
-
-/// All formats with their keys in the menu. The table is chosen afterwards.
-pub(crate) fn formats() -> Vec<(char, SaveFormat)> {
-    let levels = [('p', Level::Secrets), ('r', Level::Records), ('a', Level::All), ('u', Level::None)];
-    let mut menu: Vec<_> = levels.into_iter().map(|(key, level)| (key, SaveFormat::Pcapng(level))).collect();
-    let reports = EXPORT_FORMATS.iter().map(|format| SaveFormat::Report(format));
-    let tables = TableFormat::value_variants().iter().map(|format| SaveFormat::Table(*format, Table::Messages));
-    for format in reports.chain(tables) {
-        menu.push((free_key(&format.name(), &menu), format));
-    }
-    menu
-}
-
-/// All tables with their keys in the menu.
-pub(crate) fn tables() -> Vec<(char, Table)> {
-    let mut menu = Vec::new();
-    for table in Table::value_variants() {
-        menu.push((free_key(&name_of(table), &menu), *table));
-    }
-    menu
-}
-
-/// The first letter of a name that isn't a key of the menu yet.
-fn free_key<T>(name: &str, menu: &[(char, T)]) -> char {
-    name.chars().find(|letter| menu.iter().all(|(used, _)| used != letter)).unwrap_or('?')
 }
 
 /// The name of a value on the command line.

@@ -14,7 +14,7 @@ use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;
 use super::worker::{JobContext, Worker};
-use crate::message::pattern::Pattern;
+use crate::message::pattern::{Match, Pattern, Spot};
 
 /// The last search.
 pub(crate) struct Search {
@@ -55,10 +55,18 @@ pub(crate) struct SearchJob {
     pub(crate) pattern: Pattern,
     /// The message to start in.
     pub(crate) start: u64,
-    /// The node in that message to start after or before; `None` to search all of it.
-    pub(crate) node: Option<u32>,
+    pub(crate) in_start: Extent,
     pub(crate) forward: bool,
     pub(crate) messages: MessageList,
+}
+
+/// How much of the first message is searched before the others.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Extent {
+    All,
+    /// What is after this place, or before it when going backward.
+    From(Spot),
+    Nothing,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +74,7 @@ pub(crate) enum SearchReply {
     /// Number of messages searched so far.
     Progress(u64),
     /// A match. `wrapped` if the search continued at the other end of the list.
-    Found { message: u64, node: u32, wrapped: bool },
+    Found { message: u64, found: Match, wrapped: bool },
     /// No match. Some messages couldn't be read, and some were only decoded in part because of a limit.
     NotFound { unreadable: u64, partial: u64 },
 }
@@ -78,15 +86,18 @@ pub(crate) fn search<'p>(
     job: &SearchJob,
     context: &JobContext<'_, SearchReply>,
 ) {
-    let SearchJob { pattern, start, node, forward, messages } = job;
+    let SearchJob { pattern, start, in_start, forward, messages } = job;
     let (start, forward, cancelled) = (*start, *forward, &context.cancelled);
-    if let Ok(message) = index.message(start, &mut MessageBuffer::default()) {
+    if !matches!(in_start, Extent::Nothing)
+        && let Ok(message) = index.message(start, &mut MessageBuffer::default())
+    {
+        let from = if let Extent::From(spot) = in_start { Some(*spot) } else { None };
         let decoded = DecodedMessage::new(&message, decoding, index, cancelled);
-        let found = if pattern.may_match(&message) { pattern.find(&decoded, *node, forward, cancelled) } else { None };
+        let found = if pattern.may_match(&message) { pattern.find(&decoded, from, forward, cancelled) } else { None };
         // Only the first match in a message can be in its row.
-        let is_in_row = || node.is_none() && pattern.matches_row(&RowBuilder::new(index.catalog()).row(&message));
-        if let Some(node) = found.or_else(|| is_in_row().then_some(0)) {
-            context.reply(SearchReply::Found { message: start, node, wrapped: false });
+        let is_in_row = || from.is_none() && pattern.matches_row(&RowBuilder::new(index.catalog()).row(&message));
+        if let Some(found) = found.or_else(|| is_in_row().then_some(Match::ROOT)) {
+            context.reply(SearchReply::Found { message: start, found, wrapped: false });
             return;
         }
     }
@@ -101,8 +112,8 @@ pub(crate) fn search<'p>(
     })
     .unreadable;
     context.reply(match report.matches.found {
-        Some((message, node)) => {
-            SearchReply::Found { message, node, wrapped: if forward { message <= start } else { message >= start } }
+        Some((message, found)) => {
+            SearchReply::Found { message, found, wrapped: if forward { message <= start } else { message >= start } }
         }
         None => SearchReply::NotFound { unreadable, partial: report.matches.partial },
     });
@@ -163,8 +174,8 @@ struct SearchReport<'a, 'p> {
 
 #[derive(Default)]
 struct Matches {
-    /// Message and node of the first match.
-    found: Option<(u64, u32)>,
+    /// The first match, and the number of its message.
+    found: Option<(u64, Match)>,
     /// All messages with matches, if they are counted.
     all: Vec<u64>,
     partial: u64,
@@ -195,13 +206,13 @@ impl<'p> SearchRenderer<'_, 'p> {
         self.searcher.pattern.matches_row(&self.row)
     }
 
-    /// The first matching node, in the direction of the search.
-    fn find(&self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<u32> {
+    /// The first match, in the direction of the search.
+    fn find(&self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<Match> {
         let Searcher { index, decoding, pattern, forward, cancelled, .. } = self.searcher;
         let decoded = DecodedMessage::new(message, decoding, index, cancelled);
-        let node = pattern.find(&decoded, None, forward, cancelled);
+        let found = pattern.find(&decoded, None, forward, cancelled);
         *partial += u64::from(decoded.is_partial());
-        node
+        found
     }
 }
 
@@ -248,10 +259,11 @@ impl<'p> Renderer<'p> for SearchRenderer<'_, 'p> {
         let distance =
             if forward { message.index.wrapping_sub(start + 1) } else { (start - 1).wrapping_sub(message.index) };
         if distance <= nearest.load(Ordering::Relaxed)
-            && let Some(node) = self.find(message, &mut part.partial).or_else(|| self.is_in_row(message).then_some(0))
+            && let Some(found) =
+                self.find(message, &mut part.partial).or_else(|| self.is_in_row(message).then_some(Match::ROOT))
         {
             nearest.fetch_min(distance, Ordering::Relaxed);
-            part.found = part.found.or(Some((message.index, node)));
+            part.found = part.found.or(Some((message.index, found)));
         }
         FaultSummary::default()
     }

@@ -21,7 +21,6 @@ pub(crate) struct Outline {
     pub(crate) is_derived: bool,
     /// The root is its own parent.
     pub(crate) parent: u32,
-    pub(crate) depth: u16,
     /// The number of nodes below it, which follow it directly.
     pub(crate) descendants: u32,
 }
@@ -34,8 +33,6 @@ pub(crate) enum Look {
     /// An error code.
     Failure,
     Fault,
-    /// With its note, too.
-    Annotated,
     /// With a summary instead of type and value.
     Contents(Vec<Piece>),
 }
@@ -96,6 +93,11 @@ pub(crate) trait Dissection {
 
     /// Determines the color.
     fn region(&self, node: u32) -> Region;
+
+    /// What the legend calls a color.
+    fn region_name(&self, region: Region) -> &'static str {
+        region.name()
+    }
 
     /// The bits that a leaf unfolds into.
     fn bits(&self, _node: u32) -> Vec<Bits> {

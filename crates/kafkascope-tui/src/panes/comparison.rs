@@ -11,10 +11,13 @@ use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::tree::{Indentation, draw_node};
+use super::hex::Offsets;
+use super::tree::guides::{Branch, Fold, Guides};
+use super::tree::row::{draw_node, draw_place, places};
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
+use crate::message::dissection::Dissection;
 
 /// Two messages whose fields are folded alike.
 #[derive(Debug)]
@@ -23,10 +26,13 @@ pub(crate) struct Comparison<'p> {
     right: Arc<DecodedMessage<'p>>,
     pub(crate) is_exchange: bool,
     pairs: Vec<Pair>,
+    /// The parent of each pair. The root is its own.
+    parents: Vec<u32>,
     /// Visible pairs by row, in order.
     rows: Vec<u32>,
     unfolded: HashSet<u32>,
     scroll: Scroll,
+    /// The height of the rows, once they were drawn.
     height: u16,
 }
 
@@ -34,6 +40,10 @@ pub(crate) struct Comparison<'p> {
 const INITIAL_ROWS: usize = 40;
 /// Columns between the messages.
 const GUTTER: u16 = 4;
+/// A narrower message needs all of its room for names and values.
+const MIN_WIDTH_FOR_OFFSETS: u16 = 50;
+/// The pair of the headers follows that of the roots.
+const HEADERS: u32 = 1;
 
 impl<'p> Comparison<'p> {
     pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
@@ -42,6 +52,7 @@ impl<'p> Comparison<'p> {
             left: Arc::new(left),
             right: Arc::new(right),
             is_exchange,
+            parents: parents(&pairs),
             pairs,
             rows: Vec::new(),
             unfolded: HashSet::from([0]),
@@ -49,28 +60,61 @@ impl<'p> Comparison<'p> {
             height: 0,
         };
         comparison.update_rows();
-        loop {
-            let can_unfold = |pair: &u32| {
-                comparison.has_children(*pair)
-                    && !comparison.unfolded.contains(pair)
-                    && (is_exchange || comparison.differs(*pair))
-                    // The header of a request and that of its response have little in common.
-                    && !(is_exchange && *pair == 1)
-            };
-            let level: Vec<u32> = comparison.rows.iter().copied().filter(can_unfold).collect();
-            let before = (comparison.unfolded.clone(), comparison.rows.len());
-            comparison.unfolded.extend(&level);
-            comparison.update_rows();
-            if level.is_empty() {
-                break;
-            }
-            if comparison.rows.len() > INITIAL_ROWS.max(before.1) && before.1 > 2 {
-                comparison.unfolded = before.0;
-                comparison.update_rows();
-                break;
-            }
+        if is_exchange {
+            // The header of a request and that of its response have little in common.
+            comparison.unfold_levels(INITIAL_ROWS, |number, pair| number != HEADERS && pair.right.is_some());
+        } else {
+            comparison.unfold_levels(INITIAL_ROWS, |_, pair| pair.differs);
         }
         comparison
+    }
+
+    /// Unfolds the wanted pairs level by level, as long as there are at most `max_rows` rows.
+    fn unfold_levels(&mut self, max_rows: usize, is_wanted: impl Fn(u32, &Pair) -> bool) {
+        loop {
+            let can_unfold = |number: &u32| {
+                let is_folded = self.has_children(*number) && !self.unfolded.contains(number);
+                is_folded && self.pair(*number).is_some_and(|pair| is_wanted(*number, pair))
+            };
+            let level: Vec<u32> = self.rows.iter().copied().filter(can_unfold).collect();
+            if level.is_empty() {
+                return;
+            }
+            let rows_before = self.rows.len();
+            self.unfolded.extend(&level);
+            self.update_rows();
+            // The fields of the bodies are shown, however many they are.
+            if self.rows.len() > max_rows.max(rows_before) && rows_before > 2 {
+                for number in &level {
+                    self.unfolded.remove(number);
+                }
+                return self.update_rows();
+            }
+        }
+    }
+
+    /// Puts the result of an exchange on the first screen. What only the request has is unfolded as far as the rest
+    /// stays visible, and the first error of the response is selected.
+    fn show_result(&mut self) {
+        self.unfold_levels(self.height.into(), |number, _| number != HEADERS);
+        let Some(error) = self.right.next_problem(0, true) else { return };
+        if let Some(pair) = self.pairs.iter().position(|pair| pair.right == Some(error)) {
+            self.select(pair as u32);
+        }
+    }
+
+    fn branch(&self, number: u32) -> Branch {
+        let last_below = |number: u32| number + self.pair(number).map_or(0, |pair| pair.descendants);
+        let mut continues = Vec::new();
+        let mut child = number;
+        while child > 0
+            && let Some(&parent) = self.parents.get(child as usize)
+        {
+            continues.push(last_below(child) < last_below(parent));
+            child = parent;
+        }
+        continues.reverse();
+        Branch { continues, fold: Fold::new(self.has_children(number), self.unfolded.contains(&number)) }
     }
 
     fn pair(&self, pair: u32) -> Option<&Pair> {
@@ -206,26 +250,24 @@ impl<'p> Comparison<'p> {
         };
         draw_title(&[name(&self.left)], 0, Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
         draw_title(&[name(&self.right)], 0, right_title, buffer, theme, false);
-        self.height = area.height;
+        let is_first_drawing = std::mem::replace(&mut self.height, area.height) == 0;
+        if is_first_drawing && self.is_exchange {
+            self.show_result();
+        }
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
-        let rows = self.rows.iter().zip(0..).skip(self.scroll.top as usize).take(area.height.into());
-        let depths = rows.clone().filter_map(|(number, _)| Some(self.pair(*number)?.depth));
-        let indentation = Indentation::new(depths, width / 4);
-        for (y, (number, row)) in (area.y..).zip(rows) {
+        let rows: Vec<u32> =
+            self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
+        let branches: Vec<Branch> = rows.iter().map(|number| self.branch(*number)).collect();
+        let nodes = |side: fn(&Pair) -> Option<u32>| -> Vec<Option<u32>> {
+            rows.iter().map(|number| self.pair(*number).and_then(side)).collect()
+        };
+        let (left_area, right_area) = columns(area);
+        draw_side(&self.left, &nodes(|pair| pair.left), &branches, left_area, buffer, theme);
+        draw_side(&self.right, &nodes(|pair| pair.right), &branches, right_area, buffer, theme);
+        for (y, number) in (area.y..).zip(&rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
             let (left, right) = columns(line);
-            let sign = match (pair.descendants > 0, self.unfolded.contains(number)) {
-                (false, _) => "  ",
-                (true, false) => "> ",
-                (true, true) => "v ",
-            };
-            for (message, node, cell) in [(&self.left, pair.left, left), (&self.right, pair.right, right)] {
-                let Some(node) = node else { continue };
-                let mut pen = Pen::new(buffer, cell);
-                pen.skip(indentation.of(pair.depth));
-                draw_node(message, node, sign, &mut pen, theme);
-            }
             if self.differs(*number) {
                 let sign = match (pair.left, pair.right) {
                     (Some(_), Some(_)) => " <> ",
@@ -240,9 +282,46 @@ impl<'p> Comparison<'p> {
             } else {
                 Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(" │  ", theme.faint());
             }
-            if row == self.scroll.cursor {
+            if *number == self.selected() {
                 theme.select_line(line, true, buffer);
             }
         }
+    }
+}
+
+/// The parent of each pair.
+fn parents(pairs: &[Pair]) -> Vec<u32> {
+    let mut ancestors: Vec<u32> = Vec::new();
+    let mut parents = Vec::with_capacity(pairs.len());
+    for (number, pair) in (0..).zip(pairs) {
+        ancestors.truncate(pair.depth.into());
+        parents.push(ancestors.last().copied().unwrap_or_default());
+        ancestors.push(number);
+    }
+    parents
+}
+
+/// Draws the rows of one message. A row that only the other message has gets no node.
+fn draw_side(
+    message: &dyn Dissection,
+    nodes: &[Option<u32>],
+    branches: &[Branch],
+    area: Rect,
+    buffer: &mut Buffer,
+    theme: Theme,
+) {
+    let guides = Guides::new(branches, area.width);
+    let places = places(message, nodes, Offsets::Frame, area.width);
+    for (y, ((node, branch), place)) in (area.y..).zip(nodes.iter().zip(branches).zip(&places)) {
+        let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+        let Some(node) = node else {
+            pen.put(&guides.passing(branch), theme.faint());
+            continue;
+        };
+        if area.width >= MIN_WIDTH_FOR_OFFSETS {
+            draw_place(place, &mut pen, theme);
+        }
+        pen.put(&guides.before(branch), theme.faint());
+        draw_node(message, *node, branch.fold, &mut pen, theme);
     }
 }

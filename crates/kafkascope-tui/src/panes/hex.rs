@@ -8,6 +8,7 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 use ratatui::symbols::line::VERTICAL;
 
+use super::legend::Legend;
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
 use crate::input::place::Offset;
@@ -22,6 +23,8 @@ pub(crate) struct HexPane {
     pub(crate) cursor: u32,
     /// The other end of the selected range.
     pub(crate) anchor: Option<u32>,
+    /// The bytes that a search has found. They are highlighted while the cursor is on the first of them.
+    found: Option<Span>,
     /// The first visible row.
     top: u32,
     /// The last byte of a newly selected node, which is scrolled into view as far as the cursor allows.
@@ -151,6 +154,22 @@ impl HexPane {
         }
         (self.buffer, self.cursor, self.anchor) = (span.buffer, span.start, None);
         self.last_selected = Some(span.end().saturating_sub(1));
+        self.found = None;
+    }
+
+    /// Moves the cursor to the bytes that a search has found, and highlights them.
+    pub(crate) fn show_match(&mut self, span: Span) {
+        self.show(span);
+        self.found = Some(span);
+    }
+
+    /// The bytes to highlight: a range, a match, or else those of the selected node.
+    fn highlighted(self, message: &dyn Dissection, selected: u32) -> Option<Span> {
+        let found = self.found.filter(|found| found.start == self.cursor);
+        // Highlighting all bytes wouldn't say anything.
+        let is_part =
+            |span: &Span| span.buffer == self.buffer && (span.len as usize) < message.buffer(self.buffer).len();
+        self.selection().or(found).or(message.span(selected).filter(is_part))
     }
 
     /// The selected range, which includes the byte at the cursor.
@@ -263,20 +282,9 @@ impl HexPane {
         }
     }
 
-    /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked.
-    pub(crate) fn draw(
-        &mut self,
-        message: &dyn Dissection,
-        selected: u32,
-        area: Rect,
-        buffer: &mut Buffer,
-        options: HexOptions,
-        (theme, has_focus): (Theme, bool),
-    ) {
-        let bytes = message.buffer(self.buffer);
-        let grid = self.grid(message, area, options);
+    /// Scrolls so that the cursor is visible, and as much of a newly selected node as possible.
+    fn reveal_cursor(&mut self, grid: Grid, len: u32, area: Rect) {
         let height = u32::from(area.height.max(1));
-        let rows = (bytes.len() as u32).div_ceil(grid.bytes);
         let cursor_row = self.cursor / grid.bytes;
         if !area.is_empty()
             && let Some(last) = self.last_selected.take()
@@ -286,39 +294,48 @@ impl HexPane {
             self.top = self.top.max((last / grid.bytes + 1 + margin).saturating_sub(height));
             self.top = self.top.min(cursor_row.saturating_sub(margin));
         }
-        self.top = self.top.min(rows.saturating_sub(height));
+        self.top = self.top.min(len.div_ceil(grid.bytes).saturating_sub(height));
         self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));
-        // Highlighting all bytes wouldn't say anything.
-        let is_part = |span: &Span| span.buffer == self.buffer && (span.len as usize) < bytes.len();
-        let visible = |node: u32| message.span(node).filter(is_part);
-        let (span, parent) = match self.selection() {
-            Some(range) => (Some(range), None),
-            None => (visible(selected), message.parent(selected).and_then(visible)),
-        };
+    }
+
+    /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked. Returns the legend
+    /// of their colors.
+    pub(crate) fn draw(
+        &mut self,
+        message: &dyn Dissection,
+        selected: u32,
+        area: Rect,
+        buffer: &mut Buffer,
+        options: HexOptions,
+        (theme, has_focus): (Theme, bool),
+    ) -> Legend {
+        let bytes = message.buffer(self.buffer);
+        let grid = self.grid(message, area, options);
+        self.reveal_cursor(grid, bytes.len() as u32, area);
+        let highlighted = self.highlighted(message, selected).map_or(0..0, |span| span.start..span.end());
         let boundary = |at: u32| {
             let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));
             if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }
         };
-        let contains = |span: Option<Span>, at: u32| span.is_some_and(|span| (span.start..span.end()).contains(&at));
+        let mut legend = Legend::default();
+        let mut style_of = |at: u32| {
+            let region = message.node_at(self.buffer, at).map(|leaf| message.region(leaf));
+            region.into_iter().for_each(|region| legend.add(region));
+            match region {
+                _ if has_focus && at == self.cursor => theme.byte_cursor(),
+                Some(region) if highlighted.contains(&at) => theme.inverted(theme.region(region)),
+                Some(region) => theme.region_bytes(region),
+                None => Style::new(),
+            }
+        };
         let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);
         for (y, (line, row)) in (area.y..area.bottom()).zip(lines) {
             let start = row * grid.bytes;
-            let cells: Vec<(Option<u8>, Style)> = line
-                .iter()
-                .zip(start..)
-                .map(|(byte, at)| {
-                    let leaf = message.node_at(self.buffer, at);
-                    let region = leaf.map_or(Style::new(), |leaf| theme.region(message.region(leaf)));
-                    let style = match () {
-                        () if has_focus && at == self.cursor => region.patch(theme.byte_cursor()),
-                        () if contains(span, at) => theme.selected_bytes(),
-                        () if contains(parent, at) => colored(theme.parent_bytes(), region),
-                        () => region,
-                    };
-                    let secret = message.first_secret(Span { buffer: self.buffer, start: at, len: 1 });
-                    (secret.is_none().then_some(*byte), style)
-                })
-                .collect();
+            let cell = |(byte, at): (&u8, u32)| {
+                let secret = message.first_secret(Span { buffer: self.buffer, start: at, len: 1 });
+                (secret.is_none().then_some(*byte), style_of(at))
+            };
+            let cells: Vec<(Option<u8>, Style)> = line.iter().zip(start..).map(cell).collect();
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             pen.put(&options.offsets.digits(message, self.buffer, start, grid.digits), theme.faint());
             pen.skip(grid.gap as u16 - 1);
@@ -345,10 +362,6 @@ impl HexPane {
                 pen.put(letter.encode_utf8(&mut [0; 4]), style);
             }
         }
+        legend
     }
-}
-
-/// Highlighted text that keeps its color on a colored background.
-fn colored(highlight: Style, text: Style) -> Style {
-    if highlight.bg.is_some() { highlight.patch(text) } else { text.patch(highlight) }
 }

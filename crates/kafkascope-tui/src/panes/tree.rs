@@ -1,22 +1,22 @@
 //! The tree pane: the fields of a message or packet.
 
+pub(crate) mod guides;
+pub(crate) mod row;
+
 use std::collections::HashSet;
 
 use kafkascope_config::action::Motion;
-use kafkascope_protocol::dissect::Span;
 use kafkascope_report::message::bits::Bits;
-use kafkascope_report::message::contents::Piece;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::Style;
-use unicode_width::UnicodeWidthStr;
 
+use self::guides::{Branch, Fold, Guides};
 use super::hex::Offsets;
-use crate::draw::layout::WIDE_TREE;
+use super::legend::Legend;
 use crate::draw::scroll::Scroll;
-use crate::draw::text::{Pen, short_size};
+use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
-use crate::message::dissection::{Dissection, Look};
+use crate::message::dissection::Dissection;
 
 /// The unfolded part of a tree, and the selected node.
 #[derive(Debug)]
@@ -48,10 +48,8 @@ impl Row {
 
 /// Faults that a new tree is unfolded for.
 const INITIAL_FAULTS: usize = 3;
-/// In a narrower tree, the values need all the room.
-const MIN_WIDTH_FOR_SIZES: u16 = 56;
-/// Columns that a mask leaves for the name and the value of its bits.
-const AFTER_MASK: usize = 24;
+/// In a narrower tree, the offsets would leave no room for names and values.
+const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
 
 impl TreePane {
     pub(crate) fn new(message: &dyn Dissection) -> Self {
@@ -205,6 +203,7 @@ impl TreePane {
         area: Rect,
         buffer: &mut Buffer,
         offsets: Offsets,
+        legend: &mut Legend,
         (theme, has_focus): (Theme, bool),
     ) {
         if std::mem::take(&mut self.has_opened) {
@@ -215,127 +214,47 @@ impl TreePane {
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
         let rows: Vec<Row> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let depth = |row: &Row| message.outline(row.node).map_or(0, |node| node.depth) + u16::from(row.bit.is_some());
-        let indentation = Indentation::new(rows.iter().map(depth), area.width / 6);
-        let places = places(message, &rows, offsets, area.width);
-        for (y, (row, place)) in (area.y..).zip(rows.iter().zip(places)) {
+        let branches: Vec<Branch> = rows.iter().map(|row| self.branch(message, *row)).collect();
+        let guides = Guides::new(&branches, area.width);
+        // Bits have the place of their field.
+        let has_place = |row: &Row| row.bit.is_none() && area.width >= MIN_WIDTH_FOR_OFFSETS;
+        let nodes: Vec<Option<u32>> = rows.iter().map(|row| has_place(row).then_some(row.node)).collect();
+        let places = row::places(message, &nodes, offsets, area.width);
+        for (y, ((row, branch), place)) in (area.y..).zip(rows.iter().zip(&branches).zip(&places)) {
             let line = Rect { y, height: 1, ..area };
+            let region = message.region(row.node);
+            legend.add(region);
             let mut pen = Pen::new(buffer, line);
-            pen.reserve(if place.is_empty() { 0 } else { place.len() as u16 + 1 });
-            pen.skip(indentation.of(depth(row)));
-            if let Some(Bits { mask, name, value, .. }) = row.bits(message) {
-                draw_bits(&mask, (&name, theme.region(message.region(row.node))), &value, &mut pen, theme);
-            } else {
-                let sign = match (can_unfold(message, row.node), self.unfolded.contains(&row.node)) {
-                    (false, _) => "  ",
-                    (true, false) => "> ",
-                    (true, true) => "v ",
-                };
-                draw_node(message, row.node, sign, &mut pen, theme);
+            row::draw_place(place, &mut pen, theme);
+            pen.put(&guides.before(branch), theme.faint());
+            match row.bits(message) {
+                Some(bits) => row::draw_bits(&bits, theme.region(region), &mut pen, theme),
+                None => row::draw_node(message, row.node, branch.fold, &mut pen, theme),
             }
-            pen.put_right(&place, theme.faint());
             if *row == self.row() {
                 theme.select_line(line, has_focus, buffer);
             }
         }
     }
-}
 
-/// Indents rows by their depth among the visible ones, so that deep nodes keep room for their text.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Indentation {
-    /// The depth at the left edge. Each level below it takes a column.
-    first: u16,
-    /// The depth below which levels take a second column.
-    wide: u16,
-}
-
-impl Indentation {
-    pub(super) fn new(depths: impl Iterator<Item = u16> + Clone, max_columns: u16) -> Self {
-        let last = depths.clone().max().unwrap_or_default();
-        let first = depths.min().unwrap_or_default().max(last.saturating_sub(max_columns));
-        let spare = max_columns - (last - first);
-        Self { first, wide: last.saturating_sub(spare).max(first) }
-    }
-
-    pub(super) fn of(self, depth: u16) -> u16 {
-        depth.saturating_sub(self.first) + depth.saturating_sub(self.wide)
-    }
-}
-
-/// Where the bytes of nodes are, as far as a tree of this width has room to say: `[0x0004, 2B]`, `2B`, or nothing.
-/// Bits have those of their field.
-fn places(message: &dyn Dissection, rows: &[Row], offsets: Offsets, width: u16) -> Vec<String> {
-    let size = |row: &Row| short_size(message.span(row.node).map_or(0, |span| span.len));
-    let sizes = rows.iter().map(|row| size(row).len()).max().unwrap_or_default();
-    let place = |row: &Row| match message.place(row.node) {
-        _ if row.bit.is_some() || message.mask(row.node).is_some() => String::new(),
-        Some(Span { buffer, start, .. }) if width >= WIDE_TREE => {
-            format!("[{}, {:>sizes$}]", offsets.text(message, buffer, start), size(row))
+    fn branch(&self, message: &dyn Dissection, row: Row) -> Branch {
+        let last_below = |node: u32| node + message.descendants(node);
+        let mut continues = Vec::new();
+        let mut node = row.node;
+        while let Some(parent) = message.parent(node) {
+            continues.push(last_below(node) < last_below(parent));
+            node = parent;
         }
-        Some(_) if width >= MIN_WIDTH_FOR_SIZES => size(row),
-        _ => String::new(),
-    };
-    rows.iter().map(place).collect()
-}
-
-/// Draws a node after a sign that says whether it's unfolded: its name, then what it contains, or type and value.
-pub(crate) fn draw_node(message: &dyn Dissection, node: u32, sign: &str, pen: &mut Pen<'_>, theme: Theme) {
-    let (line, look) = (message.line(node), message.look(node, sign == "v "));
-    let is_fault = look == Look::Fault;
-    let (name, value) = match look {
-        Look::Fault => (theme.warning(), theme.warning()),
-        Look::Failure => (theme.error(), theme.error()),
-        _ => (theme.region(message.region(node)), Style::new()),
-    };
-    if let Some(mask) = message.mask(node) {
-        return draw_bits(&mask, (&line.name, name), &line.value, pen, theme);
+        continues.reverse();
+        let Some(bit) = row.bit else {
+            return Branch {
+                continues,
+                fold: Fold::new(can_unfold(message, row.node), self.unfolded.contains(&row.node)),
+            };
+        };
+        continues.push(usize::from(bit) + 1 < message.bits(row.node).len());
+        Branch { continues, fold: Fold::Leaf }
     }
-    pen.put(sign, theme.faint());
-    pen.put(&message.name(node), name);
-    if let Look::Contents(contents) = look {
-        pen.put(" ", theme.faint());
-        for piece in contents {
-            match piece {
-                Piece::Name(text) => pen.put(&text, theme.faint()),
-                Piece::Value(text) => pen.put(&text, Style::new()),
-                Piece::Error(text) => pen.put(&text, theme.error()),
-            }
-        }
-        return;
-    }
-    // The value matters more than the type.
-    let has_room = line.value.is_empty() || line.ty.width() + line.value.width() + 4 <= usize::from(pen.room());
-    if !line.ty.is_empty() && (has_room || is_fault) {
-        pen.put(&format!(" {}", line.ty), theme.faint());
-    }
-    if !line.value.is_empty() {
-        pen.put(if is_fault { " " } else { " = " }, theme.faint());
-        pen.put(&line.value, value);
-    }
-    if is_fault || look == Look::Annotated {
-        pen.skip(2);
-        pen.put(&line.note, theme.faint());
-    }
-}
-
-/// Draws `.... .... ...1 .... = transactional: true`. In a narrow tree, `…` replaces dots at the ends of the mask.
-fn draw_bits(whole: &str, (name, style): (&str, Style), value: &str, pen: &mut Pen<'_>, theme: Theme) {
-    let (room, mut mask) = (usize::from(pen.room()), whole);
-    // This doesn't depend on the name, so that the masks of a field stay aligned.
-    while mask.len() + AFTER_MASK > room
-        && let Some(rest) = mask.strip_prefix(".... .... ")
-    {
-        mask = rest;
-    }
-    let mut mask = if mask.len() < whole.len() { format!("… {mask}") } else { mask.to_owned() };
-    if format!("{mask} = {name}: {value}").width() > room && mask.ends_with(" ....") {
-        mask = format!("{} …", mask.trim_end_matches(" ...."));
-    }
-    pen.put(&format!("{mask} = "), theme.faint());
-    pen.put(name, style);
-    pen.put(": ", theme.faint());
-    pen.put(value, Style::new());
 }
 
 fn can_unfold(message: &dyn Dissection, node: u32) -> bool {

@@ -12,6 +12,7 @@ use super::hex::{HexOptions, HexPane};
 use super::tree::TreePane;
 use crate::message::dissection::Dissection;
 use crate::message::dissection::packet::Packet;
+use crate::message::pattern::Match;
 
 /// The tree and hex panes.
 #[derive(Debug, Default)]
@@ -45,7 +46,8 @@ type LastField = (String, Vec<String>);
 /// A node to select.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Destination {
-    Node(u32),
+    /// What a search has found.
+    Match(Match),
     /// The field with these bytes of the frame: offset and length.
     Bytes(u32, u32),
     /// The byte at this offset of the frame.
@@ -191,7 +193,7 @@ impl<'p> MessagePanes<'p> {
         }
         let view: &mut AnyView<'_> = view;
         let node = match destination {
-            Destination::Node(node) => Some(node),
+            Destination::Match(found) => Some(found.node),
             Destination::Bytes(start, len) => view.message.node_with(Span { buffer: 0, start, len }),
             Destination::Byte(offset) => view.message.node_at(0, offset),
             Destination::Record(batch, position) => message.tree.record_node(batch, position),
@@ -201,6 +203,10 @@ impl<'p> MessagePanes<'p> {
         match (destination, node) {
             (_, None) => return,
             (Destination::Byte(offset), _) => view.select_byte(offset, height),
+            (Destination::Match(Match { bytes: Some(bytes), .. }), Some(node)) => {
+                view.select(node, height);
+                view.hex.show_match(bytes);
+            }
             (_, Some(node)) => view.select(node, height),
         }
         self.field = Some(view.field());

@@ -124,22 +124,24 @@ impl<'p> Viewer<'p> {
     /// Searches from the cursor on. Returns a text for the user.
     pub(crate) fn search(&mut self, name: &str, pattern: &Pattern) -> Result<String, String> {
         let text = self.text.as_ref();
-        let ranges: Vec<(usize, usize)> = match pattern {
-            Pattern::Text(regex) => {
-                let searched = text.map_or(self.content(), |text| text.text.as_bytes());
-                let found = regex.find_iter(searched).filter(|found| !found.is_empty());
-                found.take(MAX_MATCHES).map(|found| (found.start(), found.end())).collect()
-            }
-            Pattern::Bytes(_) if self.decoded.is_some() => {
-                return Err("only text can be found in decoded values".to_owned());
-            }
-            Pattern::Bytes(bytes) => {
-                let target = |at: usize| text.map_or(at, |text| text.target(at));
-                let found = memchr::memmem::find_iter(self.content(), bytes).take(MAX_MATCHES);
-                found.map(|at| (target(at), target(at + bytes.len()))).collect()
-            }
-            Pattern::Correlation(_) => Vec::new(),
-        };
+        if pattern.regex().is_none() && self.decoded.is_some() {
+            return Err("only text can be found in decoded values".to_owned());
+        }
+        let mut ranges: Vec<(usize, usize)> = Vec::new();
+        if let Some(regex) = pattern.regex() {
+            let searched = text.map_or(self.content(), |text| text.text.as_bytes());
+            let found = regex.find_iter(searched).filter(|found| !found.is_empty());
+            ranges.extend(found.take(MAX_MATCHES).map(|found| (found.start(), found.end())));
+        }
+        // Hex pairs that the value has as text are meant as text.
+        if let Some(bytes) = pattern.bytes()
+            && ranges.is_empty()
+            && self.decoded.is_none()
+        {
+            let target = |at: usize| text.map_or(at, |text| text.target(at));
+            let found = memchr::memmem::find_iter(self.content(), bytes).take(MAX_MATCHES);
+            ranges.extend(found.map(|at| (target(at), target(at + bytes.len()))));
+        }
         self.matches = ranges;
         let start = self.lines.get(self.scroll.cursor as usize).map_or(0, |line| line.start);
         let next = self.matches.partition_point(|(at, _)| *at < start);

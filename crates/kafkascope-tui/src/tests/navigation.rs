@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_index::{MessageBuffer, Step};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::message::pattern::Pattern;
+use crate::message::pattern::{Pattern, Spot};
 
 /// Runs a test with a copy of a capture that can be modified.
 fn with_copy(test: impl FnOnce(&mut TestUi<'_, '_>, &Path)) {
@@ -133,13 +133,16 @@ fn following_ends_a_pause() {
 #[test]
 fn search_finds_all_matches_in_order() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
-        let pattern = Pattern::parse("adm-b").unwrap();
+        let pattern = Pattern::parse("adm-b", false).unwrap();
         let mut expected = Vec::new();
         for number in 1..=ui.app.index.len() {
             ui.app.jump(number);
             ui.settle();
             let view = ui.app.message.view.as_ref().unwrap();
-            let next = |node| pattern.find(&view.message, node, true, &AtomicBool::new(false));
+            let next = |node: Option<u32>| {
+                let from = node.map(|node| Spot::beyond(node, true));
+                pattern.find(&view.message, from, true, &AtomicBool::new(false)).map(|found| found.node)
+            };
             expected.extend(std::iter::successors(next(None), |node| next(Some(*node))).map(|node| (number, node)));
         }
         assert!(expected.len() > 10);

@@ -42,6 +42,10 @@ pub(crate) struct Reports {
     pub(crate) has_only_connections: bool,
     /// The whole capture isn't checked unless a report is shown.
     pub(crate) is_check_cancelled: bool,
+    /// The first heading of the table to go to, as soon as the overview is complete.
+    wanted_table: Option<&'static str>,
+    /// The wanted table, if the overview turned out to lack it.
+    missing_table: Option<&'static str>,
 }
 
 #[derive(Default)]
@@ -91,6 +95,8 @@ impl Reports {
             totals: None,
             has_only_connections: false,
             is_check_cancelled: false,
+            wanted_table: None,
+            missing_table: None,
         }
     }
 
@@ -98,6 +104,16 @@ impl Reports {
     pub(crate) fn show(&mut self, kind: ViewKind, depth: usize) {
         self.descriptions.truncate(depth);
         (self.kind, self.showings) = (kind, self.showings + 1);
+        self.wanted_table = None;
+    }
+
+    /// Goes to the table of the overview whose first column has this heading.
+    pub(crate) fn go_to_table(&mut self, heading: &'static str) {
+        self.wanted_table = Some(heading);
+    }
+
+    pub(crate) fn take_missing_table(&mut self) -> Option<&'static str> {
+        self.missing_table.take()
     }
 
     pub(crate) fn describe(&mut self, subject: Arc<Link>) {
@@ -235,6 +251,12 @@ impl View for Reports {
             self.filtered.worker.cancel();
         }
         self.take_answers(filter.is_some(), asked);
+        if self.overview.has_caught_up
+            && let Some(heading) = self.wanted_table.take()
+            && !self.overview.table.go_to_section(heading)
+        {
+            self.missing_table = Some(heading);
+        }
         // An incomplete selection would look complete.
         if !context.filter.is_filling {
             self.ask(context, filter.is_some(), asked);

@@ -69,8 +69,8 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn outline(&self, node: u32) -> Option<Outline> {
-        let Node { span, parent, depth, descendants, .. } = *self.tree.nodes().get(node as usize)?;
-        Some(Outline { span, is_derived: false, parent, depth, descendants })
+        let Node { span, parent, descendants, .. } = *self.tree.nodes().get(node as usize)?;
+        Some(Outline { span, is_derived: false, parent, descendants })
     }
 
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32> {
@@ -106,7 +106,6 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         let contents = if has_children { contents(self, node, is_unfolded) } else { Vec::new() };
         match self.kind(node) {
             Some(NodeKind::Fault(_)) => Look::Fault,
-            Some(NodeKind::Scope(Scope::Inflated(_))) => Look::Annotated,
             _ if !contents.is_empty() => Look::Contents(contents),
             _ if self.is_failure(node) => Look::Failure,
             _ => Look::Field,

@@ -100,15 +100,9 @@ impl Dissection for Packet {
     }
 
     fn outline(&self, node: u32) -> Option<Outline> {
-        let Node { kind, bytes, parent, depth, descendants, .. } = self.node(node)?;
+        let Node { kind, bytes, parent, descendants, .. } = self.node(node)?;
         let span = Span { buffer: 0, start: bytes.start, len: bytes.len() as u32 };
-        Some(Outline {
-            span,
-            is_derived: *kind == Kind::Derived,
-            parent: *parent,
-            depth: *depth,
-            descendants: *descendants,
-        })
+        Some(Outline { span, is_derived: *kind == Kind::Derived, parent: *parent, descendants: *descendants })
     }
 
     fn node_at(&self, _: u32, offset: u32) -> Option<u32> {
@@ -157,6 +151,15 @@ impl Dissection for Packet {
             Some(Layer::Network) => Region::Header,
             Some(Layer::Transport) => Region::RecordBatch,
             Some(Layer::Application) => Region::RequestBody,
+        }
+    }
+
+    fn region_name(&self, region: Region) -> &'static str {
+        match region {
+            Region::Frame => "link",
+            Region::Header => "network",
+            Region::RecordBatch => "transport",
+            _ => "application",
         }
     }
 

@@ -1,0 +1,91 @@
+//! The last line during a live capture: its state, and the keys that control it.
+
+use kafkascope_base::units::counted;
+use kafkascope_config::action::Action;
+use kafkascope_config::keys::Keymap;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::buttons::{Buttons, Hint};
+use crate::draw::text::Pen;
+use crate::draw::theme::Theme;
+
+/// What becomes of new packets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    Capturing,
+    /// The user has stopped it, and can start it again.
+    Stopped,
+    /// Another program captures, so it can't be stopped from here.
+    Piped,
+    Ended,
+    /// No more messages are shown, but the recording goes on.
+    OnlyRecording,
+}
+
+/// What the list does with new messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Display {
+    Following,
+    NotFollowing,
+    /// This many messages aren't listed yet.
+    Paused(u64),
+}
+
+/// The state of a live capture.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LiveLine {
+    pub(crate) source: Source,
+    pub(crate) display: Display,
+}
+
+impl LiveLine {
+    /// The state in a few words.
+    pub(crate) fn state(self) -> String {
+        let source = match self.source {
+            Source::Capturing | Source::Piped => "● capturing",
+            Source::Stopped => "■ stopped",
+            Source::Ended => "■ ended",
+            Source::OnlyRecording => "● only recording",
+        };
+        match self.display {
+            Display::Paused(0) => format!("{source}, paused"),
+            Display::Paused(waiting) => {
+                format!("{source}, paused, {} waiting", counted(waiting, "message", "messages"))
+            }
+            _ if !matches!(self.source, Source::Capturing | Source::Piped) => source.to_owned(),
+            Display::Following => format!("{source}, following"),
+            Display::NotFollowing => format!("{source}, not following"),
+        }
+    }
+
+    /// The keys that change the state.
+    pub(crate) fn hints(self) -> Vec<Hint> {
+        let mut hints = match self.source {
+            Source::Capturing => vec![(Action::Stop, "stop")],
+            Source::Stopped => vec![(Action::Start, "start again")],
+            Source::Piped | Source::Ended | Source::OnlyRecording => Vec::new(),
+        };
+        if matches!(self.display, Display::Paused(_)) {
+            hints.extend([(Action::Pause, "resume"), (Action::Follow, "follow")]);
+        } else if !matches!(self.source, Source::Ended | Source::OnlyRecording) {
+            hints.extend([(Action::Pause, "pause"), (Action::Follow, "follow")]);
+        }
+        hints.push((Action::Save, "save"));
+        hints
+    }
+
+    /// Draws the keys at the left, where they don't move while the state changes, and the state at the right.
+    pub(crate) fn draw(self, buttons: &mut Buttons, keymap: &Keymap, area: Rect, buffer: &mut Buffer, theme: Theme) {
+        buffer.set_style(area, theme.status_bar());
+        let state = format!("{} ", self.state());
+        let is_normal =
+            matches!(self.source, Source::Capturing | Source::Piped) && !matches!(self.display, Display::Paused(_));
+        let style = if is_normal { theme.heading() } else { theme.different() };
+        let mut pen = Pen::new(buffer, area);
+        pen.reserve(state.chars().count() as u16);
+        pen.put_right(&state, style);
+        pen.skip(1);
+        buttons.draw_hints(&self.hints(), &[], keymap, &mut pen, theme);
+    }
+}
