@@ -24,7 +24,6 @@ mod packets;
 mod parser;
 mod proxy;
 mod recording;
-mod requests;
 mod schema;
 mod session;
 mod show;
@@ -50,7 +49,9 @@ use kafkascope_registry::user_info;
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
-        Ok((command, mut common)) => common::exit(run(&command, &mut common)),
+        Ok((command, mut common)) => {
+            common::exit(run(&command, &mut common).map_err(|error| input::with_advice(error, &common)))
+        }
         Err(error) => usage(error),
     })
 }

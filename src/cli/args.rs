@@ -662,6 +662,9 @@ pub(crate) struct ExplainArgs {
     /// or --decode; `value:TOPIC` selects the rule of a topic.
     #[arg(long = "as", value_name = "NAME[:N]", conflicts_with_all = ["response_of", "request"])]
     pub(crate) payload: Option<String>,
+    /// Browse the bytes in the terminal UI
+    #[arg(long, conflicts_with = "format")]
+    pub(crate) open: bool,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
     pub(crate) format: ExplainFormat,

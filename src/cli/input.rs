@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::available_parallelism;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
+use kafkascope_base::small_file;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::tls_notes::searching;
 use kafkascope_live::RecordingError;
@@ -15,6 +16,7 @@ use kafkascope_os::{progress, signals};
 use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_report::pasted;
 use kafkascope_traffic::capture::{Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
@@ -80,6 +82,28 @@ pub(super) fn open(options: &CaptureOptions, again: Reread, stop: Arc<AtomicBool
     let mut captures = if options.follow { Captures::following(stop) } else { Captures::new() };
     captures.add_all(folders::expand(&options.files)?, again)?;
     Ok(captures)
+}
+
+/// Leads to `explain` if a command has failed because its input has bytes instead of packets.
+pub(super) fn with_advice(error: anyhow::Error, common: &Common) -> anyhow::Error {
+    let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };
+    if !pasted::may_be_input(refusal) || refusal.to_string().contains("kafkascope explain") {
+        return error;
+    }
+    let path = Path::new(name);
+    // What a pipe has delivered can't be examined again.
+    if name == "-" || !path.is_file() {
+        return anyhow!("{error:#}\nhint: for Kafka messages without packets, use: kafkascope explain -r FILE");
+    }
+    let (Ok(input), Ok(catalog)) = (small_file::read(path, pasted::MAX_INPUT), common::catalog(common)) else {
+        return error;
+    };
+    if !pasted::is_recognized(input, common::decoding(catalog, common)) {
+        return error;
+    }
+    anyhow!(
+        "{name}: not a capture file: looks like Kafka data without packets; decode it with: kafkascope explain -r FILE"
+    )
 }
 
 /// Writes messages and the closing summary. `grows` says that results are read while they are written.

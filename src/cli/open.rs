@@ -1,36 +1,130 @@
 //! `kafkascope open`: the terminal UI.
 
+use std::io::{self, BufRead, Cursor, Read};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::channel;
+use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use kafkascope_config::Config;
-use kafkascope_index::{Indexer, MessageIndex};
-use kafkascope_traffic::capture::{Captures, OpenError, Reread};
-use kafkascope_tui::{self as tui, ProxyInfo, Subject};
+use kafkascope_index::MessageIndex;
+use kafkascope_report::pasted::{Hints, MAX_INPUT, Origin, may_be_input};
+use kafkascope_traffic::capture::{CaptureReader, Captures, OpenError, Reread};
+use kafkascope_tui::{self as tui, Document, FirstInput, InputOptions, Pasted, ProxyInfo, Subject};
 
 use super::args::{Color, Common};
 use super::common::{self, End};
 use super::{filter, input, topics, values};
 
 pub(super) fn run(common: &Common) -> anyhow::Result<End> {
+    tui::prepare();
     let options = &common.capture;
-    let stop = Arc::new(AtomicBool::new(false));
-    let open = || {
-        let captures = input::open(options, Reread::Yes, stop.clone())?;
-        Ok(Opened { captures: Ok(captures), leave: move || stop.store(true, Ordering::Relaxed) })
-    };
     let subject = Subject {
         name: name(&options.files),
         is_transient: options.files.iter().any(|file| file.as_os_str() == "-"),
         inputs: common.inputs.clone(),
         ..Subject::default()
     };
-    show(open, subject, options.follow, common)
+    let only_file = match options.files.as_slice() {
+        [file] if !options.follow => Some(file),
+        _ => None,
+    };
+    let is_piped = only_file.is_some() && subject.is_transient;
+    if let Some(file) = only_file.filter(|file| !is_piped && file.is_file()) {
+        if !common::is_interactive() {
+            // What a file is matters more than the missing terminal.
+            input::open(options, Reread::No, Arc::default())?;
+        } else if let Document::Bytes(_, pasted) =
+            Document::open(file, &hints(common), values::decoding(common)?, &Arc::default())?
+        {
+            return show_bytes(pasted, subject, common);
+        }
+    }
+    let stop = Arc::new(AtomicBool::new(false));
+    let (found_bytes, bytes) = channel();
+    let open = move || {
+        let captures = match if is_piped { examine_standard_input(common)? } else { Piped::Untouched } {
+            Piped::Untouched => input::open(options, Reread::Yes, stop.clone())?,
+            Piped::Capture(captures) => *captures,
+            Piped::Bytes(pasted) => {
+                // Without a receiver, the process is about to end.
+                let _ = found_bytes.send(Arc::new(pasted));
+                Captures::new()
+            }
+        };
+        Ok(Opened { captures: Ok(captures), leave: move || stop.store(true, Ordering::Relaxed) })
+    };
+    show_either(open, bytes, subject, options.follow, common)
+}
+
+/// Runs the terminal UI over the input of `explain`.
+pub(super) fn bytes(name: &str, input: Vec<u8>, hints: &Hints, common: &Common) -> anyhow::Result<End> {
+    tui::prepare();
+    let pasted = Pasted::find(name, input, hints, values::decoding(common)?, &Arc::default())?;
+    show_bytes(Arc::new(pasted), Subject { inputs: common.inputs.clone(), ..Subject::default() }, common)
+}
+
+fn show_bytes(pasted: Arc<Pasted<'static>>, subject: Subject, common: &Common) -> anyhow::Result<End> {
+    let (found_bytes, bytes) = channel();
+    // The receiver still exists.
+    let _ = found_bytes.send(pasted);
+    show_either(|| Ok(Opened { captures: Ok(Captures::new()), leave: || () }), bytes, subject, false, common)
+}
+
+/// How bytes are read if the user hasn't said what they are.
+fn hints(common: &Common) -> Hints {
+    Hints { origin: Origin::new(None, common.values.decode.last().map(String::as_str)), ..Hints::default() }
+}
+
+/// What standard input is.
+enum Piped {
+    /// Nothing was taken from it, because it starts like a capture.
+    Untouched,
+    Capture(Box<Captures>),
+    Bytes(Pasted<'static>),
+}
+
+/// Waits until it is known whether standard input is a capture. If it isn't, it is read to its end.
+fn examine_standard_input(common: &Common) -> anyhow::Result<Piped> {
+    let refusal = |input: &mut dyn Read| CaptureReader::new(input).err().filter(may_be_input);
+    let mut stdin = io::stdin().lock();
+    if refusal(&mut stdin.fill_buf().context("cannot read standard input")?).is_none() {
+        return Ok(Piped::Untouched);
+    }
+    // A capture may follow the messages of tcpdump, or arrive in very small pieces.
+    let mut recorder = Recorder { input: stdin, seen: Vec::new() };
+    let error = refusal(&mut recorder);
+    let Recorder { input: stdin, seen: mut input } = recorder;
+    let Some(error) = error else {
+        drop(stdin);
+        let mut captures = Captures::new();
+        captures.add_stream("-", Cursor::new(input).chain(io::stdin()), Reread::Yes)?;
+        return Ok(Piped::Capture(Box::new(captures)));
+    };
+    let refusal = OpenError::Capture { name: "-".to_owned(), error };
+    stdin.take(MAX_INPUT).read_to_end(&mut input).context("cannot read standard input")?;
+    if input.len() as u64 > MAX_INPUT {
+        return Err(refusal.into());
+    }
+    let pasted = Pasted::find("standard input", input, &hints(common), values::decoding(common)?, &Arc::default());
+    Ok(Piped::Bytes(pasted.map_err(|_| tui::unrecognized(&refusal))?))
+}
+
+/// Keeps what is read, so that it can be read again.
+struct Recorder<R> {
+    input: R,
+    seen: Vec<u8>,
+}
+
+impl<R: Read> Read for Recorder<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.input.read(buffer)?;
+        self.seen.extend_from_slice(buffer.get(..count).unwrap_or_default());
+        Ok(count)
+    }
 }
 
 /// A source of packets that has started.
@@ -44,6 +138,17 @@ pub(super) struct Opened<L> {
 /// Runs the terminal UI over captures. `open` is called once the terminal is known to be usable.
 pub(super) fn show<L: FnOnce() + Send>(
     open: impl FnOnce() -> anyhow::Result<Opened<L>> + Send,
+    subject: Subject,
+    follow: bool,
+    common: &Common,
+) -> anyhow::Result<End> {
+    show_either(open, channel().1, subject, follow, common)
+}
+
+/// Like [`show`], but if `bytes` delivers something, that is shown instead of the captures.
+fn show_either<L: FnOnce() + Send>(
+    open: impl FnOnce() -> anyhow::Result<Opened<L>> + Send,
+    bytes: Receiver<Arc<Pasted<'static>>>,
     subject: Subject,
     follow: bool,
     common: &Common,
@@ -66,6 +171,14 @@ pub(super) fn show<L: FnOnce() + Send>(
             is_forced: common.force,
             ..subject
         },
+        pasted: None,
+        input: InputOptions {
+            conversation: options.conversation(),
+            keys,
+            topics: given.clone(),
+            has_host_names: options.names,
+            hints: hints(common),
+        },
         decoding: values::decoding(common)?,
         colored: common.color != Color::Never,
         follow,
@@ -76,18 +189,12 @@ pub(super) fn show<L: FnOnce() + Send>(
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {
         let (opened, is_open) = channel();
-        let (index, stop) = (&index, &stop);
+        let (index, stop, input) = (&index, &stop, &tui_options.input);
         let indexing = scope.spawn(move || match open() {
             Ok(Opened { captures: Ok(captures), leave }) => {
-                if options.names {
-                    captures.names().use_host_names();
-                }
-                let topics = topics::known(given, &captures);
-                let indexer =
-                    Indexer::new(index, captures, options.conversation()).with_keys(keys).with_topics(&topics);
                 // Without a receiver, the process is about to end.
                 let _ = opened.send(Ok(leave));
-                indexer.run(stop);
+                input.index(index, captures, stop);
             }
             Ok(Opened { captures: Err(error), leave }) => {
                 index.fail(format!("{:#}", anyhow::Error::from(error)));
@@ -101,18 +208,18 @@ pub(super) fn show<L: FnOnce() + Send>(
         // Errors are reported before the UI starts, unless opening takes long, as it does for a pipe.
         let first = is_open.recv_timeout(if follow { START_TIMEOUT } else { OPEN_TIMEOUT }).ok();
         let mut leave = first.transpose()?;
-        let (outcome, workers) = tui::run(&tui_options, index, scope);
-        stop.store(true, Ordering::Relaxed);
-        let late = match leave {
-            None => is_open.try_recv().ok().transpose(),
-            Some(_) => Ok(leave.take()),
-        };
-        let outcome = late.and_then(|leave| {
-            if let Some(leave) = leave {
-                leave();
+        let mut closed = Ok(());
+        let mut close = || {
+            stop.store(true, Ordering::Relaxed);
+            match leave.take().map(Ok).or_else(|| is_open.try_recv().ok()) {
+                Some(Ok(leave)) => leave(),
+                Some(Err(error)) => closed = Err(error),
+                None => {}
             }
-            outcome
-        });
+        };
+        let (outcome, workers) = tui::run(&tui_options, index, FirstInput { bytes, close: &mut close }, scope);
+        close();
+        let outcome = closed.and(outcome);
         let is_working = || workers.iter().any(|worker| !worker.is_finished());
         let since = Instant::now();
         let timeout = if follow && index.status().opened { PROGRAM_TIMEOUT } else { INDEXER_TIMEOUT };

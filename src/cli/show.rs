@@ -1,5 +1,6 @@
 //! `kafkascope show`: the trees of messages, as text or as a web page, or their bytes.
 
+use kafkascope_formats::colors::Colors;
 use kafkascope_formats::tree_text;
 use kafkascope_report::html::messages;
 use kafkascope_report::message::dump;
@@ -30,6 +31,15 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
         ShowFormat::Python => bytes(Notation::Python),
         ShowFormat::C => bytes(Notation::C),
         ShowFormat::Json => anyhow::bail!("--format json needs --packet; for messages, use `kafkascope export`"),
+        // Only a terminal gets the bytes, because scripts read the trees.
+        ShowFormat::Text if common::terminal_width(common).is_some() => {
+            let preface: tree_text::Preface = |out, formatter, options| {
+                let colors = Colors { enabled: options.color };
+                dump::write_above_tree(out, formatter, colors, options.width.unwrap_or(usize::MAX));
+            };
+            let write: input::Write<'_> = &|input, options, out| tree_text::write(input, preface, options, out);
+            input::read_as(FormatTraits::default(), numbers, write, common)
+        }
         ShowFormat::Text => input::read(numbers, &tree_text::FORMAT, common),
         ShowFormat::Html => {
             let (traits, subject) =

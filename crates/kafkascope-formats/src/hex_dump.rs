@@ -39,8 +39,13 @@ pub fn dump_rows(bytes: &[u8], is_withheld: impl Fn(u32) -> bool) -> impl Iterat
 
 /// Returns the legend of [`write_annotated_hex`] in lines of at most `width` columns.
 pub fn legend(width: usize, colors: Colors) -> Vec<String> {
+    legend_of(Region::ALL, width, colors)
+}
+
+/// Like [`legend`], for some of the regions.
+pub fn legend_of(regions: impl IntoIterator<Item = Region>, width: usize, colors: Colors) -> Vec<String> {
     let (mut lines, mut line, mut used) = (Vec::new(), String::new(), 0);
-    for region in Region::ALL {
+    for region in regions {
         let columns = region.name().len() + 3;
         if used > 0 && used + 2 + columns > width {
             lines.push(std::mem::take(&mut line));
@@ -62,8 +67,14 @@ pub fn ruler() -> String {
     (0..ROW).fold(String::new(), |text, byte| format!("{text:width$}{byte:X}", width = "0000   ".len() + column(byte)))
 }
 
-/// Writes bytes in hexadecimal, 16 per row after the offset. Below each row are the names of the regions.
-pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], colors: Colors) {
+/// Writes bytes in hexadecimal, 16 per row after the offset. Below each row are the names of the regions. A byte that
+/// is `None` is withheld.
+pub fn write_annotated_hex(
+    out: &mut String,
+    frame: &[impl Copy + Into<Option<u8>>],
+    runs: &[RegionRun],
+    colors: Colors,
+) {
     for (index, row) in frame.chunks(ROW).enumerate() {
         let start = index * ROW;
         let (mut bytes, mut names) = (String::new(), String::new());
@@ -80,7 +91,7 @@ pub fn write_annotated_hex(out: &mut String, frame: &[u8], runs: &[RegionRun], c
 }
 
 /// Like [`write_annotated_hex`], for bytes without regions.
-pub fn write_numbered_hex(out: &mut String, bytes: &[u8]) {
+pub fn write_numbered_hex(out: &mut String, bytes: &[impl Copy + Into<Option<u8>>]) {
     for (index, row) in bytes.chunks(ROW).enumerate() {
         // Writing into a string cannot fail.
         let _ = writeln!(out, "{:04x}  {}", index * ROW, hex_columns(row, 0));
@@ -88,12 +99,15 @@ pub fn write_numbered_hex(out: &mut String, bytes: &[u8]) {
 }
 
 /// Formats some bytes of a row, starting with byte `from`.
-fn hex_columns(bytes: &[u8], from: usize) -> String {
+fn hex_columns(bytes: &[impl Copy + Into<Option<u8>>], from: usize) -> String {
     let mut text = String::with_capacity(bytes.len() * 3 + 1);
     for (byte, at) in bytes.iter().zip(from..) {
         let gap = if at == from { 0 } else { column(at) - column(at - 1) - 2 };
         // Writing into a string cannot fail.
-        let _ = write!(text, "{:gap$}{byte:02x}", "");
+        let _ = match (*byte).into() {
+            Some(byte) => write!(text, "{:gap$}{byte:02x}", ""),
+            None => write!(text, "{:gap$}**", ""),
+        };
     }
     text
 }

@@ -1,10 +1,11 @@
 //! The tree of each message in a capture.
 
 use std::fmt::Write;
+use std::io;
 
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::exact_milliseconds;
-use kafkascope_pipeline::{LARGE, Renderer};
+use kafkascope_pipeline::{Input, LARGE, Renderer, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
@@ -20,11 +21,25 @@ use crate::format::{Format, FormatOptions, write_text};
 pub static FORMAT: Format = Format {
     name: "text",
     about: "An annotated tree for each message",
-    write: |input, options, out| write_text(input, || TreeRenderer { options, repairer: Repairer::default() }, out),
+    write: |input, options, out| write(input, |_, _, _| {}, options, out),
     has_exchanges: false,
 };
 
+/// Writes something between the heading of a message and its tree.
+pub type Preface = fn(&mut String, &TreeFormatter<'_, '_>, &FormatOptions<'_>);
+
+/// Writes the tree of each message after its preface.
+pub fn write<'p>(
+    input: Input<'_, 'p>,
+    preface: Preface,
+    options: &FormatOptions<'p>,
+    out: &mut dyn io::Write,
+) -> io::Result<Summary> {
+    write_text(input, || TreeRenderer { preface, options, repairer: Repairer::default() }, out)
+}
+
 struct TreeRenderer<'s, 'p> {
+    preface: Preface,
     options: &'s FormatOptions<'p>,
     repairer: Repairer,
 }
@@ -47,6 +62,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
         let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
         let ((), faults) = with_formatter(message, self.options, |formatter| {
             formatter.tree.count_problems(formatter.frame);
+            (self.preface)(&mut text, formatter, self.options);
             write_tree_with(&mut text, formatter, options, |text| {
                 if text.len() > LARGE {
                     part.extend_from_slice(text.as_bytes());

@@ -11,6 +11,7 @@ pub mod events;
 pub mod findings;
 pub mod html;
 pub mod message;
+pub mod pasted;
 pub mod reference_page;
 pub mod stats;
 mod watch;

@@ -16,6 +16,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_report::message::decoded::DecodedMessage;
 use leaving::Leaving;
+use pasted::PastedPanes;
 use reading::Reading;
 use recording::Recording;
 use renaming::Renaming;
@@ -30,13 +31,15 @@ use super::input::piped::PipedInput;
 use super::input::prompt::{Input, Prompt, Question};
 use super::input::seen::{Collector, SeenValues};
 use super::jobs::filter::{self, ActiveFilter};
-use super::jobs::rows;
+use super::jobs::opening::Opening;
 use super::jobs::save::{Export, Saver};
 use super::jobs::search::{self, Search};
 use super::jobs::selected;
 use super::jobs::sort::{self, SortBy, SortJob};
+use super::jobs::source::Source;
 use super::jobs::target::Target;
 use super::jobs::worker::{Threads, Worker};
+use super::jobs::{self, rows};
 use super::message::condition::Condition;
 use super::message::dissection::packet::Packet;
 use super::message::pattern::Pattern;
@@ -60,11 +63,11 @@ mod leaving;
 mod mouse;
 mod navigation;
 mod packet_panes;
+mod pasted;
 pub(crate) mod rate;
 mod reading;
 mod recording;
 mod renaming;
-mod repairing;
 mod searching;
 mod sorting;
 mod status_bar;
@@ -76,6 +79,10 @@ mod viewing;
 /// The UI.
 pub(super) struct App<'b, 'p> {
     pub(super) index: &'b MessageIndex<'p>,
+    /// The messages of that index, or else pasted bytes.
+    source: Source<'b, 'p>,
+    pub(super) pasted: PastedPanes,
+    pub(super) opening: Opening<'p>,
     decoding: DecodeOptions<'p>,
     pub(super) subject: Subject,
     keymap: Keymap,
@@ -229,24 +236,28 @@ impl<'b, 'p> App<'b, 'p> {
         let (config, decoding) = (&options.config, options.decoding);
         let mut threads = Threads::new(scope, index.notifier());
         let mut rows = rows::Builder::new(decoding, options.zone.clone());
-        let rows = threads.spawn(move |job, context| {
-            rows::decode(index, &mut rows, job, context);
+        let source = options.pasted.clone().map_or(Source::Capture(index), Source::Pasted);
+        let rows = threads.spawn_with(source.clone(), move |source, job: rows::Job, context| match source {
+            Source::Capture(index) => rows::decode(index, &mut rows, job, context),
+            Source::Pasted(pasted) => context.reply(jobs::pasted::rows(pasted, &job.0)),
         });
-        let message = threads.spawn(move |number, context| {
-            selected::decode(index, decoding, number, context);
+        let message = threads.spawn_with(source.clone(), move |source, number, context| {
+            selected::decode(source, decoding, number, context);
         });
         let packet = threads.spawn(move |number, context| context.reply(selected::packet(index, decoding, number)));
-        let search = threads.spawn(move |job, context| {
-            search::search(index, decoding, &job, context);
+        let search = threads.spawn_with(source.clone(), move |source, job, context| match source {
+            Source::Capture(index) => search::search(index, decoding, &job, context),
+            Source::Pasted(pasted) => jobs::pasted::search(pasted, decoding, &job, context),
         });
-        let counter = threads.spawn(move |job, context| {
-            search::count(index, decoding, &job, context);
+        let counter = threads.spawn_with(source.clone(), move |source, job, context| match source {
+            Source::Capture(index) => search::count(index, decoding, &job, context),
+            Source::Pasted(pasted) => jobs::pasted::count(pasted, decoding, &job, context),
         });
         let filter = threads.spawn(move |filter, context| {
             filter::filter(index, decoding, filter, context);
         });
-        let compare = threads.spawn(move |numbers: (u64, u64, bool), context| {
-            context.reply(reading::compare(index, decoding, numbers, &context.cancelled));
+        let compare = threads.spawn_with(source.clone(), move |source, numbers: (u64, u64, bool), context| {
+            context.reply(reading::compare(source, decoding, numbers, &context.cancelled));
         });
         let resent = threads.spawn(move |resent, context| {
             filter::filter(index, decoding, resent, context);
@@ -264,6 +275,9 @@ impl<'b, 'p> App<'b, 'p> {
         let views = Views::new((options, theme), index, &mut threads);
         let mut app = Self {
             index,
+            source,
+            pasted: PastedPanes::default(),
+            opening: Opening::new(options.input.hints.clone(), decoding, &mut threads),
             decoding,
             subject: options.subject.clone(),
             keymap: config.keymap.clone(),
@@ -305,6 +319,9 @@ impl<'b, 'p> App<'b, 'p> {
         };
         app.message.hex.width = config.hex_width;
         app.set_filter(options.filter.clone());
+        if let Some(pasted) = &options.pasted {
+            app.start_pasted(pasted);
+        }
         (app, threads.handles)
     }
 
@@ -362,17 +379,23 @@ impl<'b, 'p> App<'b, 'p> {
         }
     }
 
-    /// Adds pasted text to the open prompt. Elsewhere, it would run the actions of its letters.
+    /// Adds pasted text to the open prompt, or else opens the bytes in it.
     fn insert(&mut self, text: &str) {
         if let Mode::Prompt(prompt) = &mut self.mode {
             prompt.paste(text);
             self.suggest();
+        } else if matches!(self.mode, Mode::Normal) {
+            self.open_paste(text);
         }
     }
 
     fn act(&mut self, action: Action) {
         self.recording.has_warned &= action == Action::Suspend;
-        if self.act_while_reading(action) || self.act_on_view(action) || self.act_on_packet(action) {
+        if self.act_while_reading(action)
+            || self.act_on_pasted(action)
+            || self.act_on_view(action)
+            || self.act_on_packet(action)
+        {
             return;
         }
         match action {
@@ -480,7 +503,7 @@ impl<'b, 'p> App<'b, 'p> {
     }
 
     /// Shows an error in the bottom line.
-    fn fail(&mut self, text: impl Into<String>) {
+    pub(super) fn fail(&mut self, text: impl Into<String>) {
         self.notice = Some(Notice { text: sanitize(&text.into()), is_error: true });
     }
 
@@ -559,8 +582,6 @@ impl<'b, 'p> App<'b, 'p> {
             Err(error) => self.fail(error),
         }
     }
-
-    fn open_file(&mut self, _path: &str) {}
 
     fn motion(&mut self, motion: Motion) {
         let (areas, hex) = (self.panes.areas, self.message.hex);
@@ -659,6 +680,8 @@ impl<'b, 'p> App<'b, 'p> {
     fn cancel(&mut self) -> bool {
         if self.search.worker.is_busy() {
             self.search.worker.cancel();
+        } else if self.opening.worker.is_busy() {
+            self.opening.worker.cancel();
         } else if self.reading.worker.is_busy() {
             self.reading.worker.cancel();
         } else if self.sorting.worker.is_busy() {

@@ -8,6 +8,7 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use kafkascope_config::Config;
 use kafkascope_live::{Relay, Switch};
@@ -16,19 +17,23 @@ use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 
 mod app;
+mod document;
 mod draw;
 mod input;
 mod jobs;
 mod ladder;
 mod message;
 mod panes;
+mod pasted;
 mod proxy_info;
 mod table;
 mod terminal;
 mod views;
 
+pub use document::{Document, InputOptions, unrecognized};
+pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
-pub use terminal::{prepare, run};
+pub use terminal::{FirstInput, prepare, run};
 
 #[cfg(test)]
 mod tests;
@@ -66,10 +71,14 @@ pub struct RecordingInfo {
 }
 
 /// Options of the UI.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Options<'p> {
     /// What to show.
     pub subject: Subject,
+    /// Bytes to list instead of the messages of the index, which is empty then.
+    pub pasted: Option<Arc<Pasted<'p>>>,
+    /// How further files and pasted text are read.
+    pub input: InputOptions,
     /// How records are decoded.
     pub decoding: DecodeOptions<'p>,
     /// Whether to use colors.

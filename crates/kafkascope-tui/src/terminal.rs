@@ -1,9 +1,12 @@
 //! Runs the UI on the terminal, and restores the terminal when it ends.
 
+mod documents;
 #[cfg_attr(not(unix), path = "terminal/no_signals.rs")]
 mod signals;
 
 use std::io::{self, Write, stdout};
+use std::sync::Arc;
+use std::sync::mpsc::Receiver;
 use std::thread::{Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
@@ -24,11 +27,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
 
+use self::documents::{Browser, End};
 use self::signals::{LONGEST_SLEEP, SignalHandler, block_suspend, wake};
 use super::Options;
 use super::app::{App, Request};
 use super::draw::charset::Charset;
 use super::draw::theme::{Theme, detect_background, detect_depth, query_background};
+use super::pasted::Pasted;
 
 /// Interval between updates while messages keep arriving.
 const TICK: Duration = Duration::from_millis(50);
@@ -43,6 +48,14 @@ pub fn prepare() {
     block_suspend();
 }
 
+/// What the UI needs of the input that it starts with, besides its index.
+pub struct FirstInput<'a, 'p> {
+    /// Delivers its contents if it turns out to be bytes without a capture.
+    pub bytes: Receiver<Arc<Pasted<'p>>>,
+    /// Stops reading it. This is called if the user opens something else.
+    pub close: &'a mut dyn FnMut(),
+}
+
 /// Runs the UI until the user quits or a signal arrives, which is returned. The worker threads, which are always
 /// returned, end by themselves after the message that they are working on.
 ///
@@ -51,6 +64,7 @@ pub fn prepare() {
 pub fn run<'scope, 'p: 'scope>(
     options: &Options<'p>,
     index: &'scope MessageIndex<'p>,
+    first: FirstInput<'_, 'p>,
     scope: &'scope Scope<'scope, '_>,
 ) -> (anyhow::Result<Option<i32>>, Vec<ScopedJoinHandle<'scope, ()>>) {
     let variable = |name: &str| std::env::var(name).ok();
@@ -71,15 +85,63 @@ pub fn run<'scope, 'p: 'scope>(
     let mut theme = Theme::new(depth, background);
     theme.charset = Charset::detect(variable);
     let (mut app, workers) = App::new(options, theme, index, scope);
-    (run_app(&mut app, late_answer), workers)
+    app.opening.first_input = Some(first.bytes);
+    let outcome = with_screen(options.config.mouse, late_answer, |screen| {
+        let mut browser = Browser { screen, options, theme, jobs: index.jobs() };
+        match browser.browse(&mut app)? {
+            End::Quit(signal) => Ok(signal),
+            End::Replaced(document) => {
+                let notice = what_is_lost(&app, options);
+                drop(app);
+                (first.close)();
+                browser.browse_all(document, notice)
+            }
+        }
+    });
+    (outcome, workers)
 }
 
-fn run_app(app: &mut App<'_, '_>, late_answer: LateAnswer) -> anyhow::Result<Option<i32>> {
+/// What the user has to know when the first input is replaced.
+fn what_is_lost(app: &App<'_, '_>, options: &Options<'_>) -> Option<String> {
+    let subject = &options.subject;
+    if subject.proxy.is_some() {
+        return Some("the proxy has stopped".to_owned());
+    }
+    if let Some(recording) = &subject.recording {
+        return Some(format!("the recording to {} has ended", recording.name));
+    }
+    let has_unused_filter = options.filter.is_some() && app.opening.first_input.is_none();
+    has_unused_filter.then(|| "the filter isn't applied, because filtering needs a capture".to_owned())
+}
+
+/// The terminal while the UI has it.
+struct Screen {
+    terminal: DefaultTerminal,
+    signals: SignalHandler,
+    late_answer: LateAnswer,
+    shown: Shown,
+    has_mouse: bool,
+}
+
+/// Why a UI no longer gets events.
+enum Exit<'p> {
+    End(End<'p>),
+    /// It goes on after these bytes were shown.
+    Covered(Arc<Pasted<'p>>),
+}
+
+/// Takes over the terminal for a function, which returns the signal that has ended it.
+fn with_screen(
+    has_mouse: bool,
+    late_answer: LateAnswer,
+    run: impl FnOnce(&mut Screen) -> io::Result<Option<i32>>,
+) -> anyhow::Result<Option<i32>> {
     let signals = SignalHandler::start(restore).context("cannot handle signals")?;
-    let mut terminal = init().context("cannot use the terminal")?;
-    let outcome = set_mouse(app.has_mouse).and_then(|()| handle_events(&mut terminal, app, &signals, late_answer));
-    let restored = if signals.has_terminal() { restore() } else { Ok(()) };
-    signals.set_returned();
+    let terminal = init().context("cannot use the terminal")?;
+    let mut screen = Screen { terminal, signals, late_answer, shown: None, has_mouse };
+    let outcome = set_mouse(has_mouse).and_then(|()| run(&mut screen));
+    let restored = if screen.signals.has_terminal() { restore() } else { Ok(()) };
+    screen.signals.set_returned();
     match outcome {
         // If the terminal is gone, restoring it fails.
         Ok(Some(signal)) => Ok(Some(signal)),
@@ -103,50 +165,74 @@ fn area() -> io::Result<Rect> {
 /// What the terminal shows, and the position of the cursor.
 type Shown = Option<(Buffer, Option<Position>)>;
 
-/// Draws and handles events until the user quits or a signal arrives.
-fn handle_events(
-    terminal: &mut DefaultTerminal,
-    app: &mut App<'_, '_>,
-    signals: &SignalHandler,
-    mut late_answer: LateAnswer,
-) -> io::Result<Option<i32>> {
-    let notifier = app.index.notifier();
-    notifier.set_wake(wake);
-    // Installs the handler that wakes this thread.
-    event::poll(Duration::ZERO)?;
-    let (mut shown, mut tick) = (None, TICK);
-    loop {
-        let seen = notifier.count();
-        draw(terminal, app, &mut shown)?;
-        // While drawing, the UI may find that it has to clear the terminal first.
-        if !handle_requests(terminal, app, signals, &mut shown)? {
-            return Ok(signals.end_signal());
-        }
-        if shown.is_none() {
-            // The terminal was cleared and has to be drawn again.
-            continue;
-        }
-        let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).min(LONGEST_SLEEP);
-        let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
-        tick = TICK;
-        // Handle all pending keys before drawing again.
-        while event::poll(wait)? {
-            match event::read()? {
-                Event::Key(key) if key.kind != KeyEventKind::Release && !late_answer.contains(&key) => {
-                    app.key(Key::from(key));
-                    tick = TICK_AFTER_KEY;
+impl Screen {
+    /// Draws and handles events until the UI ends or is covered.
+    fn handle_events<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Exit<'p>> {
+        let notifier = app.index.notifier();
+        notifier.set_wake(wake);
+        // Installs the handler that wakes this thread.
+        event::poll(Duration::ZERO)?;
+        app.has_mouse = self.has_mouse;
+        let mut tick = TICK;
+        loop {
+            let seen = notifier.count();
+            draw(&mut self.terminal, app, &mut self.shown)?;
+            // While drawing, the UI may find that it has to clear the terminal first.
+            if let Some(exit) = self.handle_requests(app)? {
+                return Ok(exit);
+            }
+            if self.shown.is_none() {
+                // The terminal was cleared and has to be drawn again.
+                continue;
+            }
+            let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).min(LONGEST_SLEEP);
+            let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
+            tick = TICK;
+            // Handle all pending keys before drawing again.
+            while event::poll(wait)? {
+                match event::read()? {
+                    Event::Key(key) if key.kind != KeyEventKind::Release && !self.late_answer.contains(&key) => {
+                        app.key(Key::from(key));
+                        tick = TICK_AFTER_KEY;
+                    }
+                    Event::Mouse(mouse) => app.mouse(mouse),
+                    Event::Paste(text) => app.paste(&text),
+                    _ => {}
                 }
-                Event::Mouse(mouse) => app.mouse(mouse),
-                Event::Paste(text) => app.paste(&text),
-                _ => {}
+                // With a timeout of zero, crossterm wouldn't look for events at all.
+                wait = Duration::from_micros(100);
+                if let Some(exit) = self.handle_requests(app)? {
+                    return Ok(exit);
+                }
             }
-            // With a timeout of zero, crossterm wouldn't look for events at all.
-            wait = Duration::from_micros(100);
-            if !handle_requests(terminal, app, signals, &mut shown)? {
-                return Ok(signals.end_signal());
-            }
+            notifier.stop_waiting();
         }
-        notifier.stop_waiting();
+    }
+
+    /// Handles requests to the terminal, and says whether the UI has to make way.
+    fn handle_requests<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Option<Exit<'p>>> {
+        let Self { terminal, signals, shown, has_mouse, .. } = self;
+        if signals.take_suspend() {
+            suspend(terminal, *has_mouse, signals, shown)?;
+        }
+        let request = app.request.take();
+        match &request {
+            Some(Request::Suspend) => suspend(terminal, *has_mouse, signals, shown)?,
+            Some(Request::Redraw) => clear(terminal, shown)?,
+            Some(Request::Mouse(on)) => {
+                *has_mouse = *on;
+                set_mouse(*on)?;
+            }
+            Some(Request::Copy(content)) => copy(content)?,
+            Some(Request::Quit) | None => {}
+        }
+        if let Some(signal) = signals.end_signal() {
+            return Ok(Some(Exit::End(End::Quit(Some(signal)))));
+        }
+        if request == Some(Request::Quit) {
+            return Ok(Some(Exit::End(app.opening.next.take().map_or(End::Quit(None), End::Replaced))));
+        }
+        Ok(app.opening.above.take().map(Exit::Covered))
     }
 }
 
@@ -179,33 +265,14 @@ fn draw(terminal: &mut DefaultTerminal, app: &mut App<'_, '_>, shown: &mut Shown
     }
     let buffer = terminal.current_buffer_mut();
     let cursor = app.draw(buffer);
-    if shown.as_ref().is_some_and(|(drawn, at)| drawn == buffer && *at == cursor) {
+    let is_unchanged = shown.as_ref().is_some_and(|(drawn, at)| drawn == buffer && *at == cursor);
+    // A UI that is about to be replaced would only flicker.
+    if is_unchanged || app.request == Some(Request::Quit) {
         buffer.reset();
         return Ok(());
     }
     *shown = Some((buffer.clone(), cursor));
     terminal.apply_buffer_with_cursor(cursor).map(|_| ())
-}
-
-/// Handles requests to the terminal. Returns false to quit.
-fn handle_requests(
-    terminal: &mut DefaultTerminal,
-    app: &mut App<'_, '_>,
-    signals: &SignalHandler,
-    shown: &mut Shown,
-) -> io::Result<bool> {
-    if signals.take_suspend() {
-        suspend(terminal, app.has_mouse, signals, shown)?;
-    }
-    match app.request.take() {
-        Some(Request::Quit) => return Ok(false),
-        Some(Request::Suspend) => suspend(terminal, app.has_mouse, signals, shown)?,
-        Some(Request::Redraw) => clear(terminal, shown)?,
-        Some(Request::Mouse(on)) => set_mouse(on)?,
-        Some(Request::Copy(content)) => copy(&content)?,
-        None => {}
-    }
-    Ok(signals.end_signal().is_none())
 }
 
 fn set_mouse(on: bool) -> io::Result<()> {

@@ -31,7 +31,7 @@ use ratatui::style::{Color, Style};
 use super::app::{App, Request};
 use super::draw::theme::Theme;
 use super::panes::tree::TreePane;
-use super::{Options, Subject};
+use super::{InputOptions, Options, Subject};
 
 mod bytes;
 mod columns;
@@ -98,6 +98,7 @@ impl TestUi<'_, '_> {
                 && !app.resent.worker.is_busy()
                 && !app.export.worker.is_busy()
                 && !app.reading.worker.is_busy()
+                && !app.opening.worker.is_busy()
                 && !app.scans.is_busy()
                 && !app.views.is_busy()
             {
@@ -179,6 +180,8 @@ impl TestUi<'_, '_> {
 fn options(catalog: &Catalog) -> Options<'_> {
     Options {
         subject: Subject::default(),
+        pasted: None,
+        input: InputOptions::default(),
         decoding: DecodeOptions::new(catalog),
         colored: true,
         follow: false,

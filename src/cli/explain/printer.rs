@@ -2,83 +2,143 @@
 
 use std::io::{self, Write};
 
+use anyhow::bail;
 use kafkascope_formats::tree_json;
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::LARGE;
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
-use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_report::html::Focus;
 use kafkascope_report::html::messages::{MessagePage, Section};
+use kafkascope_report::message::dump;
+use kafkascope_report::pasted::{Content, Found, Item};
 
 use crate::cli::args::{Common, ExplainFormat};
-use crate::cli::common;
+use crate::cli::common::{self, End};
+use crate::cli::values;
 
 /// Trees are written at once, but a web page only when it is complete.
 pub(super) struct Printer<'c> {
-    pub(super) format: ExplainFormat,
-    pub(super) common: &'c Common,
-    pub(super) repairer: Repairer,
+    format: ExplainFormat,
+    decoding: DecodeOptions<'static>,
+    common: &'c Common,
+    out: Output,
     page: MessagePage,
+    has_items: bool,
+    /// These errors are reported last, and make the command fail.
+    unrecognized: Vec<String>,
 }
 
 impl<'c> Printer<'c> {
-    pub(super) fn new(format: ExplainFormat, common: &'c Common) -> Self {
-        Self { format, common, repairer: Repairer::default(), page: MessagePage::default() }
+    pub(super) fn new(
+        format: ExplainFormat,
+        decoding: DecodeOptions<'static>,
+        common: &'c Common,
+    ) -> anyhow::Result<Self> {
+        common::handle_signals(None)?;
+        let out = common::output(common, false)?;
+        Ok(Self {
+            format,
+            decoding,
+            common,
+            out,
+            page: MessagePage::default(),
+            has_items: false,
+            unrecognized: Vec::new(),
+        })
     }
 
-    /// Reports something on standard error, and in a web page, which is read without that.
-    pub(super) fn note(&mut self, text: &str) {
-        common::note(text, self.common);
-        self.note_in_page(text);
+    pub(super) fn print(&mut self, found: Found<'static>) -> io::Result<()> {
+        match (found, self.format) {
+            (Found::Item(item), _) => self.print_item(&item)?,
+            // A web page has it in the headings of the items.
+            (Found::Dump(text), _) => common::note(&text, self.common),
+            (Found::Violation(text), ExplainFormat::Text) => writeln!(self.out, "\n{text}")?,
+            (Found::Note(text) | Found::Violation(text), _) => {
+                common::note(&text, self.common);
+                self.page.note(&text);
+            }
+            (Found::Limit(text), _) => {
+                common::log(&text);
+                self.page.note(&text);
+            }
+            (Found::Explanation(text), ExplainFormat::Text) => writeln!(self.out, "{text}")?,
+            (Found::Explanation(text), ExplainFormat::Html) => self.page.note(&text),
+            (Found::Explanation(text), _) => writeln!(self.out, "{}", serde_json::json!({ "explanation": text }))?,
+            (Found::Unrecognized(text), _) => self.unrecognized.push(text),
+        }
+        Ok(())
     }
 
-    pub(super) fn note_in_page(&mut self, text: &str) {
-        self.page.note(text);
+    fn print_item(&mut self, item: &Item<'static>) -> io::Result<()> {
+        for remark in &item.remarks {
+            common::note(&format!("{}{remark}", item.prefix), self.common);
+        }
+        let is_first = !std::mem::replace(&mut self.has_items, true);
+        if self.format == ExplainFormat::Json {
+            return self.out.write_all(&item.json(self.decoding));
+        }
+        if self.format == ExplainFormat::Text {
+            let separator = if is_first { "" } else { "\n" };
+            if matches!(item.content, Content::Dumped { is_only_message: false, .. }) {
+                writeln!(self.out, "{separator}# {}", item.heading)?;
+            } else if self.shows_bytes() {
+                write!(self.out, "{separator}")?;
+            }
+        }
+        item.with_formatter(self.decoding, |formatter| self.print_tree(item, formatter))
     }
 
-    /// Writes a tree. `heading` and `notes` are for a web page.
-    pub(super) fn tree(
-        &mut self,
-        out: &mut Output,
-        formatter: &TreeFormatter<'_, '_>,
-        (heading, notes): (&str, &[String]),
-        diagnosis: Option<&Diagnosis>,
-    ) -> io::Result<()> {
-        let mistake = diagnosis.map(|diagnosis| diagnosis.lines(formatter.frame)).unwrap_or_default();
+    fn print_tree(&mut self, item: &Item<'_>, formatter: &TreeFormatter<'_, '_>) -> io::Result<()> {
+        formatter.tree.count_problems(formatter.frame);
+        let mistake = item.diagnosis().map(|diagnosis| diagnosis.lines(formatter.frame)).unwrap_or_default();
         match self.format {
             ExplainFormat::Text => {
-                write_formatted(out, formatter, Some(common::tree_options(self.common)))?;
-                mistake.iter().try_for_each(|line| writeln!(out, "{line}"))
+                if self.shows_bytes() {
+                    let mut bytes = String::new();
+                    dump::write_above_tree(
+                        &mut bytes,
+                        formatter,
+                        common::colors(self.common),
+                        common::text_width(self.common),
+                    );
+                    self.out.write_all(bytes.as_bytes())?;
+                }
+                write_formatted(&mut self.out, formatter, Some(common::tree_options(self.common)))?;
+                mistake.iter().try_for_each(|line| writeln!(self.out, "{line}"))
             }
-            ExplainFormat::Json | ExplainFormat::Tree => write_formatted(out, formatter, None),
+            ExplainFormat::Json | ExplainFormat::Tree => write_formatted(&mut self.out, formatter, None),
             ExplainFormat::Html => {
                 let number = self.page.count() + 1;
-                let section = || Section::new(formatter, ("", number), Focus::WHOLE).described(heading, notes);
+                let section =
+                    || Section::new(formatter, ("", number), Focus::WHOLE).described(&item.heading, &item.remarks);
                 self.page.add(|| Some(section().with_mistake(&mistake)));
                 Ok(())
             }
         }
     }
 
-    /// Writes the rules that the messages break: below the trees, or as notes.
-    pub(super) fn violations(&mut self, out: &mut Output, lines: &[String]) -> io::Result<()> {
-        for line in lines {
-            if self.format == ExplainFormat::Text { writeln!(out, "\n{line}")? } else { self.note(line) }
-        }
-        Ok(())
+    /// Only a terminal gets the bytes, because scripts read the trees.
+    fn shows_bytes(&self) -> bool {
+        common::terminal_width(self.common).is_some()
     }
 
-    /// Whether a web page would have a message.
-    pub(super) fn has_messages(&self) -> bool {
-        self.page.count() > 0
-    }
-
-    pub(super) fn finish(self, out: &mut Output) -> io::Result<()> {
-        if self.format == ExplainFormat::Html {
-            self.page.write("Decoded bytes", "The text format has all.", out)?;
+    /// Completes the output, and fails if any bytes weren't recognized.
+    pub(super) fn finish(mut self) -> anyhow::Result<End> {
+        if self.format == ExplainFormat::Html && (self.has_items || self.unrecognized.is_empty()) {
+            for text in &self.unrecognized {
+                self.page.note(text);
+            }
+            self.page.write("Decoded bytes", "The text format has all.", &mut self.out)?;
         }
-        out.flush()
+        self.out.flush()?;
+        values::report(self.common);
+        if !self.unrecognized.is_empty() {
+            bail!("{}", self.unrecognized.join("\nkafkascope: "));
+        }
+        self.out.publish()?;
+        Ok(End::Done)
     }
 }
 

@@ -9,11 +9,13 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::regions::{Region, region_of};
-use kafkascope_protocol::render::tree_formatter::{TreeFormatter, member_name, title};
+use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title, member_name, title};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
+
+use crate::pasted::Item;
 
 /// A message with its tree, and the mapping between nodes and bytes.
 #[derive(Debug)]
@@ -41,6 +43,8 @@ pub struct DecodedMessage<'p> {
     pub repaired: Vec<Arc<Self>>,
     /// It is one of those.
     pub is_repaired: bool,
+    /// It isn't from a capture, so it has no packets and no position in a stream.
+    pub is_pasted: bool,
     topics: TopicNames,
     catalog: &'p Catalog,
     has_secrets: bool,
@@ -92,6 +96,61 @@ impl<'p> DecodedMessage<'p> {
     ) -> Self {
         let mut tree = Tree::with_options(decoding).with_cancel(Arc::clone(cancelled));
         dissect(&message.layout, message.frame, &mut tree);
+        let mut heading = String::new();
+        kafkascope_formats::tree_text::heading(&mut heading, message, zone);
+        Self {
+            number: message.index,
+            side: message.side(),
+            title: title(decoding.catalog, message),
+            heading: heading.trim_end().to_owned(),
+            is_pasted: false,
+            stream_offset: message.stream_offset,
+            chunks: message.chunks.to_vec(),
+            names: message.names.clone(),
+            topics: message.topics.clone(),
+            ..Self::of_tree(decoding.catalog, tree, message.frame.to_vec())
+        }
+    }
+
+    /// Decodes something that was found in bytes without a capture, and gives it a number.
+    pub fn pasted(item: &Item<'p>, number: u64, decoding: DecodeOptions<'p>, cancelled: &Arc<AtomicBool>) -> Self {
+        let catalog = decoding.catalog;
+        let new_tree = || Tree::with_options(decoding).with_cancel(Arc::clone(cancelled));
+        let with_tree = |tree, frame| Self {
+            number,
+            side: item.layout().map_or(Side::Response, |layout| layout.side),
+            topics: item.topics().cloned().unwrap_or_default(),
+            ..Self::of_tree(catalog, tree, frame)
+        };
+        let mut repaired = Vec::new();
+        if let Some(diagnosed) = item.diagnosed.as_ref().filter(|diagnosed| !diagnosed.diagnosis.has_withheld) {
+            for repair in &diagnosed.diagnosis.repairs {
+                let Some((layout, frame)) = repair.apply(catalog, &diagnosed.layout, &item.bytes) else { continue };
+                let mut tree = new_tree();
+                dissect(&layout, &frame, &mut tree);
+                let (key, version) = item.api();
+                repaired.push(Arc::new(Self {
+                    title: layout_title(catalog, &layout, key, version),
+                    heading: format!("#{number} repaired: {}", repair.text()),
+                    is_repaired: true,
+                    ..with_tree(tree, frame)
+                }));
+            }
+        }
+        let mut tree = new_tree();
+        item.dissect(&mut tree);
+        let guess = if item.is_guessed() { "a guess, " } else { "" };
+        Self {
+            title: item.title(catalog),
+            heading: format!("#{number} · {guess}{}", item.heading),
+            diagnosis: item.diagnosis().cloned(),
+            repaired,
+            ..with_tree(tree, item.bytes.clone())
+        }
+    }
+
+    /// Maps the nodes of a tree to its bytes. Nothing else is known about them.
+    fn of_tree(catalog: &'p Catalog, tree: Tree<'p>, frame: Vec<u8>) -> Self {
         let mut leaves = vec![Vec::new(); tree.buffers().len() + 1];
         for (number, node) in (0..).zip(tree.nodes()) {
             if node.is_leaf()
@@ -104,30 +163,29 @@ impl<'p> DecodedMessage<'p> {
         let is_error = |node: &Node<'_>| {
             let field = node.kind.member().and_then(Member::field);
             field.filter(|field| field.is_error_code).is_some_and(
-                |field| matches!(tree.value(message.frame, node), Some(Value::Int(code)) if field.is_failure(code)),
+                |field| matches!(tree.value(&frame, node), Some(Value::Int(code)) if field.is_failure(code)),
             )
         };
         let errors = (0..).zip(tree.nodes()).filter(|(_, node)| is_error(node)).map(|(number, _)| number).collect();
         let has_secrets = tree.nodes().iter().any(|node| node.is_withheld);
-        let mut heading = String::new();
-        kafkascope_formats::tree_text::heading(&mut heading, message, zone);
         Self {
-            number: message.index,
-            frame: message.frame.to_vec(),
+            number: 0,
+            frame,
             tree,
-            side: message.side(),
-            title: title(decoding.catalog, message),
-            heading: heading.trim_end().to_owned(),
-            stream_offset: message.stream_offset,
-            chunks: message.chunks.to_vec(),
+            side: Side::Response,
+            title: Default::default(),
+            heading: String::new(),
+            stream_offset: 0,
+            chunks: Vec::new(),
             captures: 0,
-            names: message.names.clone(),
+            names: Names::default(),
             comments: Vec::new(),
             diagnosis: None,
             repaired: Vec::new(),
             is_repaired: false,
-            topics: message.topics.clone(),
-            catalog: decoding.catalog,
+            is_pasted: true,
+            topics: TopicNames::default(),
+            catalog,
             has_secrets,
             leaves,
             errors,

@@ -59,7 +59,10 @@ impl App<'_, '_> {
             self.draw_view(buffer);
         }
         // The position is known after the page was laid out.
-        self.draw_status_bar(areas.status_bar, buffer);
+        match self.source.pasted() {
+            Some(pasted) => self.draw_pasted(pasted, buffer),
+            None => self.draw_status_bar(areas.status_bar, buffer),
+        }
         let is_covered = self.is_covered() || self.shows_proxy();
         let areas = if is_covered { Areas { bottom: areas.bottom, ..Areas::default() } } else { areas };
         if !is_covered {
@@ -77,14 +80,18 @@ impl App<'_, '_> {
     }
 
     pub(super) fn resize(&mut self, window: Rect) {
+        let list_height = self.source.pasted().map(|pasted| pasted.height(window));
+        let status_line = list_height.is_none() && needs_status_line(window);
         self.panes.resize(
             window,
             Demands {
-                status_line: needs_status_line(window),
+                status_line,
                 live_line: self.live_line().is_some(),
+                list_height,
                 hex_width: self.message.hex.width,
             },
         );
+        self.lay_out_notes();
     }
 
     fn draw_list(&mut self, buffer: &mut Buffer) {
@@ -212,15 +219,16 @@ impl App<'_, '_> {
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
             (Mode::Leave, _) => {
                 let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
-                let text = format!("the captured messages aren't saved: s save and quit, {quit} quit, esc stay");
+                let verb = if self.opening.next.is_some() { "open" } else { "quit" };
+                let text = format!("the captured messages aren't saved: s save and {verb}, {quit} {verb}, esc stay");
                 pen.put(&text, theme.warning());
             }
             (Mode::Replace(target), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
             _ => {
-                // While something is read, the key that quits only closes it.
-                let general =
-                    GENERAL_HINTS.iter().filter(|(action, _)| *action != Action::Quit || !self.reading.is_open());
+                // While something covers the capture, the key that quits only closes it.
+                let is_covered = self.reading.is_open() || self.pasted.is_above;
+                let general = GENERAL_HINTS.iter().filter(|(action, _)| *action != Action::Quit || !is_covered);
                 let general: Vec<Hint> = general.copied().collect();
                 let mut wanted = self.hints();
                 wanted.retain(|(action, _)| general.iter().all(|(other, _)| other != action));

@@ -8,6 +8,9 @@ use super::App;
 
 impl App<'_, '_> {
     pub(super) fn why_no_messages(&self) -> String {
+        if self.source.pasted().is_some() {
+            return "the text has no bytes to decode".to_owned();
+        }
         let (status, filter) = (&self.capture.status, self.filter.parsed.as_ref());
         if let Some(error) = status.errors.last().filter(|_| self.lacks_copy() && self.list.messages.total == 0) {
             return sanitize(error);

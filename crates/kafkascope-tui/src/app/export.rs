@@ -1,8 +1,6 @@
 //! Copying fields and saving messages.
 
 use kafkascope_base::units::counted;
-use kafkascope_formats::ndjson::NdjsonWriter;
-use kafkascope_index::MessageBuffer;
 use kafkascope_os::files::{Readers, Replace};
 
 use super::{App, Mode, Request};
@@ -29,20 +27,13 @@ impl App<'_, '_> {
 
     /// Copies the selection in a form of the menu; with a capital letter, to a file.
     pub(super) fn copy(&mut self, letter: char) {
-        let (index, decoding) = (self.index, self.decoding.impatient());
         let form = letter.to_ascii_lowercase();
         let Some(view) = self.message.shown() else { return };
         let source = self.copy_source(view);
         if !copy_menu(source, self.message.packet.is_some()).iter().any(|(known, _)| *known == form) {
             return;
         }
-        let json = |number| {
-            let mut buffer = MessageBuffer::default();
-            let message = index.message(number, &mut buffer).map_err(|error| error.to_string())?;
-            let mut json = Vec::new();
-            NdjsonWriter::new(decoding).message(&mut json, &message);
-            Ok::<_, String>(json)
-        };
+        let json = |number| self.source.json(number, self.decoding.impatient());
         let (is_file, rows) = (letter != form, &self.sorting.rows);
         let copied = match (self.message.packet, self.message.view.as_ref().map(|view| &view.message)) {
             (Some(number), _) => {

@@ -1,13 +1,16 @@
-//! Quitting, which asks first if messages would be lost.
+//! Quitting, or opening something else. Both ask first if messages would be lost.
 
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
 use kafkascope_slice::Level;
 
 use super::{App, Mode, Request};
+use crate::document::Document;
 use crate::input::prompt::Question;
 use crate::jobs::messages::MessageList;
+use crate::jobs::opening::{Job, Opened};
 use crate::jobs::save::{Pending, SaveFormat, Selection};
+use crate::jobs::target::typed_path;
 
 /// What was saved of a capture that can't be read again.
 #[derive(Debug, Clone, Copy, Default)]
@@ -19,8 +22,40 @@ pub(super) struct Leaving {
     pub(super) on_success: bool,
 }
 
-impl App<'_, '_> {
+impl<'p> App<'_, 'p> {
+    /// Opens a capture or a file of bytes instead of what is shown, which stays if that fails.
+    pub(super) fn open_file(&mut self, path: &str) {
+        if path.is_empty() {
+            return self.fail("give the name of a file to open");
+        }
+        self.opening.worker.start(Job::File(typed_path(path)));
+        self.notify(format!("opening {path}…"));
+    }
+
+    /// Shows the bytes in pasted text above what is shown.
+    pub(super) fn open_paste(&mut self, text: &str) {
+        self.opening.worker.start(Job::Paste(text.to_owned()));
+        self.notify("reading the pasted text…");
+    }
+
+    pub(super) fn take_opened(&mut self) {
+        let Some(result) = self.opening.take_result() else { return };
+        self.notice = None;
+        match result {
+            Ok(Opened::Instead(document)) => self.leave_for(document),
+            Ok(Opened::Above(pasted)) => self.opening.above = Some(pasted),
+            Err(error) => self.fail(error),
+        }
+    }
+
+    /// Like quitting, but the document is shown afterwards.
+    pub(crate) fn leave_for(&mut self, document: Document<'p>) {
+        self.leave();
+        self.opening.next = Some(document);
+    }
+
     pub(super) fn leave(&mut self) {
+        self.opening.next = None;
         // A pipe that ended at once is most likely from a file.
         let is_lost = self.subject.is_transient && self.capture.piped.is_live && self.index.len() > self.leaving.saved;
         if is_lost {

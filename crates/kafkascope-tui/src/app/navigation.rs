@@ -87,9 +87,9 @@ impl App<'_, '_> {
 
     pub(super) fn go_to_counterpart(&mut self) {
         let Some(number) = self.selected() else { return };
-        match self.index.counterpart(number) {
-            Some(other) => self.jump(other),
-            None => self.notify(format!("#{number} has no matching request or response in this capture")),
+        match self.source.counterpart(number) {
+            Ok(other) => self.jump(other),
+            Err(reason) => self.notify(reason),
         }
     }
 
@@ -120,7 +120,7 @@ impl App<'_, '_> {
 
     /// The next listed message that is wanted.
     pub(super) fn next(&self, from: u64, step: Step, wanted: Wanted) -> Option<u64> {
-        self.index.find_next(from, step, wanted, |entry| self.list.messages.contains(entry.index))
+        self.source.find_next(from, step, wanted, |number| self.list.messages.contains(number))
     }
 
     /// The other message of an exchange, if it's near.
@@ -201,11 +201,14 @@ impl App<'_, '_> {
 
     fn go_to_place(&mut self, text: &str, place: Option<Place>) {
         match place {
-            Some(Place::Message(number)) if (1..=self.index.len()).contains(&number) => self.jump(number),
-            Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.index.len())),
+            Some(Place::Message(number)) if (1..=self.source.len()).contains(&number) => self.jump(number),
+            Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.source.len())),
             Some(Place::Correlation(id)) => {
                 self.search.pattern = Some((format!("correlation id {id}"), Pattern::Correlation(id)));
                 self.search_first();
+            }
+            Some(Place::Time(_)) if self.source.pasted().is_some() => {
+                self.notify("going to a time needs a capture; these are only bytes");
             }
             Some(Place::Time(time)) => match message_at(self.index, time) {
                 Some(number) => {

@@ -1,4 +1,4 @@
-//! Reading values in the viewer, and comparing messages.
+//! Reading values in the viewer, comparing messages, and showing the repairs of a malformed one.
 
 use std::iter::successors;
 use std::sync::Arc;
@@ -6,15 +6,16 @@ use std::sync::atomic::AtomicBool;
 
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_index::{MessageBuffer, MessageIndex, Step, Wanted};
+use kafkascope_index::{Step, Wanted};
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
-use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_report::message::decoded::DecodedMessage;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{App, Mode};
 use crate::input::prompt::Question;
+use crate::jobs::source::Source;
 use crate::jobs::worker::Worker;
 use crate::panes::comparison::Comparison;
 use crate::panes::view::AnyView;
@@ -98,16 +99,12 @@ impl<'p> Reading<'p> {
 
 /// Decodes and compares two messages.
 pub(super) fn compare<'p>(
-    index: &MessageIndex<'p>,
+    source: &Source<'_, 'p>,
     decoding: DecodeOptions<'p>,
     (left, right, is_exchange): (u64, u64, bool),
     cancelled: &Arc<AtomicBool>,
 ) -> Compared<'p> {
-    let mut buffer = MessageBuffer::default();
-    let mut decode = |number| {
-        let message = index.message(number, &mut buffer).map_err(|error| format!("#{number}: {error}"))?;
-        Ok::<_, String>(DecodedMessage::new(&message, decoding, index, cancelled))
-    };
+    let decode = |number| source.decode(number, decoding, cancelled).map_err(|error| format!("#{number}: {error}"));
     Ok(Box::new(Comparison::new(decode(left)?, decode(right)?, is_exchange)))
 }
 
@@ -165,18 +162,17 @@ impl App<'_, '_> {
     /// Shows the request and response of the selected exchange side by side.
     pub(super) fn show_exchange(&mut self) {
         let Some(number) = self.selected() else { return };
-        let is_request = self.index.entry(number).is_some_and(|entry| entry.side == Side::Request);
-        match self.index.counterpart(number) {
-            Some(response) if is_request => self.reading.worker.start((number, response, true)),
-            Some(request) => self.reading.worker.start((request, number, true)),
-            None => self.notify(format!("#{number} has no matching request or response in this capture")),
+        match self.source.counterpart(number) {
+            Ok(response) if self.source.is_request(number) => self.reading.worker.start((number, response, true)),
+            Ok(request) => self.reading.worker.start((request, number, true)),
+            Err(reason) => self.notify(reason),
         }
     }
 
     fn next_exchange(&mut self, step: Step) {
         let Some(number) = self.selected() else { return };
         // Responses are shown with their requests.
-        let from = self.index.entry(number).and_then(|entry| entry.request).unwrap_or(number);
+        let from = self.source.request_of(number).unwrap_or(number);
         match self.next(from, step, Wanted::Request) {
             Some(request) => {
                 self.jump(request);
@@ -218,6 +214,40 @@ impl App<'_, '_> {
                     self.reading.comparison = Some(*comparison);
                 }
                 Err(error) => self.fail(error),
+            }
+        }
+    }
+
+    /// Says what is wrong with the message that was just shown, unless there is something else to say.
+    pub(super) fn name_mistake(&mut self) {
+        // Pasted bytes have the mistake in their notes.
+        let is_wanted = self.notice.is_none() && self.message.packet.is_none() && self.source.pasted().is_none();
+        let Some(message) = self.message.original.as_ref().filter(|_| is_wanted) else { return };
+        let Some(diagnosis) = message.diagnosis.as_ref().filter(|it| !it.repairs.is_empty()) else { return };
+        let key = self.keymap.keys_of(Action::Repair).into_iter().next().filter(|_| !message.repaired.is_empty());
+        let start = key.map_or_else(|| "mistake".to_owned(), |key| format!("{key} repairs"));
+        self.fail(format!("{start}: {}", diagnosis.text()));
+    }
+
+    pub(super) fn next_repair(&mut self) {
+        let Some(original) = self.message.original.clone() else { return };
+        let repairs = original.diagnosis.as_ref().map(|it| it.repairs.as_slice());
+        match repairs {
+            Some([]) if original.diagnosis.as_ref().is_some_and(Diagnosis::is_unexplained) => {
+                self.fail("no small repair was found that makes this message fit");
+            }
+            None | Some([]) => self.notify("there is no repair for this message"),
+            Some(_) if original.repaired.is_empty() => {
+                self.fail("a repair could reveal withheld bytes; use --show-secrets");
+            }
+            Some(repairs) => {
+                let position = self.message.next_repair(self.panes.areas.tree.height);
+                self.notify(match position.and_then(|position| Some((position, repairs.get(position)?))) {
+                    Some((position, repair)) => {
+                        format!("repair {} of {}: {}", position + 1, repairs.len(), repair.text())
+                    }
+                    None => "the message as it was sent".to_owned(),
+                });
             }
         }
     }

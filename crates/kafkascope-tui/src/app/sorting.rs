@@ -1,6 +1,7 @@
 //! Sorting the list, and selecting several rows.
 
 use kafkascope_base::units::counted;
+use kafkascope_config::action::Action;
 
 use super::App;
 use crate::draw::scroll::Scroll;
@@ -9,6 +10,9 @@ use crate::jobs::sort::{SortBy, SortJob};
 impl App<'_, '_> {
     /// Sorts the list, or restores the order of the capture.
     pub(super) fn sort(&mut self, by: Option<SortBy>) {
+        if self.refuse_without_capture(Action::Sort) {
+            return;
+        }
         let Some(selected) = self.selected() else { return };
         self.sorting.worker.cancel();
         self.sorting.by = by;

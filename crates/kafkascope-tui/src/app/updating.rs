@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::values::FailureKind;
 
+use super::pasted::wrong_byte;
 use super::{App, DECODE_TIMEOUT, Notice, Request};
 use crate::input::piped::{InputState, Reaction};
 
@@ -29,6 +30,7 @@ impl App<'_, '_> {
 
     /// Processes updates from the index and the workers, and starts the work that the state asks for.
     pub(super) fn update(&mut self) {
+        self.take_opened();
         self.update_status();
         self.apply_topic_names();
         self.take_filter_replies();
@@ -51,6 +53,9 @@ impl App<'_, '_> {
             self.message.wanted = selected;
             self.message.unreadable = None;
             self.navigation.last = selected.or(self.navigation.last);
+            if let (Some(pasted), Some(number), None) = (self.source.pasted(), selected, self.message.destination) {
+                self.message.destination = wrong_byte(pasted, number);
+            }
             match selected {
                 Some(number) => self.decoders.message.start(number),
                 None => self.message.clear(),
@@ -91,7 +96,7 @@ impl App<'_, '_> {
             self.fail(error.clone());
         }
         self.capture.status = status;
-        self.list.messages.total = self.index.len();
+        self.list.messages.total = self.source.len();
     }
 
     /// Time until something changes by itself.

@@ -20,6 +20,9 @@ use crate::views::{Context, Readiness, View, ViewKind, Views};
 impl<'p> App<'_, 'p> {
     /// Shows a view that the user has asked for. It starts at the selected message, if it has a row for that.
     pub(super) fn show(&mut self, view: ViewKind) {
+        if self.refuse_without_capture(Action::Show(view)) {
+            return;
+        }
         let (selected, is_other) = (self.list.selected(), self.views.shown != view);
         match view {
             ViewKind::Ladder => {
@@ -105,7 +108,7 @@ impl<'p> App<'_, 'p> {
             Action::NextMessage if is_packet => (action, "next packet"),
             _ => (action, hint),
         });
-        own.filter(|(action, _)| !self.is_for_messages(*action)).collect()
+        self.pasted_hints(own.filter(|(action, _)| !self.is_for_messages(*action)).collect())
     }
 
     /// What the help starts with: the focused pane and its keys.

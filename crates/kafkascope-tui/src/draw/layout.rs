@@ -144,6 +144,8 @@ pub(crate) struct Demands {
     pub(crate) status_line: bool,
     /// The state and the keys of a live capture have the last line.
     pub(crate) live_line: bool,
+    /// All that the list needs, if it can't grow.
+    pub(crate) list_height: Option<u16>,
     pub(crate) hex_width: HexWidth,
 }
 
@@ -248,6 +250,10 @@ impl Layout {
             // Details take their rows from the panes above them, unless those get too low.
             None => (rest.height.saturating_sub(1) * 3 / 8)
                 .min(panes.height.saturating_sub(LOWER_PANES).max(panes.height / 3)),
+        };
+        let list = match (self.list, self.demands.list_height) {
+            (None, Some(needed)) => list.min(needed),
+            _ => list,
         };
         let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
         areas.list = list;

@@ -3,11 +3,12 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_report::message::decoded::DecodedMessage;
 
+use super::source::Source;
 use super::worker::JobContext;
 use crate::message::dissection::packet::Packet;
 
@@ -16,20 +17,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Replies at once, and again whenever the registry has sent a schema that the message may need.
 pub(crate) fn decode<'p>(
-    index: &MessageIndex<'p>,
+    source: &Source<'_, 'p>,
     decoding: DecodeOptions<'p>,
     number: u64,
     context: &JobContext<'_, Result<Box<DecodedMessage<'p>>, String>>,
 ) {
-    let mut buffer = MessageBuffer::default();
-    let message = match index.message(number, &mut buffer) {
-        Ok(message) => message,
-        Err(error) => return context.reply(Err(error.to_string())),
-    };
     let answered = || decoding.decoders.map(Decoders::answered);
     while !context.is_cancelled() {
         let before = answered();
-        let decoded = DecodedMessage::new(&message, decoding.impatient(), index, &context.cancelled);
+        let decoded = match source.decode(number, decoding.impatient(), &context.cancelled) {
+            Ok(decoded) => decoded,
+            Err(error) => return context.reply(Err(error)),
+        };
         let is_pending = decoded.tree.failure(FailureKind::Pending).is_some();
         context.reply(Ok(Box::new(decoded)));
         if !is_pending {

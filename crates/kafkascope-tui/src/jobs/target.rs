@@ -30,11 +30,7 @@ impl Target {
             return Err("not saved: no file name".to_owned());
         }
         let shown = sanitize(text);
-        let home = || std::env::var_os("HOME").filter(|home| !home.is_empty());
-        let path = match (text.strip_prefix("~/"), home()) {
-            (Some(rest), Some(home)) => Path::new(&home).join(rest),
-            _ => PathBuf::from(text),
-        };
+        let path = typed_path(text);
         let exists = match fs::metadata(&path) {
             Ok(about) if about.is_dir() => return Err(format!("{shown} is a folder; give the name of a file")),
             Ok(about) if !about.is_file() => return Err(format!("{shown} isn't a regular file; choose another name")),
@@ -65,6 +61,15 @@ impl Target {
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.shown)
+    }
+}
+
+/// The path that the user has typed, in which `~/` is the home folder.
+pub(crate) fn typed_path(text: &str) -> PathBuf {
+    let home = std::env::var_os("HOME").filter(|home| !home.is_empty());
+    match (text.strip_prefix("~/"), home) {
+        (Some(rest), Some(home)) => Path::new(&home).join(rest),
+        _ => PathBuf::from(text),
     }
 }
 

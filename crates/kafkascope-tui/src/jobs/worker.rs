@@ -58,6 +58,15 @@ impl<'scope, 'env> Threads<'scope, 'env> {
         Self { scope, notifier, handles: Vec::new() }
     }
 
+    /// Like [`Threads::spawn`], for jobs that all need the same thing.
+    pub(crate) fn spawn_with<S: Send + 'scope, J: Send + 'scope, R: Send + 'scope>(
+        &mut self,
+        shared: S,
+        mut run: impl FnMut(&S, J, &JobContext<'_, R>) + Send + 'scope,
+    ) -> Worker<J, R> {
+        self.spawn(move |job, context| run(&shared, job, context))
+    }
+
     /// Starts a thread that runs jobs.
     pub(crate) fn spawn<J: Send + 'scope, R: Send + 'scope>(
         &mut self,

@@ -33,7 +33,11 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn bytes_name(&self) -> &'static str {
-        if self.is_repaired { "repaired frame" } else { "frame" }
+        match (self.is_repaired, self.is_pasted) {
+            (true, _) => "repaired frame",
+            (false, true) => "bytes",
+            (false, false) => "frame",
+        }
     }
 
     fn buffers(&self) -> u32 {
@@ -53,7 +57,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn stream_offset(&self) -> Option<u64> {
-        Some(self.stream_offset)
+        (!self.is_pasted).then_some(self.stream_offset)
     }
 
     fn file_offset(&self, offset: u32) -> Option<u64> {
@@ -65,7 +69,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn captured_at(&self, span: Span) -> String {
-        captured_at(self, span)
+        if self.is_pasted { "not in a capture".to_owned() } else { captured_at(self, span) }
     }
 
     fn outline(&self, node: u32) -> Option<Outline> {
@@ -82,6 +86,10 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         let is_body = |node: &u32| matches!(self.kind(*node), Some(NodeKind::Scope(Scope::Body(_))));
         let (mut unfolded, mut rows) = (Vec::new(), 1 + children(&0).count());
         let mut level: Vec<u32> = children(&0).filter(is_body).collect();
+        // Record batches and payloads on their own have no body.
+        if level.is_empty() && self.is_pasted {
+            level = children(&0).collect();
+        }
         while !level.is_empty() {
             let below: Vec<u32> = level.iter().flat_map(children).take(INITIAL_ROWS + 1).collect();
             rows += below.len();

@@ -1,24 +1,16 @@
 //! A pasted key or value of a record.
 
-use std::io::Write;
-
-use kafkascope_os::files::Output;
 use kafkascope_protocol::dissect::{DecodeOptions, Format, Node, NodeKind, Part, Tree, dissect_value};
 use kafkascope_protocol::paste::{PasteFormat, PastedBytes};
-use kafkascope_protocol::render::json;
-use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
-
-use super::printer::Printer;
-use crate::cli::args::{Common, ExplainArgs, ExplainFormat};
 
 /// The node of the key or value, after the root.
 const VALUE_NODE: usize = 1;
 
 /// Where a pasted key or value is from, which selects its rule.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Origin<'a> {
-    topic: &'a str,
+#[derive(Debug, Clone)]
+pub struct Origin {
+    pub(super) topic: String,
     pub(super) part: RecordPart,
     /// The user has said that the bytes are a key or value.
     pub(super) is_certain: bool,
@@ -34,23 +26,23 @@ pub(super) enum TextReading {
     Either,
 }
 
-impl<'a> Origin<'a> {
-    /// From `--as value:TOPIC`, or else from the last `--decode`.
-    pub(super) fn new(arguments: &'a ExplainArgs, common: &'a Common) -> Self {
-        let rule = common.values.decode.last().and_then(|rule| rule.split_once('=')).map_or("", |(subject, _)| subject);
+impl Origin {
+    /// From the argument of `--as` if that is `value:TOPIC`, or else from the last rule of `--decode`.
+    pub fn new(payload: Option<&str>, last_rule: Option<&str>) -> Self {
+        let rule = last_rule.and_then(|rule| rule.split_once('=')).map_or("", |(subject, _)| subject);
         let (topic, ruled) = rule.split_once(':').unwrap_or((rule, ""));
         let part = |name: &str| [RecordPart::Key, RecordPart::Value].into_iter().find(|part| part.name() == name);
-        let given = arguments.payload.as_deref().map(|text| text.split_once(':').unwrap_or((text, topic)));
+        let given = payload.map(|text| text.split_once(':').unwrap_or((text, topic)));
         let given = given.and_then(|(name, topic)| Some((part(name)?, topic)));
         let (part, topic) = given.unwrap_or((part(ruled).unwrap_or(RecordPart::Value), topic));
-        Self { topic: topic.trim_end_matches('*'), part, is_certain: given.is_some() }
+        Self { topic: topic.trim_end_matches('*').to_owned(), part, is_certain: given.is_some() }
     }
 
     /// Decides by what fits the format or schema: the text, or the `parts` that were found in it.
-    pub(super) fn read_text(self, text: &[u8], parts: &[PastedBytes], decoding: DecodeOptions<'_>) -> TextReading {
+    pub(super) fn read_text(&self, text: &[u8], parts: &[PastedBytes], decoding: DecodeOptions<'_>) -> TextReading {
         let fits = |bytes: &[u8]| {
             let mut tree = Tree::with_options(decoding);
-            dissect_value(self.topic.as_bytes(), self.part, bytes, &mut tree);
+            self.dissect(bytes, &mut tree);
             // Hex digits are often valid Protobuf with unknown fields, and any eight of them a `long`.
             let is_unknown = |node: &Node<'_>| matches!(node.kind, NodeKind::Part(Part::UnknownTag(..)));
             match (tree.schema_value(bytes, VALUE_NODE), tree.format_of(VALUE_NODE)) {
@@ -74,41 +66,15 @@ impl<'a> Origin<'a> {
         }
     }
 
-    /// Writes bytes as a key or value. Returns false instead if nothing says that they are one.
-    pub(super) fn write(
-        self,
-        out: &mut Output,
-        (bytes, heading): (&[u8], &str),
-        decoding: DecodeOptions<'_>,
-        printer: &mut Printer<'_>,
-    ) -> anyhow::Result<bool> {
+    /// Whether a format or schema applies to the bytes.
+    pub(super) fn decodes(&self, bytes: &[u8], decoding: DecodeOptions<'_>) -> bool {
         let mut tree = Tree::with_options(decoding);
-        dissect_value(self.topic.as_bytes(), self.part, bytes, &mut tree);
-        let is_decoded = tree.schema_value(bytes, VALUE_NODE).is_some() || tree.format_of(VALUE_NODE).is_some();
-        if !is_decoded && !self.is_certain {
-            return Ok(false);
-        }
-        if printer.format == ExplainFormat::Json {
-            let mut line =
-                format!("{{\"schema\":\"record-{}\",\"size\":{},", self.part.name(), bytes.len()).into_bytes();
-            json::record_part(&mut line, decoding, (self.topic, self.part), bytes);
-            json::close_bracket(&mut line, b'}');
-            line.push(b'\n');
-            out.write_all(&line)?;
-            return Ok(true);
-        }
-        tree.count_problems(bytes);
-        let formatter = TreeFormatter {
-            catalog: decoding.catalog,
-            tree: &tree,
-            frame: bytes,
-            title: ("Record", self.part.name()),
-            sample: false,
-            topics: None,
-            is_brief: false,
-        };
-        printer.tree(out, &formatter, (heading, &[]), None)?;
-        Ok(true)
+        self.dissect(bytes, &mut tree);
+        tree.schema_value(bytes, VALUE_NODE).is_some() || tree.format_of(VALUE_NODE).is_some()
+    }
+
+    pub(super) fn dissect(&self, bytes: &[u8], tree: &mut Tree<'_>) {
+        dissect_value(self.topic.as_bytes(), self.part, bytes, tree);
     }
 }
 

@@ -43,11 +43,9 @@ impl<'p> Conversation<'p> {
 
     /// Adds a message on its own. All are taken to be on one connection.
     pub(super) fn add_pasted(&mut self, (key, version): (ApiKey, i16), fit: &LayoutMatch<'p>, bytes: &[u8]) {
-        let size = (bytes.len() as u32).to_be_bytes();
-        let frame = [if fit.layout.has_size { &[] } else { size.as_slice() }, bytes].concat();
+        let (envelope, frame) = framed(Some(key), Some(version), &fit.layout, bytes);
+        let MessageKind::Api { correlation: Some(id), .. } = envelope.kind else { return };
         let (index, is_request) = (self.messages.len() as u64 + 1, fit.layout.side == Side::Request);
-        let correlation = if is_request { head(&frame).map(|head| head.correlation) } else { correlation_id(&frame) };
-        let (Some(id), Some(_)) = (correlation, fit.layout.header) else { return };
         let request = if is_request { None } else { self.open.remove(&id) };
         let expected_correlation = self.latest.take().filter(|_| !is_request && request.is_none());
         if is_request {
@@ -60,20 +58,12 @@ impl<'p> Conversation<'p> {
         let answered = |request| AnsweredRequest { request, latency: 0, wait, is_out_of_order: false, tag: 0, timing };
         let envelope = Envelope {
             index,
-            time: Time::default(),
-            connection: ConnectionId(1),
-            client: NOWHERE,
-            broker: NOWHERE,
-            kind: MessageKind::Api { key: Some(key), version: Some(version), correlation },
-            layout: MessageLayout { has_size: true, truncated, ..fit.layout },
+            layout: MessageLayout { truncated, ..envelope.layout },
             assumed_version: fit.assumed_version,
-            inferred: false,
             missing: truncated.into(),
-            tls: None,
-            // The start of the connection may have been left out.
-            stream_offset: 1,
             request: request.map(answered),
             expected_correlation,
+            ..envelope
         };
         self.add(&envelope, frame);
     }
@@ -113,6 +103,40 @@ impl<'p> Conversation<'p> {
         let findings = kafkascope_findings::check(&analysis, &Thresholds::default()).findings;
         Ok(findings.iter().filter(|finding| is_wanted(finding)).map(line).collect())
     }
+}
+
+/// A message on its own in the form that those of captures have: an envelope, and a frame that starts with its size.
+pub(super) fn framed<'p>(
+    key: Option<ApiKey>,
+    version: Option<i16>,
+    layout: &MessageLayout<'p>,
+    bytes: &[u8],
+) -> (Envelope<'p>, Vec<u8>) {
+    let size = (bytes.len() as u32).to_be_bytes();
+    let frame = [if layout.has_size { &[] } else { size.as_slice() }, bytes].concat();
+    let correlation = match (layout.header, layout.side) {
+        (None, _) => None,
+        (Some(_), Side::Request) => head(&frame).map(|head| head.correlation),
+        (Some(_), Side::Response) => correlation_id(&frame),
+    };
+    let envelope = Envelope {
+        index: 1,
+        time: Time::default(),
+        connection: ConnectionId(1),
+        client: NOWHERE,
+        broker: NOWHERE,
+        kind: MessageKind::Api { key, version, correlation },
+        layout: MessageLayout { has_size: true, ..*layout },
+        assumed_version: None,
+        inferred: false,
+        missing: layout.truncated.into(),
+        tls: None,
+        // The start of the connection may have been left out.
+        stream_offset: 1,
+        request: None,
+        expected_correlation: None,
+    };
+    (envelope, frame)
 }
 
 fn head(frame: &[u8]) -> Option<RequestHead<'_>> {
