@@ -15,6 +15,7 @@
 
 mod answers;
 mod binding;
+mod bytes;
 mod check;
 mod clusters;
 #[path = "../common/mod.rs"]

@@ -43,6 +43,11 @@ impl Terminal {
         }
     }
 
+    /// Pastes text as a terminal does: marked as a paste, so that it isn't taken for keys.
+    pub(crate) fn paste(&self, text: &str) {
+        self.tmux(&["set-buffer", text, ";", "paste-buffer", "-p"]);
+    }
+
     fn screen(&self) -> String {
         String::from_utf8(self.tmux(&["capture-pane", "-p"]).stdout).unwrap()
     }

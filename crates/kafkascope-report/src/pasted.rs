@@ -10,8 +10,9 @@ mod value;
 
 use std::io;
 
-use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
+use kafkascope_protocol::dissect::{DecodeOptions, NodeKind, Scope, TopicNames, Tree, dissect_records};
 use kafkascope_protocol::explain::{Explained, Finding, Hint, HintError, explain, explain_response};
+use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::paste::{
     self, PasteError, PasteFormat, PastedBytes, PastedLog, Traffic, parse_log, parse_traffic,
 };
@@ -21,7 +22,7 @@ use kafkascope_traffic::capture::{CaptureError, Captures, Reread};
 use kafkascope_traffic::dumps::{Conversations, DumpedMessage, conversations};
 
 pub use self::item::{Content, Item};
-use self::item::{Diagnosed, known_address};
+use self::item::{Diagnosed, connection_text};
 use self::requests::{Paired, Requests};
 use self::rules::Conversation;
 pub use self::value::Origin;
@@ -40,11 +41,13 @@ pub struct Hints {
     pub origin: Origin,
     /// The input is the arguments of a command, so it can't be piped through another program.
     pub is_argument: bool,
+    /// Bytes that are no message but start like a record batch are read as batches. Otherwise, that needs a hint.
+    pub assumes_batches: bool,
 }
 
 impl Default for Hints {
     fn default() -> Self {
-        Self { hint: Hint::None, origin: Origin::new(None, None), is_argument: false }
+        Self { hint: Hint::None, origin: Origin::new(None, None), is_argument: false, assumes_batches: true }
     }
 }
 
@@ -55,6 +58,8 @@ pub enum Found<'p> {
     Item(Box<Item<'p>>),
     /// The notation and size of the dump that the next items are in.
     Dump(String),
+    /// Says that the next item is read as the response to an earlier request.
+    Pairing(String),
     /// How the input was read, or what was skipped.
     Note(String),
     /// Says that the end of the input isn't examined.
@@ -145,7 +150,7 @@ struct Segment<'a> {
 
 impl<'p> Finder<'_, 'p> {
     fn read(&mut self, original: Vec<u8>) -> Result<(), FindError> {
-        let Hints { hint, origin, is_argument } = self.hints;
+        let Hints { hint, origin, is_argument, .. } = self.hints;
         let catalog = self.decoding.catalog;
         let (mut input, original) = match paste::decode(&original) {
             Some(text) => (text.into_bytes(), Some(original)),
@@ -228,10 +233,8 @@ impl<'p> Finder<'_, 'p> {
                 let diagnosis = self.repairer.diagnose(self.decoding.with_topics(&topics), &envelope.layout, &frame);
                 diagnosed = diagnosis.map(|diagnosis| Diagnosed { layout: envelope.layout, diagnosis });
             }
-            let ends = known_address(envelope.client).zip(known_address(envelope.broker));
-            let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
             (self.receive)(Found::Item(Box::new(Item {
-                heading: format!("message {number}, connection {}{ends}", envelope.connection.0),
+                heading: format!("message {number}, {}", connection_text(&envelope)),
                 prefix: format!("message {number}: "),
                 content: Content::Dumped { envelope, topics: topics.clone(), is_only_message },
                 bytes: frame,
@@ -284,12 +287,34 @@ impl<'p> Finder<'_, 'p> {
         if may_be_value && origin.decodes(segment.bytes, self.decoding) {
             return self.add_value(segment);
         }
+        if may_be_value && self.hints.assumes_batches && self.are_batches(segment.bytes, findings.peek()) {
+            let remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
+            let (start, end, finding) = (0, segment.bytes.len(), Finding::Records);
+            let batches =
+                Explained { start, end, finding, guessed: false, candidates: Vec::new(), remarks, stated: None };
+            return self.add_identified(segment, batches, true);
+        }
         if let Some(Paired { call: (key, _), .. }) = segment.paired {
             let name = catalog.api(key).map_or("", |api| &api.name);
-            self.note(format!("{}decoded as the response to the {name} request before it", segment.name))?;
+            let text = format!("{}decoded as the response to the {name} request before it", segment.name);
+            (self.receive)(Found::Pairing(text))?;
         }
         let is_only_item = is_whole_dump && findings.peek().is_some_and(|first| first.end == segment.bytes.len());
         findings.try_for_each(|explained| self.add_identified(segment, explained, is_only_item))
+    }
+
+    /// Whether bytes start like a record batch. Only flawless batches are likelier than a guessed message.
+    fn are_batches(&self, bytes: &[u8], first_message: Option<&Explained<'p>>) -> bool {
+        if !matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
+            return false;
+        }
+        if first_message.is_none_or(|explained| matches!(explained.finding, Finding::Unknown)) {
+            return true;
+        }
+        let mut tree = Tree::with_options(self.decoding.impatient());
+        dissect_records(bytes, &mut tree);
+        let has_batch = tree.nodes().iter().any(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))));
+        has_batch && tree.faults().iter().all(|fault| fault.kind.is_limit())
     }
 
     fn add_identified(

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units;
-use kafkascope_protocol::dissect::{DecodeOptions, Tree};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_report::pasted::{self, FindError, Found, Hints, Item};
@@ -29,7 +29,7 @@ pub struct Pasted<'p> {
     entries: Vec<Entry<'p>>,
     /// About the input as a whole, the most important first.
     notes: Vec<Note>,
-    /// The number of the first item with a flaw.
+    /// The number of the first item that is malformed.
     pub(crate) first_malformed: Option<u64>,
 }
 
@@ -43,8 +43,8 @@ pub(crate) struct Entry<'p> {
     /// The number of its request or response.
     pub(crate) counterpart: Option<u64>,
     pub(crate) flaw: Option<Flaw>,
-    /// How the dump that it is in was read.
-    dump: Option<Note>,
+    /// How it was read.
+    notes: Vec<Note>,
 }
 
 /// What a request and its response have in common.
@@ -57,10 +57,14 @@ pub(crate) struct ExchangeId {
 
 /// What is wrong with an item.
 #[derive(Debug)]
-pub(crate) struct Flaw {
-    /// The first wrong byte, unless it is in decompressed data.
-    pub(crate) offset: Option<u32>,
-    text: String,
+pub(crate) enum Flaw {
+    Malformed {
+        /// The first wrong byte, unless it is in decompressed data.
+        offset: Option<u32>,
+        text: String,
+    },
+    /// Its end is missing.
+    Truncated,
 }
 
 impl<'p> Pasted<'p> {
@@ -88,7 +92,7 @@ impl<'p> Pasted<'p> {
             anyhow::bail!(first_unrecognized.unwrap_or_else(|| "no bytes were found".to_owned()));
         }
         notes.sort_by_key(|note| !note.is_warning);
-        let first_malformed = entries.iter().find(|entry| entry.flaw.is_some()).map(|entry| entry.row.index);
+        let first_malformed = entries.iter().find(|entry| entry.row.is_faulty).map(|entry| entry.row.index);
         Ok(Self { name: sanitize(name), entries, notes, first_malformed })
     }
 
@@ -102,7 +106,7 @@ impl<'p> Pasted<'p> {
 }
 
 impl Entry<'_> {
-    /// Whether it is malformed, or reports an error.
+    /// Whether it is malformed or truncated, or reports an error.
     pub(crate) fn has_problem(&self) -> bool {
         self.flaw.is_some() || !self.row.get(Cell::Errors).is_empty()
     }
@@ -117,6 +121,8 @@ struct Collector<'a, 'p> {
     notes: Vec<Note>,
     /// How the dump that is being examined was read.
     dump: Option<Note>,
+    /// Which request the next item answers.
+    pairing: Option<Note>,
     /// The numbers of requests without a response.
     unanswered: HashMap<ExchangeId, u64>,
     has_explanation: bool,
@@ -132,6 +138,7 @@ impl<'a, 'p> Collector<'a, 'p> {
             entries: Vec::new(),
             notes: Vec::new(),
             dump: None,
+            pairing: None,
             unanswered: HashMap::new(),
             has_explanation: false,
             first_unrecognized: None,
@@ -147,6 +154,7 @@ impl<'a, 'p> Collector<'a, 'p> {
         match found {
             Found::Item(item) => self.add_item(item),
             Found::Dump(text) => self.dump = Some(Note::plain(&text)),
+            Found::Pairing(text) => self.pairing = Some(Note::plain(&text)),
             Found::Note(text) => self.notes.push(Note::plain(&text)),
             Found::Limit(text) | Found::Violation(text) => self.notes.push(Note::warning(&text)),
             Found::Explanation(text) => {
@@ -154,6 +162,7 @@ impl<'a, 'p> Collector<'a, 'p> {
                 self.notes.extend(text.lines().map(Note::plain));
             }
             Found::Unrecognized(text) => {
+                self.pairing = None;
                 self.notes.push(Note::warning(&text));
                 self.first_unrecognized.get_or_insert(text);
             }
@@ -181,23 +190,33 @@ impl<'a, 'p> Collector<'a, 'p> {
         if let Some(request) = counterpart.and_then(|request| self.entries.get_mut(request as usize - 1)) {
             request.counterpart = Some(number);
         }
-        self.entries.push(Entry { item, row, exchange, counterpart, flaw, dump: self.dump.clone() });
+        let notes = self.pairing.take().into_iter().chain(self.dump.clone()).collect();
+        self.entries.push(Entry { item, row, exchange, counterpart, flaw, notes });
     }
 
     /// The likeliest mistake, or else the decoder's first fault.
     fn flaw(&self, item: &Item<'p>) -> Option<Flaw> {
-        let (span, text) = if let Some(diagnosis) = item.diagnosis() {
-            (diagnosis.first().span, format!("mistake: {}", diagnosis.text()))
+        let diagnosis = item.diagnosis();
+        let has_repair = diagnosis.is_some_and(|diagnosis| !diagnosis.repairs.is_empty());
+        if !has_repair && item.is_shorter_than_its_size() {
+            return Some(Flaw::Truncated);
+        }
+        let (span, text) = if let Some(diagnosis) = diagnosis {
+            let label = if has_repair || diagnosis.is_unexplained() { "mistake" } else { "fault" };
+            (diagnosis.first().span, format!("{label}: {}", diagnosis.text()))
         } else {
             let mut tree = Tree::with_options(self.decoding.impatient()).with_cancel(Arc::clone(self.cancelled));
             item.dissect(&mut tree);
             let fault = tree.faults().iter().find(|fault| !fault.kind.is_limit())?;
+            if matches!(fault.kind, FaultKind::Truncated { .. }) {
+                return Some(Flaw::Truncated);
+            }
             let field = if fault.path.is_empty() { &fault.name } else { &fault.path };
             (fault.span, format!("fault: expected {} at {field}, found {}", fault.expected(), fault.found()))
         };
         // Bytes that are missing at the end have no place of their own.
         let last = (item.bytes.len() as u32).saturating_sub(1);
-        Some(Flaw { offset: (span.buffer == 0).then_some(span.start.min(last)), text })
+        Some(Flaw::Malformed { offset: (span.buffer == 0).then_some(span.start.min(last)), text })
     }
 
     /// A row without time, addresses and latency.
@@ -222,7 +241,7 @@ impl<'a, 'p> Collector<'a, 'p> {
         let mut row = Row::default();
         row.index = number;
         row.side = known.side;
-        row.is_faulty = flaw.is_some();
+        row.is_faulty = matches!(flaw, Some(Flaw::Malformed { .. }));
         for cell in [Cell::Api, Cell::Version, Cell::Correlation] {
             row.set(cell, |text| text.push_str(known.get(cell)));
         }
@@ -233,9 +252,10 @@ impl<'a, 'p> Collector<'a, 'p> {
         if item.is_guessed() {
             row.add_note("guessed");
         }
-        match flaw.map(|flaw| flaw.offset) {
-            Some(Some(offset)) => row.add_note(&format!("fault at 0x{offset:04x}")),
-            Some(None) => row.add_note("fault in decompressed data"),
+        match flaw {
+            Some(Flaw::Malformed { offset: Some(offset), .. }) => row.add_note(&format!("fault at 0x{offset:04x}")),
+            Some(Flaw::Malformed { offset: None, .. }) => row.add_note("fault in decompressed data"),
+            Some(Flaw::Truncated) => row.add_note("truncated"),
             None => {}
         }
         row

@@ -41,6 +41,7 @@ mod forgetting;
 mod input;
 mod navigation;
 mod panes;
+mod pasted;
 mod picture;
 mod reading;
 mod records;

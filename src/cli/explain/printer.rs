@@ -55,7 +55,7 @@ impl<'c> Printer<'c> {
             // A web page has it in the headings of the items.
             (Found::Dump(text), _) => common::note(&text, self.common),
             (Found::Violation(text), ExplainFormat::Text) => writeln!(self.out, "\n{text}")?,
-            (Found::Note(text) | Found::Violation(text), _) => {
+            (Found::Note(text) | Found::Pairing(text) | Found::Violation(text), _) => {
                 common::note(&text, self.common);
                 self.page.note(&text);
             }

@@ -139,10 +139,15 @@ impl<'p> DecodedMessage<'p> {
         }
         let mut tree = new_tree();
         item.dissect(&mut tree);
-        let guess = if item.is_guessed() { "a guess, " } else { "" };
+        let title = item.title(catalog);
+        let mut about = vec![title.0.clone(), item.place()];
+        if item.is_guessed() {
+            about.insert(1, "guessed".to_owned());
+        }
+        about.retain(|text| !text.is_empty());
         Self {
-            title: item.title(catalog),
-            heading: format!("#{number} · {guess}{}", item.heading),
+            title,
+            heading: format!("#{number} · {}", about.join(", ")),
             diagnosis: item.diagnosis().cloned(),
             repaired,
             ..with_tree(tree, item.bytes.clone())

@@ -72,6 +72,21 @@ impl<'p> Item<'p> {
         }
     }
 
+    /// Whether it is a message whose size announces more bytes than there are.
+    pub fn is_shorter_than_its_size(&self) -> bool {
+        let size = self.bytes.first_chunk().map_or(0, |size| i32::from_be_bytes(*size));
+        let is_longer = usize::try_from(size).is_ok_and(|size| size + 4 > self.bytes.len());
+        is_longer && self.layout().is_some_and(|layout| layout.has_size)
+    }
+
+    /// Where it is in the input. Empty if there is nothing else.
+    pub fn place(&self) -> String {
+        match &self.content {
+            Content::Dumped { envelope, .. } => connection_text(envelope),
+            _ => self.prefix.trim_end_matches(": ").replace(": ", ", "),
+        }
+    }
+
     /// The API and its version on the wire, as far as they are known.
     pub fn api(&self) -> (Option<ApiKey>, Option<i16>) {
         match &self.content {
@@ -151,6 +166,13 @@ impl<'p> Item<'p> {
             is_brief: false,
         })
     }
+}
+
+/// The connection of a message in a dump, with the addresses that were printed there.
+pub(super) fn connection_text(envelope: &Envelope<'_>) -> String {
+    let ends = known_address(envelope.client).zip(known_address(envelope.broker));
+    let ends = ends.map(|(client, broker)| format!(", client {client}, broker {broker}")).unwrap_or_default();
+    format!("connection {}{ends}", envelope.connection.0)
 }
 
 /// An address of a dump, if it was printed there.

@@ -13,7 +13,7 @@ use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, keep_end};
 use crate::panes::columns::Columns;
 use crate::panes::view::Destination;
-use crate::pasted::Pasted;
+use crate::pasted::{Flaw, Pasted};
 
 /// The columns that need no capture.
 const COLUMNS: [Column; 5] = [Column::Number, Column::Api, Column::Version, Column::Correlation, Column::Size];
@@ -45,9 +45,9 @@ fn needs_capture(action: Action) -> Option<&'static str> {
 }
 
 /// Where the cursor goes in an item when it is selected: to its first wrong byte.
-pub(super) fn wrong_byte(pasted: &Pasted<'_>, number: u64) -> Option<(u64, Destination)> {
-    let flaw = pasted.get(number)?.flaw.as_ref()?;
-    Some((number, flaw.offset.map_or(Destination::Problem(Step::Forward), Destination::Byte)))
+pub(super) fn wrong_byte(pasted: &Pasted<'_>, number: u64) -> Option<Destination> {
+    let Some(Flaw::Malformed { offset, .. }) = &pasted.get(number)?.flaw else { return None };
+    Some(offset.map_or(Destination::Problem(Step::Forward), Destination::Byte))
 }
 
 impl App<'_, '_> {

@@ -9,6 +9,7 @@ use kafkascope_protocol::values::FailureKind;
 use super::pasted::wrong_byte;
 use super::{App, DECODE_TIMEOUT, Notice, Request};
 use crate::input::piped::{InputState, Reaction};
+use crate::panes::view::Destination;
 
 /// How often to look for notes of a proxy, at the state of a recording, and at a stopped capture.
 const NOTES_INTERVAL: Duration = Duration::from_millis(250);
@@ -53,8 +54,12 @@ impl App<'_, '_> {
             self.message.wanted = selected;
             self.message.unreadable = None;
             self.navigation.last = selected.or(self.navigation.last);
-            if let (Some(pasted), Some(number), None) = (self.source.pasted(), selected, self.message.destination) {
-                self.message.destination = wrong_byte(pasted, number);
+            // Only the match of a search matters more than the wrong byte of a paste.
+            if let (Some(pasted), Some(number)) = (self.source.pasted(), selected)
+                && !matches!(self.message.destination, Some((wanted, Destination::Match(_))) if wanted == number)
+                && let Some(destination) = wrong_byte(pasted, number)
+            {
+                self.message.destination = Some((number, destination));
             }
             match selected {
                 Some(number) => self.decoders.message.start(number),

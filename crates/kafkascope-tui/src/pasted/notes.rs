@@ -1,5 +1,7 @@
 //! What `explain` would say about pasted bytes. It is shown below their list.
 
+use std::borrow::Cow;
+
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
@@ -7,7 +9,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
-use super::Pasted;
+use super::{Flaw, Pasted};
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
 
@@ -40,15 +42,18 @@ impl Note {
 
 impl Pasted<'_> {
     /// The notes to show while an item is selected, the most important first.
-    fn notes_with(&self, selected: Option<u64>) -> impl Iterator<Item = Note> {
+    fn notes_with(&self, selected: Option<u64>) -> impl Iterator<Item = Cow<'_, Note>> {
         let entry = selected.and_then(|number| self.get(number));
-        let flaw = entry.and_then(|entry| entry.flaw.as_ref()).map(|flaw| Note::warning(&flaw.text));
-        let remarks = entry.into_iter().flat_map(|entry| {
+        let mut urgent = Vec::new();
+        if let Some(entry) = entry {
+            if let Some(Flaw::Malformed { text, .. }) = &entry.flaw {
+                urgent.push(Note::warning(text));
+            }
             let is_warning = entry.item.is_guessed();
-            entry.item.remarks.iter().map(move |remark| Note { is_warning, ..Note::plain(remark) })
-        });
-        let dump = entry.and_then(|entry| entry.dump.clone());
-        flaw.into_iter().chain(remarks).chain(self.notes.iter().cloned()).chain(dump)
+            urgent.extend(entry.item.remarks.iter().map(|remark| Note { is_warning, ..Note::plain(remark) }));
+        }
+        let others = self.notes.iter().chain(entry.map(|entry| entry.notes.as_slice()).unwrap_or_default());
+        urgent.into_iter().map(Cow::Owned).chain(others.map(Cow::Borrowed))
     }
 
     /// The lines that the notes need, up to a limit. They don't depend on the selection, so that the panes don't move.
@@ -100,7 +105,7 @@ impl Pasted<'_> {
         if lines.len() > area.height.into() && area.height > 1 {
             lines.truncate(usize::from(area.height) - 1);
             let complete = owners.get(lines.len()).copied().unwrap_or_default();
-            let hidden = self.note_count(selected).saturating_sub(complete) as u64;
+            let hidden = self.notes_with(selected).count().saturating_sub(complete) as u64;
             lines.push((
                 format!("… {}; {advice}", counted(hidden, "note doesn't fit", "notes don't fit")),
                 Style::new(),
@@ -111,12 +116,5 @@ impl Pasted<'_> {
             pen.skip(1);
             pen.put(&line, style);
         }
-    }
-
-    fn note_count(&self, selected: Option<u64>) -> usize {
-        let own = selected.and_then(|number| self.get(number)).map_or(0, |entry| {
-            usize::from(entry.flaw.is_some()) + entry.item.remarks.len() + usize::from(entry.dump.is_some())
-        });
-        own + self.notes.len()
     }
 }
