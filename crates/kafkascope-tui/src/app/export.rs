@@ -31,7 +31,7 @@ impl App<'_, '_> {
         let Some(view) = self.message.shown() else { return };
         let source = self.copy_source(view);
         if !copy_menu(source, self.message.packet.is_some()).iter().any(|(known, _)| *known == form) {
-            return;
+            return self.notify(format!("the menu has no {letter}; nothing was copied"));
         }
         let json = |number| self.source.json(number, self.decoding.impatient());
         let (is_file, rows) = (letter != form, &self.sorting.rows);
@@ -86,16 +86,18 @@ impl App<'_, '_> {
         match letter {
             't' => !self.views.shown.is_list(),
             'a' => self.list.len() > 0,
-            _ => self.views.shown.is_list() || self.views.opened.is_some(),
+            's' | 'm' | 'e' | 'c' => self.views.shown.is_list() || self.views.opened.is_some(),
+            _ => false,
         }
     }
 
     /// Selects what to save by a letter of the menu.
     pub(super) fn select_messages(&mut self, letter: char) {
-        match letter {
-            _ if !self.can_save(letter) => return,
-            't' => return self.save_table(),
-            _ => {}
+        if !self.can_save(letter) {
+            return self.notify(format!("the menu has no {letter}; nothing was saved"));
+        }
+        if letter == 't' {
+            return self.save_table();
         }
         let Some(number) = self.selected() else { return };
         let some = |numbers| Selection::Messages(MessageList::of(numbers));
@@ -118,7 +120,7 @@ impl App<'_, '_> {
                 let name = if self.filter.text.is_some() { "filtered" } else { "messages" };
                 (Selection::Messages(self.list.messages.in_capture_order()), name.to_owned())
             }
-            _ => return,
+            _ => return self.notify("no messages are selected; Space selects them"),
         };
         // Secrets that went through a proxy are only saved with `--show-secrets`.
         let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;

@@ -37,6 +37,8 @@ const TABLES: [Name; 2] = [
 const OPEN_HELP: &str = "Open the row; `open FILE` opens a capture or a file of bytes";
 /// Actions whose question can be answered in the same line.
 const TAKING_TEXT: [Action; 4] = [Action::Filter, Action::Search, Action::GoTo, Action::Help];
+/// Fewer letters are in the help of nearly every name.
+const MIN_WORD: usize = 3;
 /// Entries of a folder that are read for completion. It happens at each key.
 const MAX_ENTRIES: usize = 2000;
 
@@ -53,15 +55,11 @@ fn names() -> impl Iterator<Item = Name> {
 }
 
 /// The names that start with a word, then those that contain it, and then those whose help does.
-pub(crate) fn candidates(word: &str) -> Vec<Name> {
+fn candidates(word: &str) -> Vec<Name> {
     let word = word.to_lowercase();
     let rank = |name: &Name| {
-        let matches = [
-            name.word == word,
-            name.word.starts_with(&word),
-            name.word.contains(&word),
-            name.help.to_lowercase().contains(&word),
-        ];
+        let is_in_help = word.len() >= MIN_WORD && name.help.to_lowercase().contains(&word);
+        let matches = [name.word == word, name.word.starts_with(&word), name.word.contains(&word), is_in_help];
         matches.into_iter().position(|is_match| is_match)
     };
     let mut found: Vec<Name> = names().filter(|name| rank(name).is_some()).collect();
@@ -70,7 +68,7 @@ pub(crate) fn candidates(word: &str) -> Vec<Name> {
 }
 
 /// Whether a text is meant as a place. In the bytes, `face` is an offset.
-pub(crate) fn is_place(text: &str, in_bytes: bool) -> bool {
+fn is_place(text: &str, in_bytes: bool) -> bool {
     let is_correlation_id = text.strip_prefix('c').is_some_and(|id| id.trim().parse::<i32>().is_ok());
     let starts_with_letter = text.starts_with(char::is_alphabetic);
     !text.is_empty() && (!starts_with_letter || is_correlation_id || Offset::parse(text, in_bytes).is_some())
@@ -96,7 +94,11 @@ impl<'t> Command<'t> {
     }
 }
 
-fn find(word: &str) -> Result<Name, String> {
+/// The name that a word stands for.
+///
+/// # Errors
+/// If there is none, or more than one.
+pub(crate) fn find(word: &str) -> Result<Name, String> {
     // As in vi.
     let word = if word == "q!" { "quit".to_owned() } else { word.to_lowercase() };
     let starting: Vec<Name> = names().filter(|name| name.word.starts_with(&word)).collect();

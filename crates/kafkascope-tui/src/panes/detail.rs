@@ -18,6 +18,8 @@ use crate::message::node_info::Info;
 
 /// Width of the labels.
 const LABELS: usize = 8;
+/// A value of this width is whole in its row of the tree.
+const SHORT_VALUE: usize = 9;
 /// Minimum height for showing bytes even if other texts don't fit.
 const MIN_HEIGHT_FOR_BYTES: usize = 4;
 
@@ -101,6 +103,13 @@ fn draw_line(
     pen: &mut Pen<'_>,
     theme: Theme,
 ) {
+    // The row in the tree has the offset and a short value, but no room for the explanation.
+    if pen.room() < TWO_COLUMNS && line.value.width() <= SHORT_VALUE && !line.note.is_empty() && !message.is_fault(node)
+    {
+        pen.put(&format!(" {}", message.name(node)), theme.region(message.region(node)));
+        pen.put(&format!(" {} · ", line.ty), theme.faint());
+        return pen.put(&line.note, Style::new());
+    }
     draw_head(message, (node, offsets), line, pen, theme);
     for text in message.remarks(node, line).into_iter().filter(|text| !text.is_empty()) {
         pen.put(" · ", theme.faint());

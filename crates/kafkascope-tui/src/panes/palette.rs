@@ -5,17 +5,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
+use unicode_width::UnicodeWidthStr;
 
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
-use crate::input::command::{Command, candidates};
+use crate::input::command::{Command, Name, find};
 use crate::input::prompt::{Prompt, Question};
 
 const MAX_ROWS: usize = 12;
-const NAME_WIDTH: usize = 23;
-const KEY_WIDTH: usize = 11;
-/// In a narrower window, the help needs the room of the keys.
-const MIN_WIDTH_FOR_KEYS: u16 = 96;
 
 /// Draws the suggestions for a prompt at the bottom of `above`, below a line that says what else it takes.
 pub(crate) fn draw(prompt: &Prompt, keymap: &Keymap, above: Rect, buffer: &mut Buffer, theme: Theme) {
@@ -30,30 +27,46 @@ pub(crate) fn draw(prompt: &Prompt, keymap: &Keymap, above: Rect, buffer: &mut B
     }
     draw_title(&titles, 0, Rect { height: height.min(1), ..area }, buffer, theme, false);
     let first = completion.selected.map_or(0, |selected| (selected + 1).saturating_sub(count));
-    for (y, (position, word)) in (area.y + 1..area.bottom()).zip(completion.words.iter().enumerate().skip(first)) {
+    let rows: Vec<Row<'_>> =
+        completion.words.iter().skip(first).take(count).map(|word| Row::new(word, prompt, keymap)).collect();
+    let word_width = rows.iter().map(|row| row.word.width()).max().unwrap_or_default();
+    let key_width = rows.iter().map(|row| row.key.width()).max().unwrap_or_default();
+    for (y, (position, Row { word, key, help })) in (area.y + 1..).zip((first..).zip(rows)) {
         let line = Rect { y, height: 1, ..area };
         let mut pen = Pen::new(buffer, line);
-        pen.put(&format!(" {word:NAME_WIDTH$}"), theme.heading());
-        // Later words are the names of files.
-        if completion.start == 0
-            && let Some(name) = candidates(word).first()
-        {
-            let key = if let Command::Run(action) = name.command { keymap.key_of(action) } else { None };
-            if area.width >= MIN_WIDTH_FOR_KEYS {
-                pen.put(&format!("{:KEY_WIDTH$}", key.unwrap_or_default()), theme.faint());
-            }
-            pen.put(name.help, Style::new());
-        }
+        pen.put(&format!(" {word:word_width$}  "), theme.heading());
+        pen.put(&format!("{key:key_width$}  "), theme.faint());
+        pen.put(help, Style::new());
         if completion.selected == Some(position) {
             theme.select_line(line, true, buffer);
         }
     }
 }
 
+/// A suggestion. The name of a file has neither a key nor help.
+struct Row<'w> {
+    word: &'w str,
+    key: String,
+    help: &'static str,
+}
+
+impl<'w> Row<'w> {
+    fn new(word: &'w str, prompt: &Prompt, keymap: &Keymap) -> Self {
+        let is_first_word = prompt.completion.start == 0;
+        match find(word) {
+            Ok(Name { command: Command::Run(action), help, .. }) if is_first_word => {
+                Self { word, key: keymap.key_of(action).unwrap_or_default(), help }
+            }
+            Ok(Name { help, .. }) if is_first_word => Self { word, key: String::new(), help },
+            _ => Self { word, key: String::new(), help: "" },
+        }
+    }
+}
+
+/// The help of the name that was typed, or else what can be typed.
 fn title(prompt: &Prompt) -> String {
-    let word = prompt.text().split_once(' ').map(|(word, _)| word);
-    if let Some(Ok(Command::Run(action))) = word.map(|word| Command::parse(word, false))
-        && let Some(name) = candidates(action.name()).first()
+    if let Some((word, _)) = prompt.text().split_once(' ')
+        && let Ok(name) = find(word)
     {
         return name.help.to_owned();
     }

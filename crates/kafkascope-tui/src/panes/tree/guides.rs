@@ -37,7 +37,8 @@ pub(crate) struct Guides {
 
 /// Columns that the lines leave for the text and the offset of a row, before they take half of the rest.
 const MIN_TEXT: usize = 32;
-const MIN_COLUMNS: usize = 4;
+/// Enough for the records of most messages, at one column per level.
+const MIN_COLUMNS: usize = 9;
 
 impl Guides {
     /// Chooses the lines for the visible rows of a pane of this width.
