@@ -87,7 +87,7 @@ pub(super) struct App<'b, 'p> {
     pub(super) subject: Subject,
     keymap: Keymap,
     theme: Theme,
-    panes: Panes,
+    pub(super) panes: Panes,
     pub(super) list: ListPane,
     pub(super) message: MessagePanes<'p>,
     pub(super) capture: CaptureState,

@@ -35,6 +35,7 @@ use super::{InputOptions, Options, Subject};
 
 mod bytes;
 mod columns;
+mod commands;
 mod export;
 mod filter;
 mod forgetting;

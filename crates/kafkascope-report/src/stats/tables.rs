@@ -241,7 +241,7 @@ impl Tables<'_, '_> {
         largest.cold_sort_by_key(|(_, client)| Reverse(client.traffic.bytes));
         let [first, second] = largest.first_chunk()?.map(|(id, it)| share(&shown(&self.client_id(id), 24), it.traffic));
         let (api, stats) = apis.rows().min_by_key(|(_, api)| Reverse(api.traffic.bytes))?;
-        Some(format!("Most bytes: {first}, {second}; {}", share(api, stats.traffic)))
+        Some(format!("Clients with the most bytes: {first}, {second}; API: {}", share(api, stats.traffic)))
     }
 
     fn client_ids(self, clients: &Links) -> Cell {

@@ -204,7 +204,7 @@ impl<'p> App<'_, 'p> {
             return self.refresh_views();
         }
         if let Some(missing) = self.views.reports.take_missing_table() {
-            self.notify(format!("these messages name no {}", missing.to_lowercase()));
+            self.notify(format!("these messages have no table of {}s", missing.to_lowercase()));
         }
         self.take_scans();
         self.load_rows();

@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn completes_names_and_files() {
-        assert_eq!(completion("hex", false).words, ["hex-width"]);
+        assert_eq!(completion("hex", false).words, ["hex-width", "search"]);
         assert_eq!(completion("decompressed", false).words, ["next-buffer"]);
         assert_eq!(completion("28", false).words, [""; 0]);
         let folder = tempfile::tempdir().unwrap();

@@ -58,7 +58,7 @@ fn clicks_on_headers_sort() {
 fn clicks_on_keys_press_them() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
         ui.click("? help");
-        assert!(ui.text().contains("Movement"), "{}", ui.text());
+        assert!(ui.text().contains("Keys for the messages"), "{}", ui.text());
         ui.press("esc");
         ui.click("q quit");
         assert_eq!(ui.app.request, Some(Request::Quit));
@@ -72,9 +72,9 @@ fn asks_before_a_live_capture_is_lost() {
         ui.app.capture.piped.is_live = true;
         ui.press("q");
         assert_eq!(ui.app.request, None);
-        assert!(ui.text().contains("w save and quit"), "{}", ui.text());
+        assert!(ui.text().contains("s save and quit"), "{}", ui.text());
         ui.press("esc");
-        assert!(!ui.text().contains("w save and quit"));
+        assert!(!ui.text().contains("s save and quit"));
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("live.pcapng");
         ui.press(&format!("q w ctrl-u \"{}\" enter", file.display()));

@@ -146,7 +146,7 @@ fn search_finds_all_matches_in_order() {
             expected.extend(std::iter::successors(next(None), |node| next(Some(*node))).map(|node| (number, node)));
         }
         assert!(expected.len() > 10);
-        ui.press(": 1 enter / \"adm-b\" enter");
+        ui.press(": 1 enter enter / \"adm-b\" enter");
         let selected = |ui: &TestUi<'_, '_>| {
             let view = ui.app.message.view.as_ref().unwrap();
             (view.message.number, view.tree.selected())

@@ -66,11 +66,11 @@ fn packet_takes_the_place_of_the_message() {
         show_packet(ui, 7);
         ui.assert_shown(&[
             "packet 7",
-            "> IPv4 a to b",
-            "> Flags = 0x012",
+            "▸ IPv4 a to b",
+            "▸ Flags = 0x012",
             "#20 (part 2 of 2)",
             "** ** ** **",
-            "user****",
+            ".@P.user",
         ]);
         assert_eq!(ui.app.message.message_byte(), Some((20, 100)));
         ui.press(r#": "0x6" enter"#);
@@ -121,7 +121,7 @@ fn packets_are_loaded_from_the_capture() {
         ui.app.message.packet = Some(37);
         ui.app.message.select_packet_byte(37, 66 + 0x2a);
         ui.settle();
-        ui.assert_shown(&["packet 37 127.0.0.1:9092 -> 127.0.0.1:45460", "> IPv4", "v TCP"]);
+        ui.assert_shown(&["packet 37 127.0.0.1:9092 -> 127.0.0.1:45460", "▸ IPv4", "▾ TCP"]);
         assert_eq!(ui.app.message.message_byte(), Some((20, 0x2a)));
         ui.app.message.packet = Some(1 << 40);
         ui.settle();
@@ -148,7 +148,7 @@ fn attributes_unfold_into_bits() {
     with_tour((160, 50), |ui| {
         ui.press(r#": "219" enter : "0x54" enter shift-tab enter"#);
         ui.assert_shown(&[
-            "v attributes int16 = 16",
+            "▾ attributes = 16 (none",
             ".... .... .... .000 = compression: none",
             ".... .... .... 0... = timestamp: CreateTime",
             ".... .... ...1 .... = transactional: true",
@@ -162,14 +162,14 @@ fn attributes_unfold_into_bits() {
         ui.settle();
         ui.assert_shown(&["… ...1 .... = transactional: true"]);
         ui.press("enter");
-        ui.assert_shown(&["> attributes"]);
+        ui.assert_shown(&["▸ attributes"]);
         assert_eq!(copied(ui, "v"), "16");
     });
 }
 
 #[test]
 fn rows_are_as_long_as_the_tree_allows() {
-    for (width, last, next) in [(80, "+7", "+8"), (119, "+7", "+8"), (120, "+f", "10 11"), (140, "+f", "10 11")] {
+    for (width, last, next) in [(100, "+7", "+8"), (151, "+7", "+8"), (152, "+f", "10 11"), (200, "+f", "10 11")] {
         with_tour((width, 30), |ui| {
             ui.press(r#": "20" enter : "0x31" enter"#);
             ui.assert_shown(&[last, "..127.0."]);

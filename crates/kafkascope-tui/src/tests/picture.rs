@@ -33,6 +33,8 @@ fn line(symbol: &str, x: usize, y: usize) -> Option<String> {
         "─" => format!("M{x} {middle}.5h{WIDTH}"),
         "═" => format!("M{x} {}.5h{WIDTH}m0 2h-{WIDTH}", middle - 1),
         "│" => format!("M{center}.5 {y}v{HEIGHT}"),
+        "├" => format!("M{center}.5 {y}v{HEIGHT}M{center}.5 {middle}.5H{}", x + WIDTH),
+        "└" => format!("M{center}.5 {y}V{middle}.5H{}", x + WIDTH),
         "┬" => format!("M{x} {middle}.5h{WIDTH}M{center}.5 {middle}.5V{}", y + HEIGHT),
         _ => return None,
     })
@@ -76,7 +78,8 @@ fn draw(buffer: &Buffer, title: &str, [text, background]: [&str; 2]) -> String {
                 continue;
             }
             let weight = if cell.modifier.contains(Modifier::BOLD) { r#" font-weight="bold""# } else { "" };
-            let style = format!(r#"fill="{color}"{weight}"#);
+            let slant = if cell.modifier.contains(Modifier::ITALIC) { r#" font-style="italic""# } else { "" };
+            let style = format!(r#"fill="{color}"{weight}{slant}"#);
             match pieces.last_mut() {
                 Some((start, same, symbols)) if *same == style && x <= *start + (symbols.len() + 1) * WIDTH => {
                     symbols.resize((x - *start) / WIDTH, " ");
@@ -92,7 +95,7 @@ fn draw(buffer: &Buffer, title: &str, [text, background]: [&str; 2]) -> String {
         }
     }
     for (color, path) in lines {
-        writeln!(out, r#"<path stroke="{color}" d="{path}"/>"#).unwrap();
+        writeln!(out, r#"<path fill="none" stroke="{color}" d="{path}"/>"#).unwrap();
     }
     out + "</g>\n</svg>\n"
 }
@@ -104,9 +107,9 @@ fn pictures_are_up_to_date() {
         ("tui-light.svg", Background::Light, ["#1f2429", "#ffffff"]),
     ] {
         let theme = Theme::new(ColorDepth::True, background);
-        let picture = with_ui(&capture("tour.pcapng"), (128, 34), theme, |ui| {
-            ui.press(r#": "280" enter / "key-" enter tab"#);
-            draw(ui.terminal.backend().buffer(), "kafkascope captures/tour.pcapng", colors)
+        let picture = with_ui(&capture("commit-each.pcap.gz"), (124, 34), theme, |ui| {
+            ui.press(r#": "22" enter enter / "k0" enter h h j l j j j j j j"#);
+            draw(ui.terminal.backend().buffer(), "kafkascope captures/commit-each.pcap.gz", colors)
         });
         kafkascope_testing::assert_file(&root().join("docs").join(name), &picture);
     }

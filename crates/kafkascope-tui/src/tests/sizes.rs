@@ -1,44 +1,105 @@
 //! What windows of ordinary sizes show.
 
+use regex::Regex;
+
 use super::{MONOCHROME, capture, with_ui};
+use crate::draw::charset::Charset;
 
 /// Selects the key of a record, which is nested deeply.
 const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
-    for (size, place, bytes) in [
-        ((80, 24), "", "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
-        ((100, 30), "6B", "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
-        ((120, 35), "", "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
-        ((152, 40), "[0x0082,   6B]", "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
+    for (size, bytes) in [
+        ((80, 24), "0080│00│0c│6b 65 79 2d 33 36"),
+        ((100, 30), "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
+        ((120, 35), "0080 │00│0c│6b 65 79 2d 33 36  ..key-36"),
+        ((200, 50), "0080 │00│0c│6b 65 79 2d 33 36 │78│76 61 6c 75 65 20 33  ..key-36xvalue 3"),
     ] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             ui.press(TO_KEY);
             let text = ui.text();
-            let rows: Vec<(&str, &str)> = text.lines().skip(1).filter_map(|line| line.split_once('│')).collect();
-            let (indentation, rest) =
-                rows.iter().find_map(|(tree, _)| tree.split_once(r#"key bytes = 6 bytes "key-36""#)).unwrap();
-            assert!(indentation.len() <= usize::from(size.0) / 8, "{text}");
-            assert_eq!(rest.trim(), place, "{text}");
-            assert!(rows.iter().any(|(_, hex)| hex.trim() == bytes), "{text}");
-            assert!(text.contains("length varint = 96 (bytes c0 01)"), "{text}");
+            let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?│"#).unwrap();
+            assert!(key.is_match(&text), "{text}");
+            assert!(text.lines().any(|line| line.trim_end().ends_with(bytes)), "{text}");
+            ui.assert_shown(&[" RecordBatch  Record "]);
+        });
+    }
+}
+
+/// The messages are a Produce request, a compressed one, and a Metadata response with long names.
+#[test]
+fn every_row_has_its_offset_at_every_width() {
+    let place = Regex::new(r"\[(#\d+:)?0x[0-9a-f]{4}, +\d+B\] ?$").unwrap();
+    with_ui(&capture("tour.pcapng"), (80, 70), MONOCHROME, |ui| {
+        for number in [280, 83, 324] {
+            ui.press(&format!(r#"esc : "{number}" enter enter g g *"#));
+            for width in (80..=280).step_by(kafkascope_testing::step(23)) {
+                ui.terminal.backend_mut().resize(width, 70);
+                ui.draw();
+                let (tree, text) = (ui.app.panes.areas.tree, ui.text());
+                let rows = text.lines().skip(tree.y.into()).take(20);
+                for row in rows.map(|line| line.chars().take(tree.width.into()).collect::<String>()) {
+                    assert!(place.is_match(&row), "{row:?} at {width} columns:\n{text}");
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn explanations_give_way_first() {
+    for (width, expected) in [
+        (200, "TransactionalId string = \"tx-p\" (compact, len+1=5)  Transactional ID (transactional.id)"),
+        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)        [0x001c,   5B]"),
+        (100, "TransactionalId string = \"tx-p\"         [0x001c,   5B]"),
+        (80, "TopicData = 1 element           [0x0027, 379B]"),
+    ] {
+        with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
+            ui.press(r#": "280" enter"#);
+            ui.assert_shown(&[expected]);
         });
     }
 }
 
 #[test]
-fn views_keep_their_names_with_a_filter() {
-    for (size, tabs) in [
-        ((80, 24), " 1 msgs 2 exch 3 stats 4 check 5 ladder 6 conns 7 traffic 8 recs 9 events Z pkts"),
-        ((120, 35), " 1 messages  2 exchanges  3 overview  4 findings  5 ladder  6 connections  7 traffic  8 records "),
-    ] {
+fn result_of_an_exchange_is_on_the_first_screen() {
+    for size in [(80, 24), (120, 35)] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
-            for keys in ["", "f \"joingroup\" enter", "4"] {
-                ui.press(keys);
-                assert!(ui.text().starts_with(tabs), "{}", ui.text());
-            }
-            assert!(ui.text().contains("filter: joingroup"), "{}", ui.text());
+            ui.press(r#": "280" enter r"#);
+            ui.assert_shown(&["ErrorCode int16 = 0", "BaseOffset int64 = 42"]);
+            ui.press(r#": "321" enter r"#);
+            ui.assert_shown(&["ErrorCode = 29 (TOPIC_AUTH"]);
         });
     }
+}
+
+#[test]
+fn views_have_one_name_at_all_widths() {
+    for size in [(80, 24), (120, 35), (200, 50)] {
+        with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
+            let tabs = " 1 messages  3 overview  4 findings  8 records ";
+            for keys in ["", "f \"joingroup\" enter", "4"] {
+                ui.press(keys);
+                assert!(ui.text().starts_with(&format!("{tabs} : more ")), "{}", ui.text());
+            }
+            ui.press("6");
+            assert!(ui.text().starts_with(&format!("{tabs} 6 connections  : more ")), "{}", ui.text());
+            ui.assert_shown(&["filter: joingroup"]);
+        });
+    }
+}
+
+#[test]
+fn terminal_without_utf8_gets_ascii() {
+    let mut theme = MONOCHROME;
+    theme.charset = Charset::Ascii;
+    with_ui(&capture("tour.pcapng"), (120, 35), theme, |ui| {
+        ui.press(r#": "280" enter"#);
+        ui.assert_shown(&["|-> Frame", "`-v ProduceRequest struct", "  |-- Acks int16 = -1 (all)"]);
+        for keys in ["", "?", "esc 3", "5", "7", ":"] {
+            ui.press(keys);
+            assert!(ui.text().is_ascii(), "{}", ui.text());
+        }
+    });
 }

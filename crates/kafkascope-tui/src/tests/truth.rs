@@ -211,7 +211,7 @@ fn ladder_folds_repeats_without_losing_messages() {
 
 #[test]
 fn keys_of_old_message_sets_are_text() {
-    with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
+    with_ui(&capture("tour.pcapng"), (140, 35), MONOCHROME, |ui| {
         ui.press(r#": "99" enter / "key-22" enter"#);
         ui.assert_shown(&[r#"key bytes = 6 bytes "key-22" (int32 len=6)"#]);
     });

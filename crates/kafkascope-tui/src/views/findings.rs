@@ -43,7 +43,9 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, ch
     };
     sheet.table(columns, checked.findings.into_iter().take(MAX_ROWS).map(row));
     note_limit(&mut sheet, count, theme.faint());
-    let uncounted = (1..count).contains(&marked).then(|| "The status only counts the findings with !".to_owned());
+    let uncounted = (1..count)
+        .contains(&marked)
+        .then(|| "The status line counts the findings marked with !, but not the others".to_owned());
     for text in uncounted.into_iter().chain(closing) {
         sheet.text(text, theme.faint());
     }

@@ -39,6 +39,8 @@ pub(crate) struct Guides {
 const MIN_TEXT: usize = 32;
 /// Enough for the records of most messages, at one column per level.
 const MIN_COLUMNS: usize = 9;
+/// Levels that no visible row needs are only drawn while they leave this many of the columns for lines.
+const SPARE_COLUMNS: usize = 8;
 
 impl Guides {
     /// Chooses the lines for the visible rows of a pane of this width.
@@ -46,11 +48,9 @@ impl Guides {
         let columns = (usize::from(width).saturating_sub(MIN_TEXT) / 2).max(MIN_COLUMNS);
         let depths = || rows.iter().map(|row| row.continues.len());
         let deepest = depths().max().unwrap_or_default();
-        if 2 * deepest <= columns {
-            return Self { hidden: 0, is_wide: true };
-        }
-        // The levels above all visible rows say the least.
-        let common = depths().min().unwrap_or_default().saturating_sub(1);
+        // The levels above all visible rows say the least, so they are the first to go.
+        let is_shallow = 2 * deepest + SPARE_COLUMNS <= columns;
+        let common = if is_shallow { 0 } else { depths().min().unwrap_or_default().saturating_sub(1) };
         let hidden = common.max(deepest.saturating_sub(columns));
         Self { hidden, is_wide: 2 * (deepest - hidden) <= columns }
     }
