@@ -40,10 +40,11 @@ impl Charset {
     fn replacement(self, symbol: char) -> Option<char> {
         Some(match symbol {
             '▸' => '>',
-            '▾' => 'v',
+            '▾' | '▼' => 'v',
+            '▲' => '^',
             '●' => '*',
             _ if self == Self::Console => return None,
-            '│' | '├' => '|',
+            '│' | '├' | '┤' | '┆' => '|',
             '└' => '`',
             '─' | '–' => '-',
             '═' => '=',

@@ -107,8 +107,8 @@ fn pictures_are_up_to_date() {
         ("tui-light.svg", Background::Light, ["#1f2429", "#ffffff"]),
     ] {
         let theme = Theme::new(ColorDepth::True, background);
-        let picture = with_ui(&capture("commit-each.pcap.gz"), (124, 34), theme, |ui| {
-            ui.press(r#": "22" enter enter / "k0" enter h h j l j j j j j j"#);
+        let picture = with_ui(&capture("commit-each.pcap.gz"), (124, 38), theme, |ui| {
+            ui.press(r#": "22" enter enter / "k0" enter"#);
             draw(ui.terminal.backend().buffer(), "kafkascope captures/commit-each.pcap.gz", colors)
         });
         kafkascope_testing::assert_file(&root().join("docs").join(name), &picture);
